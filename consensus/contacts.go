@@ -35,6 +35,15 @@ type introduction struct {
 // joined, and is still applying what came before that, returns the newest list that it knows.
 func (c *Core) List() MemberList { return c.contacts.own }
 
+// ClusterID returns the ID in List. A cluster that still has its founders' list has none there, so this is
+// then the ID that its first change will record. It is zero until the founding is complete.
+func (c *Core) ClusterID() ClusterID {
+	if r := &c.membership.record; c.List().Cluster == (ClusterID{}) && r.formed() {
+		return clusterOf(r.Stores)
+	}
+	return c.List().Cluster
+}
+
 // Contacts returns the other members that are to be dialled and admitted now, by rising number.
 // The caller must not change the slice.
 func (c *Core) Contacts() []Member { return c.contacts.members }

@@ -161,6 +161,9 @@ func (n *Node) Forming() bool { return n.core.Membership().State == consensus.Me
 // List returns the member list in force.
 func (n *Node) List() consensus.MemberList { return n.core.List() }
 
+// ClusterID returns the cluster's ID, also if the list has none yet.
+func (n *Node) ClusterID() consensus.ClusterID { return n.core.ClusterID() }
+
 // Contacts returns the members that the driver is to dial and to admit.
 func (n *Node) Contacts() []consensus.Member { return n.core.Contacts() }
 

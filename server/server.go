@@ -100,6 +100,9 @@ func (s *Server) open(set *metrics.Set) (err error) {
 // logReady writes the line that scripts wait for, and from which they read the ports.
 func (s *Server) logReady() {
 	at := s.Addresses()
+	if s.cfg.TLSOnly { // --http speaks HTTPS then. Scripts still find its port under "http".
+		at.HTTPS = cmp.Or(at.HTTPS, at.HTTP)
+	}
 	orNone := func(address string) string { return cmp.Or(address, "none") }
 	s.cfg.Log.Info("ready", "listen", orNone(at.Listen), "tls", orNone(at.TLS),
 		"listen3", orNone(at.Wire3), "listen3_tls", orNone(at.Wire3TLS), "http", orNone(at.HTTP),

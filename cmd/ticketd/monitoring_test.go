@@ -97,7 +97,7 @@ func TestAlertsFireInPrometheus(t *testing.T) {
 	promtool(t, "test", "rules", "testdata/alerts_test.yaml")
 }
 
-func TestPrometheusAcceptsTheDashboardsQueries(t *testing.T) {
+func dashboardQueries(t *testing.T) (queries []string) {
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
@@ -105,13 +105,56 @@ func TestPrometheusAcceptsTheDashboardsQueries(t *testing.T) {
 	if err := errors.Join(err, json.Unmarshal(text, &dashboard)); err != nil {
 		t.Fatal(err)
 	}
-	rules := "groups:\n- name: dashboard\n  rules:\n"
-	for i, panel := range dashboard.Panels {
-		for j, target := range panel.Targets {
-			rules += fmt.Sprintf("  - {record: panel_%d_%d, expr: %q}\n", i, j, strings.ReplaceAll(target.Expr, "$__rate_interval", "1m"))
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			queries = append(queries, target.Expr)
 		}
+	}
+	return queries
+}
+
+func TestPrometheusAcceptsTheDashboardsQueries(t *testing.T) {
+	rules := "groups:\n- name: dashboard\n  rules:\n"
+	for i, query := range dashboardQueries(t) {
+		rules += fmt.Sprintf("  - {record: query_%d, expr: %q}\n", i, strings.ReplaceAll(query, "$__rate_interval", "1m"))
 	}
 	file := filepath.Join(t.TempDir(), "rules.yaml")
 	write(t, file, rules)
 	promtool(t, "check", "rules", file)
+}
+
+// If the targets have no such label, Grafana's variable is empty, and cluster="" matches them all.
+func TestTheDashboardShowsOnlyTheChosenCluster(t *testing.T) {
+	selector := regexp.MustCompile(watchedMetric.String() + `({[^}]*})?`)
+	for _, query := range dashboardQueries(t) {
+		for _, found := range selector.FindAllString(query, -1) {
+			if !strings.Contains(found, `cluster="$cluster"`) {
+				t.Errorf("%s mixes the clusters in %s", found, query)
+			}
+		}
+	}
+}
+
+func TestTheMetricsSayWhatAServerIs(t *testing.T) {
+	t.Parallel()
+	standalone := info("", "", version) + " 1\n"
+	if _, page := serve(t, "--memory").get("/metrics"); !strings.Contains(page, standalone) {
+		t.Errorf("a standalone server lacks %s", standalone)
+	}
+	member := regexp.MustCompile(info("fleet", "([0-9a-f]{32})", version) + " 1\n")
+	agreedID := func(c *trio) (id string) {
+		c.wait("all members report the same ID", func() bool {
+			found := member.FindAllStringSubmatch(c.metrics(1)+c.metrics(2)+c.metrics(3), -1)
+			if len(found) != 3 {
+				return false
+			}
+			id = found[0][1]
+			return found[1][1] == id && found[2][1] == id
+		})
+		return id
+	}
+	// Neither has changed its members, so neither has an ID in its list.
+	if one, other := agreedID(servingTrio(t)), agreedID(servingTrio(t)); one == other {
+		t.Errorf("two clusters have the ID %s", one)
+	}
 }

@@ -28,6 +28,9 @@ func TestWithASecretsDirEveryPortSpeaksTLSAndWantsItsSecret(t *testing.T) {
 	if log := s.Log.String(); !strings.Contains(log, " listen=none ") || !strings.Contains(log, " listen3=none ") {
 		t.Errorf("a port is open in clear:\n%s", log)
 	}
+	if !strings.Contains(s.Log.String(), " https="+s.HTTP+" ") {
+		t.Errorf("the ready line does not name the port for HTTPS:\n%s", &s.Log)
+	}
 	roots, err := credentials.Authorities(at("clients/ca.crt"))
 	if err != nil {
 		t.Fatal(err)

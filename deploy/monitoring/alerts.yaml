@@ -1,5 +1,6 @@
-# Prometheus alerting rules. They expect a job named ticketd that scrapes every
-# member. Tests check that the metrics and the runbook headings exist.
+# Prometheus alerting rules. They expect a job named ticketd that scrapes every member. With more than
+# one cluster, each target needs the label "cluster". Every rule keeps that label, so that a healthy
+# cluster cannot hide a failing one. Tests check that the metrics and the runbook headings exist.
 groups:
   - name: ticketd
     rules:
@@ -12,7 +13,7 @@ groups:
           runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdAllDown
         # TicketdNoLeader cannot fire if no member can be scraped.
-        expr: max(up{job="ticketd"}) == 0
+        expr: max by (cluster) (up{job="ticketd"}) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -21,29 +22,53 @@ groups:
       - alert: TicketdTargetMissing
         # Service discovery drops the target of a pod that is gone, so TicketdDown cannot fire. This
         # counts the targets, because a pod that is replaced comes back as another instance.
-        expr: max(sum without (kind) (ticketd_members)) - count(up{job="ticketd"}) > 0
+        expr: max by (cluster) (sum without (kind) (ticketd_members)) - count by (cluster) (up{job="ticketd"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Prometheus has no target for {{ $value }} of the members: run ticket status, and check the service discovery"
           runbook: docs/OPERATIONS.md#cluster-health
       - alert: TicketdAllTargetsMissing
-        expr: absent(up{job="ticketd"})
+        # The second part finds one cluster among several. Only its past shows that it should be there,
+        # so that alert ends after a day. Silence it when you retire a cluster or change its label.
+        expr: >-
+          absent(up{job="ticketd"})
+          or (group by (cluster) (last_over_time(up{job="ticketd",cluster!=""}[1d])) unless on (cluster) up{job="ticketd"})
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Prometheus has no target in the job ticketd: all servers are gone, or nothing watches them"
+          summary: "Prometheus has no target in the job ticketd{{ with $labels.cluster }} for {{ . }}{{ end }}: all servers are gone, or nothing watches them"
           runbook: docs/DEPLOY.md#monitoring
       - alert: TicketdNoLeader
-        expr: count(ticketd_leader_node) > 0 and max(ticketd_leader_node) == 0
+        expr: max by (cluster) (ticketd_leader_node) == 0
         for: 10s
         labels: {severity: critical}
         annotations:
           summary: "no leader: locks cannot be acquired"
           runbook: docs/OPERATIONS.md#log-messages
+      - alert: TicketdSplitBrain
+        # A founding and a recovery each give the cluster a new ID.
+        expr: >-
+          count by (cluster, cluster_name) (group by (cluster, cluster_name, cluster_id)
+          (ticketd_info{cluster_id!=""} and on (cluster, instance) ticketd_leader_node > 0)) > 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} clusters named {{ $labels.cluster_name }} each have a leader, so a key can have two holders"
+          runbook: docs/OPERATIONS.md#two-clusters-of-one-name
+      - alert: TicketdUpgradeUnfinished
+        # Members of 1.3.0 and earlier lack ticketd_info, and count as one more version.
+        expr: >-
+          count by (cluster) (group by (cluster, version)
+          (ticketd_info{cluster_name!=""} or on (cluster, instance) ticketd_leader_node)) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the members have run {{ $value }} different versions for an hour: finish the upgrade, or roll it back"
+          runbook: docs/OPERATIONS.md#upgrade
       - alert: TicketdDegraded
         # Each member reports the whole cluster. The window bridges a fault that comes and goes.
-        expr: max(avg_over_time(ticketd_cluster_faults[1m])) > 0.25
+        expr: max by (cluster) (avg_over_time(ticketd_cluster_faults[1m])) > 0.25
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -52,18 +77,18 @@ groups:
       - alert: TicketdLearnerStuck
         # A learner is no fault, because the cluster does not depend on it. One that has caught
         # up is a spare, and is not counted here.
-        expr: min(ticketd_members{kind="learner"}) > 0
+        expr: min by (cluster) (ticketd_members{kind="learner"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "a new member does not answer or does not catch up: run ticket status, and repair or remove it"
           runbook: docs/MEMBERS.md#watch-a-change
       - alert: TicketdWaitingPeriod
-        expr: max(ticketd_waiting_period_seconds) > 0
+        expr: max by (cluster) (ticketd_waiting_period_seconds) > 0
         labels: {severity: warning}
         annotations:
-          summary: "after a recovery, no lock is granted for another {{ $value | humanizeDuration }}"
-          runbook: docs/MEMBERS.md#recover-from-the-loss-of-a-majority
+          summary: "the store is new, so no lock is granted for another {{ $value | humanizeDuration }}"
+          runbook: docs/OPERATIONS.md#start-again-with-empty-stores
       - alert: TicketdMemberKeepsDialling
         # Releases 1.0.0 and 1.1.0 do not report their links, and one that is refused or silent
         # counts as connected for much of the time.
@@ -95,7 +120,7 @@ groups:
           summary: "{{ $labels.instance }} answers HTTP but decides no requests: see in its /readyz whether it waits to become a member, or check its disk, its CPU and its log"
           runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdLeaderChangesOften
-        expr: max(increase(ticketd_leader_changes_total[15m])) > 5
+        expr: max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "frequent leader changes: check for a slow disk, an overloaded CPU or an unreliable network"
@@ -103,7 +128,9 @@ groups:
       - alert: TicketdMemberNotConnected
         # For releases 1.0.0 and 1.1.0. Later ones report their links in ticketd_cluster_faults,
         # which leaves out learners and spares.
-        expr: ticketd_peers_connected < scalar(count(ticketd_peers_connected)) - 1 unless ticketd_cluster_faults
+        expr: >-
+          ticketd_peers_connected < on (cluster) group_left () (count by (cluster) (ticketd_peers_connected) - 1)
+          unless ticketd_cluster_faults
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -160,7 +187,7 @@ groups:
       - alert: TicketdLimitNear
         # Connections have the alert above. The window bridges an election.
         expr: >-
-          max by (limit) (max_over_time(ticketd_limit_used{limit!="max-conns"}[1m])
+          max by (cluster, limit) (max_over_time(ticketd_limit_used{limit!="max-conns"}[1m])
           / (max_over_time(ticketd_limit_max[1m]) > 0)) >= 0.8
         for: 2m
         labels: {severity: warning}
@@ -168,7 +195,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the limit {{ $labels.limit }} are in use: run ticket top, before all teams are refused"
           runbook: docs/OPERATIONS.md#one-team-uses-too-much
       - alert: TicketdQuotaNear
-        expr: max by (name, quota) (max_over_time(ticketd_quota_used[1m]) / max_over_time(ticketd_quota_max[1m])) >= 0.8
+        expr: max by (cluster, name, quota) (max_over_time(ticketd_quota_used[1m]) / max_over_time(ticketd_quota_max[1m])) >= 0.8
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -176,7 +203,7 @@ groups:
           runbook: docs/OPERATIONS.md#one-team-uses-too-much
       - alert: TicketdQuotaReached
         # A burst can reach a quota and be over between two scrapes.
-        expr: sum by (name, quota) (increase(ticketd_quota_refusals_total[5m])) > 0
+        expr: sum by (cluster, name, quota) (increase(ticketd_quota_refusals_total[5m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} is being refused because of its {{ $labels.quota }}: run ticket top"
@@ -218,20 +245,20 @@ groups:
     rules:
       - alert: TicketdLockHeldTooLong
         # Only the leader reports the age; the window bridges an election.
-        expr: max(max_over_time(ticketd_oldest_lock_age_seconds[2m])) > 3600
+        expr: max by (cluster) (max_over_time(ticketd_oldest_lock_age_seconds[2m])) > 3600
         labels: {severity: warning}
         annotations:
           summary: "a lock has been held for {{ $value | humanizeDuration }}"
           runbook: docs/OPERATIONS.md#long-holds-and-waits
       - alert: TicketdHoldsLong
-        expr: histogram_quantile(0.99, sum by (le) (rate(ticketd_lock_hold_seconds_bucket[30m]))) > 600
+        expr: histogram_quantile(0.99, sum by (cluster, le) (rate(ticketd_lock_hold_seconds_bucket[30m]))) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "1% of recently ended locks were held for over {{ $value | humanizeDuration }}"
           runbook: docs/OPERATIONS.md#long-holds-and-waits
       - alert: TicketdWaitsLong
-        expr: histogram_quantile(0.99, sum by (le) (rate(ticketd_lock_wait_seconds_bucket[5m]))) > 30
+        expr: histogram_quantile(0.99, sum by (cluster, le) (rate(ticketd_lock_wait_seconds_bucket[5m]))) > 30
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -47,6 +47,14 @@ func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
 	metrics.WriteGaugeUint64(w, "ticketd_log_last_slot", uint64(n.Consensus.Last))
 }
 
+// writeInfo says what this server is. It has no label "cluster", because users give that to their targets.
+func writeInfo(w io.Writer, s *api.Status, id consensus.ClusterID) {
+	if s.Cluster == "" {
+		id = consensus.ClusterID{} // a standalone server is a cluster only inside
+	}
+	metrics.WriteGaugeUint64(w, fmt.Sprintf(`ticketd_info{cluster_name=%q,cluster_id=%q,version=%q}`, s.Cluster, showID(id), s.Version), 1)
+}
+
 // writeClusterMetrics writes the metrics that only cluster members have.
 func writeClusterMetrics(w io.Writer, n *node.Status, s *api.Status) {
 	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(api.Assess(s.Members, s.Change).Faults)))
@@ -130,6 +138,7 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 		v.table.write(w, v.node.Serving)
 		b.writeUsageMetrics(ctx, w)
 		status := b.describe(&v)
+		writeInfo(w, &status, v.clusterID)
 		if b.cfg.Member != nil {
 			writeClusterMetrics(w, &v.node, &status)
 		}

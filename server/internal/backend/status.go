@@ -30,6 +30,7 @@ type loopSnapshot struct {
 	listen   net.Addr // where clients connect
 
 	list       consensus.MemberList // in force
+	clusterID  consensus.ClusterID
 	change     consensus.ChangeState
 	members    [consensus.MaxMembers]memberView // by NodeID-1
 	redirected []node.Redirected
@@ -42,6 +43,7 @@ func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
 		return loopSnapshot{
 			node: n.Status(), now: n.LogTime(), rules: n.Rules(), places: showPlaces(n.Table()), table: readTableMetrics(n), listen: r.Loop.Addr(),
 			grantsIn: time.Duration(n.WaitingPeriod()), list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Links()), redirected: n.Redirected(),
+			clusterID: n.ClusterID(),
 		}
 	})
 }

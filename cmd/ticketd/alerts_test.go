@@ -1,0 +1,200 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/test/need"
+	"ticketing/test/require"
+)
+
+// series maps a metric with its own labels to its values, in promtool's notation with a sample every
+// 30 seconds. An empty value means that the server does not have the metric.
+type series map[string]string
+
+func steady(value int) string { return fmt.Sprintf("%dx140", value) }
+func growing(step int) string { return fmt.Sprintf("0+%dx140", step) }
+
+func info(name, id, version string) string {
+	return fmt.Sprintf(`ticketd_info{cluster_name=%q,cluster_id=%q,version=%q}`, name, id, version)
+}
+
+// fastHistogram has so many observations that it would hide a slowHistogram if the two were added.
+func fastHistogram(name string) series { return histogram(name, growing(100_000), growing(100_000)) }
+func slowHistogram(name string) series { return histogram(name, steady(0), growing(10)) }
+
+func histogram(name, fast, all string) series {
+	return series{name + `_bucket{le="0.01"}`: fast, name + `_bucket{le="10000"}`: all, name + `_bucket{le="+Inf"}`: all}
+}
+
+func healthyMember(id, version string) series {
+	s := series{
+		"up": steady(1), info("prod", id, version): steady(1), "ticketd_keys": steady(5), "ticketd_leader_node": steady(1),
+		`ticketd_members{kind="voter"}`: steady(3), `ticketd_members{kind="learner"}`: steady(0),
+		"ticketd_cluster_faults": steady(0), "ticketd_peers_connected": steady(2), "ticketd_peer_dials_total": steady(2),
+		"ticketd_waiting_period_seconds": steady(0), "ticketd_leader_changes_total": steady(1),
+		"ticketd_log_last_slot": steady(5000), "ticketd_log_commit_slot": steady(5000), "ticketd_log_applied_slot": steady(5000),
+		"ticketd_disk_hung": steady(0), "ticketd_store_lost": steady(0), "ticketd_store_stalls_total": steady(0),
+		"ticketd_disk_free_bytes": steady(50), "ticketd_disk_size_bytes": steady(100),
+		"ticketd_busy_total": steady(0), "ticketd_connections": steady(5), "ticketd_connections_max": steady(100),
+		limitUsed: steady(5), `ticketd_limit_max{limit="max-keys"}`: steady(100),
+		quotaUsed: steady(5), "ticketd_quota_max" + quotaLabels: steady(100), quotaRefusals: steady(0),
+		outdated: steady(0), certificateWarning: steady(1e9), "ticketd_oldest_lock_age_seconds": steady(5),
+	}
+	for _, name := range []string{"write_duration", "request_duration", "peer_round_trip", "lock_hold", "lock_wait"} {
+		maps.Copy(s, fastHistogram("ticketd_"+name+"_seconds"))
+	}
+	return s
+}
+
+const (
+	quotaLabels        = `{name="billing",quota="max_keys"}`
+	quotaUsed          = "ticketd_quota_used" + quotaLabels
+	quotaRefusals      = "ticketd_quota_refusals_total" + quotaLabels
+	limitUsed          = `ticketd_limit_used{limit="max-keys"}`
+	outdated           = `ticketd_credentials_outdated{flag="rights-file"}`
+	certificateWarning = `ticketd_certificate_chain_warning_timestamp_seconds{flag="tls-cert"}`
+)
+
+// incident is what happens to a cluster of three members, and which alerts it must raise: these and no others.
+type incident struct {
+	name     string
+	alerts   string // without "Ticketd", and separated by spaces
+	one, all series // what differs from a healthy member, for the first member and for all
+	// These make all other series of the first member, or of all, end after two minutes.
+	oneGone, allGone bool
+	minutes          int // after which the alerts must fire, if not 12
+}
+
+var ownInfo = info("prod", "1d", "1.5.0")
+
+var incidents = []incident{
+	{name: "nothing", minutes: 65},
+	{name: "nothing, with release 1.1.0", all: series{ownInfo: "", "ticketd_cluster_faults": ""}, minutes: 65},
+	{name: "a member is down", alerts: "Down", one: series{"up": steady(0)}, oneGone: true},
+	{name: "all are down", alerts: "Down AllDown", all: series{"up": steady(0)}, allGone: true},
+	{name: "a target is gone", alerts: "TargetMissing", oneGone: true},
+	{name: "all targets are gone", alerts: "AllTargetsMissing", allGone: true},
+	{name: "no leader", alerts: "NoLeader", all: series{"ticketd_leader_node": steady(0)}},
+	{name: "a second ID with a leader", alerts: "SplitBrain", one: series{ownInfo: "", info("prod", "2d", "1.5.0"): steady(1)}},
+	{name: "a second ID without a leader",
+		one: series{ownInfo: "", info("prod", "2d", "1.5.0"): steady(1), "ticketd_leader_node": steady(0)}},
+	{name: "a founder does not know the ID yet", one: series{ownInfo: "", info("prod", "", "1.5.0"): steady(1)}},
+	{name: "an upgrade is under way", one: series{ownInfo: "", info("prod", "1d", "1.4.0"): steady(1)}, minutes: 55},
+	{name: "a member is not upgraded", alerts: "UpgradeUnfinished", minutes: 65,
+		one: series{ownInfo: "", info("prod", "1d", "1.4.0"): steady(1)}},
+	{name: "a member still runs 1.3.0", alerts: "UpgradeUnfinished", one: series{ownInfo: ""}, minutes: 65},
+	{name: "a faulty link", alerts: "Degraded", all: series{"ticketd_cluster_faults": steady(1)}},
+	{name: "a learner", alerts: "LearnerStuck", minutes: 35,
+		all: series{`ticketd_members{kind="voter"}`: steady(2), `ticketd_members{kind="learner"}`: steady(1)}},
+	{name: "a waiting period", alerts: "WaitingPeriod", all: series{"ticketd_waiting_period_seconds": steady(60)}},
+	{name: "1.1.0 dials", alerts: "MemberKeepsDialling", one: series{"ticketd_cluster_faults": "", "ticketd_peer_dials_total": growing(5)}},
+	{name: "1.1.0 lacks a link", alerts: "MemberNotConnected", one: series{"ticketd_cluster_faults": "", "ticketd_peers_connected": steady(1)}},
+	{name: "a hung disk", alerts: "DiskHung", one: series{"ticketd_disk_hung": steady(1), "ticketd_keys": ""}},
+	{name: "a lost store", alerts: "StoreLost", one: series{"ticketd_store_lost": steady(1), "ticketd_keys": ""}},
+	{name: "a hung event loop", alerts: "Stuck", one: series{"up": steady(1)}, oneGone: true},
+	{name: "elections", alerts: "LeaderChangesOften", all: series{"ticketd_leader_changes_total": growing(1)}},
+	{name: "uncommitted entries", alerts: "MajorityDoesNotKeepUp", one: series{"ticketd_log_last_slot": steady(7000)}},
+	{name: "unapplied entries", alerts: "NodeBehind", one: series{"ticketd_log_applied_slot": steady(3000)}},
+	{name: "a full disk", alerts: "DiskFillsUp", one: series{"ticketd_disk_free_bytes": steady(5)}},
+	{name: "a slow disk", alerts: "DiskSlow", one: slowHistogram("ticketd_write_duration_seconds")},
+	{name: "stalls", alerts: "StoreStalls", one: series{"ticketd_store_stalls_total": growing(1)}},
+	{name: "refusals", alerts: "Busy", one: series{"ticketd_busy_total": growing(1)}},
+	{name: "many connections", alerts: "ConnectionsNearTheCap", one: series{"ticketd_connections": steady(95)}},
+	{name: "many keys", alerts: "LimitNear", one: series{limitUsed: steady(85)}},
+	{name: "many keys of one team", alerts: "QuotaNear", one: series{quotaUsed: steady(85)}},
+	{name: "a team is refused", alerts: "QuotaReached", one: series{quotaRefusals: growing(1)}},
+	{name: "a broken rights file", alerts: "CredentialsOutdated", one: series{outdated: steady(1)}},
+	{name: "an old certificate", alerts: "CertificateExpires", one: series{certificateWarning: steady(60)}},
+	{name: "slow requests", alerts: "RequestsSlow", one: slowHistogram("ticketd_request_duration_seconds")},
+	{name: "a slow link", alerts: "RoundTripsLong", one: slowHistogram("ticketd_peer_round_trip_seconds")},
+	{name: "an old lock", alerts: "LockHeldTooLong", one: series{"ticketd_oldest_lock_age_seconds": steady(4000)}},
+	{name: "long holds", alerts: "HoldsLong", all: slowHistogram("ticketd_lock_hold_seconds")},
+	{name: "long waits", alerts: "WaitsLong", all: slowHistogram("ticketd_lock_wait_seconds")},
+}
+
+// member returns the series of the first member, or of another.
+func (i incident) member(first bool) series {
+	s := healthyMember("1d", "1.5.0")
+	if i.allGone || i.oneGone && first {
+		for name, values := range s {
+			s[name] = strings.Replace(values, "x140", "x4 stale", 1)
+		}
+	}
+	maps.Copy(s, i.all)
+	if first {
+		maps.Copy(s, i.one)
+	}
+	return s
+}
+
+type object = map[string]any
+
+// scraped adds a target's labels. To Prometheus, an empty label is the same as none.
+func (s series) scraped(cluster, instance string) (input []object) {
+	for name, values := range s {
+		if values != "" {
+			metric, labels, _ := strings.Cut(strings.TrimSuffix(name, "}"), "{")
+			name = fmt.Sprintf(`%s{job="ticketd",cluster=%q,instance=%q,%s}`, metric, cluster, instance, labels)
+			input = append(input, object{"series": strings.Replace(name, `cluster="",`, "", 1), "values": values})
+		}
+	}
+	return input
+}
+
+// test returns a test for promtool. If the cluster has a label, a healthy one stands beside it, with another
+// ID and version, but with the same name, as the playbook's default gives it, and the same instances, as in Kubernetes.
+func (i incident) test(cluster string) object {
+	var input, firing []object
+	for _, instance := range []string{"a", "b", "c"} {
+		input = append(input, i.member(instance == "a").scraped(cluster, instance)...)
+		if cluster != "" {
+			input = append(input, healthyMember("5e", "1.6.0").scraped("staging", instance)...)
+		}
+	}
+	for _, alert := range strings.Fields(i.alerts) {
+		labels := fmt.Sprintf(`{alertname="Ticketd%s",cluster=%q}`, alert, cluster)
+		firing = append(firing, object{"labels": strings.Replace(labels, `,cluster=""`, "", 1), "value": 1})
+	}
+	return object{"name": fmt.Sprintf("%s, in the cluster %q", i.name, cluster), "interval": "30s", "input_series": input,
+		"promql_expr_test": []object{{
+			"expr":        `group by (alertname, cluster) (ALERTS{alertstate="firing"})`,
+			"eval_time":   fmt.Sprintf("%dm", cmp.Or(i.minutes, 12)),
+			"exp_samples": firing,
+		}}}
+}
+
+const alertsFile = "../../deploy/monitoring/alerts.yaml"
+
+func TestEachAlertFiresForTheFailingClusterAloneAndWithoutTheLabel(t *testing.T) {
+	need.Nightly(t)
+	rules, err := filepath.Abs(alertsFile)
+	require.NoError(t, err)
+	for _, i := range incidents {
+		t.Run(i.name, func(t *testing.T) {
+			text, err := json.Marshal(object{"rule_files": []string{rules}, "tests": []object{i.test("production"), i.test("")}})
+			require.NoError(t, err)
+			file := filepath.Join(t.TempDir(), "test.json")
+			write(t, file, string(text))
+			promtool(t, "test", "rules", file)
+		})
+	}
+}
+
+func TestEachAlertHasAnIncident(t *testing.T) {
+	text, err := os.ReadFile(alertsFile)
+	require.NoError(t, err)
+	for _, alert := range regexp.MustCompile(`- alert: Ticketd(\w+)`).FindAllStringSubmatch(string(text), -1) {
+		if !slices.ContainsFunc(incidents, func(i incident) bool { return slices.Contains(strings.Fields(i.alerts), alert[1]) }) {
+			t.Errorf("no incident raises Ticketd%s", alert[1])
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
@@ -19,7 +20,7 @@ import (
 // seconds (see WithLeaderTimeout) longer than the wait and then returns ErrUnavailable.
 //
 // Other errors are ErrBusy, ErrAuth, ErrDenied, ErrProtocol, ErrClosed, ErrArgument,
-// ErrUnsupported, and ErrLost if the grant arrived too late for any of the lease to
+// ErrUnsupported, ErrLeaseTooLong, and ErrLost if the grant arrived too late for any of the lease to
 // be left. An error also matches ErrUnknownOutcome if an unanswered attempt may
 // hold the key. A grant that arrives after ctx is done is released.
 //
@@ -69,6 +70,7 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 		return nil, err
 	}
 	defer p.client.calls.Done()
+	a.atLeast = max(a.atLeast, caller.KeepsAtLeast(ctx))
 	a.readAt, a.deadline = a.began, a.began+a.timeout+p.client.leaderTimeout
 	for pauses := 1; ; pauses++ {
 		lock, again, err := p.queueOnce(ctx, &a.request, !a.autoRenew && !a.releases)
@@ -111,7 +113,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request, fixed bool) (lock *gra
 		if r.tries > 1 { // a busy server may have refused this try, yet still hold an earlier one
 			p.withdraw(r, nil)
 		}
-		return nil, false, withUnknownOutcome(ErrBusy, got.unknown)
+		return nil, false, withUnknownOutcome(cmp.Or(got.from.checkMaxLease(r), ErrBusy), got.unknown)
 	case got.op == proto.ReplyTimedOut:
 		// If the protocol could not express the caller's whole wait, queue again for the rest.
 		// But an older server also denies a key by timing out at once, and asking again would spin.

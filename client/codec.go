@@ -37,7 +37,8 @@ type request struct {
 	limit         uint16        // the most holders; 0 means any number
 	tries         uint16        // how often it has been sent with this id as an extended request
 	note          []byte
-	releasesLater bool // the grant is of no use unless the server accepts OpReleaseLater
+	atLeast       time.Duration // see WithAtLeast
+	releasesLater bool          // the grant is of no use unless the server accepts OpReleaseLater
 }
 
 // hasEffect reports whether it matters that a try of r may have reached a server.
@@ -61,6 +62,8 @@ type codec interface {
 	features() *features
 	// salt sets the connection's request numbers apart from those of all others. See conn.newNumber.
 	salt() uint64
+	// maxLease is the limit on leases that the server has announced, or 0.
+	maxLease() time.Duration
 	// append adds the frame of a call to b, and returns what its answer will echo.
 	append(b []byte, cl *call) ([]byte, replyKey)
 	// parse reads the first frame of b. It returns 0, true if that is incomplete.

@@ -15,12 +15,15 @@ var (
 	ErrTimeout = errors.New("the key is held")
 	// ErrBusy means that a quota or the server's limit on keys, waiters or requests is reached.
 	ErrBusy = errors.New("server limit reached (on keys, waiters or requests), or a quota")
+	// ErrLeaseTooLong means that a lease or a delay is above the server's --max-lease. See MaxLeaseError.
+	ErrLeaseTooLong = errors.New("longer than the server's limit on leases")
 	// ErrNotHeld means that the key is not held with this token: the lease has expired
 	// or the lock was released.
 	ErrNotHeld = errors.New("lock not held with this token")
 	// ErrLost means that the lock is no longer guaranteed to be held. Do, Hold, Elect and
 	// Lock.Err add the cause. That matches ErrNotHeld if a server said that the lock is gone, and
 	// ErrUnavailable, ErrAuth or ErrClosed if the lease ran out because renewals failed.
+	// If a server refused to renew so long a lease, it matches ErrLeaseTooLong besides ErrNotHeld.
 	// It matches none of them if the process was paused and missed its renewal.
 	// With WithStopBefore, it also means that the work was stopped because the lease was about to.
 	ErrLost = errors.New("lock lost")

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -169,9 +170,11 @@ func (l *grant) endLocked(how ending) {
 	l.renewal.late.drop()
 }
 
-// notHeld records that a server no longer knows the lock. The caller holds mu.
-func (l *grant) notHeld() {
+// notHeld records that a server has answered a renewal with "not held". tooLong is set if the renewal was above the
+// server's limit. The lock ends then too, because that answer hides whether it still exists. The caller holds mu.
+func (l *grant) notHeld(tooLong error) {
 	if l.letGoOfConnection(); l.ending == notEnded {
+		l.failure = cmp.Or(tooLong, l.failure)
 		l.endLocked(forgotten)
 	}
 }
@@ -227,6 +230,8 @@ func (l *grant) whyEndedLocked() error {
 		return fmt.Errorf("%w: it has been detached", ErrLost)
 	case l.ending == givenUp:
 		return fmt.Errorf("%w: it has been released", ErrLost)
+	case l.ending == forgotten && errors.Is(l.failure, ErrLeaseTooLong):
+		return fmt.Errorf("%w: its renewal was refused, because %w (%w)", ErrLost, l.failure, ErrNotHeld)
 	case l.ending == forgotten:
 		return fmt.Errorf("%w: the server no longer knows it (%w)", ErrLost, ErrNotHeld)
 	case l.failure != nil:

@@ -235,7 +235,11 @@ func (l *Lock) Keep(ctx context.Context) error {
 		}
 	default:
 		l.advance() // if the deadline has passed, that is the cause
-		l.notHeld()
+		tooLong := got.from.checkMaxLease(&r)
+		l.notHeld(tooLong)
+		if tooLong != nil {
+			return l.whyEndedLocked()
+		}
 	}
 	return ErrLost
 }
@@ -270,7 +274,9 @@ func (l *Lock) Release(ctx context.Context) error {
 // this Client the lock ends at once, and a deferred Release does not undo the delay.
 // A delay of 0 frees the key at once, even under WithAtLeast.
 //
-// If the server is too old for this, the error is ErrUnsupported and the lock is unchanged.
+// If the server is too old for this, the error is ErrUnsupported and the lock is unchanged. A delay
+// above its --max-lease gives ErrLeaseTooLong. The lock is then unchanged too, unless the Client has
+// reconnected since the grant: in that case it has ended, and the key is free when its lease is over.
 func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	r, err := releaseLater(l.keys, l.token, delay)
 	if err == nil && !l.grantedOn.features.detailed && !l.isDetached() { // the server may have been upgraded since
@@ -278,6 +284,9 @@ func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 			err = l.pool.require(ctx, r)
 			l.pool.client.calls.Done()
 		}
+	}
+	if err == nil && !isClosed(l.grantedOn.ended) && !l.isDetached() { // after a restart, the limit may be another
+		err = l.grantedOn.checkMaxLease(&r)
 	}
 	if err != nil {
 		return err
@@ -338,7 +347,7 @@ func (l *grant) sendRelease(ctx context.Context, r *request, wasValid bool) erro
 	// "Not held" is then a success, unless a delay is wanted and the earlier one had none.
 	repeated := earlier != nil && earlier.wasValid && (r.op == proto.OpRelease || r.op == earlier.request.op)
 	err := l.pool.release(ctx, r)
-	if err != nil && !errors.Is(err, ErrNotHeld) {
+	if err != nil && !errors.Is(err, ErrNotHeld) && !errors.Is(err, ErrLeaseTooLong) {
 		l.releaseInBackground(*r, wasValid || repeated)
 		return err
 	}
@@ -347,6 +356,7 @@ func (l *grant) sendRelease(ctx context.Context, r *request, wasValid bool) erro
 		l.chore.CompareAndSwap(earlier, nil)
 	}
 	switch {
+	case errors.Is(err, ErrLeaseTooLong):
 	case err == nil, repeated, wasValid && errors.Is(err, ErrUnknownOutcome):
 		return nil
 	case wasValid:

@@ -16,9 +16,8 @@ type AcquireOption func(*acquireOptions)
 
 type acquireOptions struct {
 	request
-	once       bool          // try once; request.timeout is 0 until WithWait sets it
-	atLeast    time.Duration // see WithAtLeast
-	releases   bool          // the call releases the lock by itself, as Do does
+	once       bool // try once; request.timeout is 0 until WithWait sets it
+	releases   bool // the call releases the lock by itself, as Do does
 	autoRenew  bool
 	stopBefore time.Duration
 	// outwaitsBusy makes ErrBusy a reason to try again, for as long as the wait lasts.
@@ -55,6 +54,7 @@ func TryOnce() AcquireOption {
 // If the program dies during the work, or the release reaches no server, the key is free after
 // one lease. So choose a lease that is no shorter than d. The second case is logged as a warning.
 // With a server before release 1.2.0, the call fails with ErrUnsupported before it acquires.
+// If d is above the server's --max-lease, it fails with ErrLeaseTooLong.
 func WithAtLeast(d time.Duration) AcquireOption {
 	return func(a *acquireOptions) {
 		switch a.atLeast = d; {
@@ -116,7 +116,8 @@ func (a *acquireOptions) apply(names []string, options []AcquireOption) error {
 
 // WithLease sets the time after which the lock expires unless it is renewed, from
 // MinLease to MaxLease, rounded up to a millisecond. The server counts it from the
-// grant. The default is DefaultLease.
+// grant. The default is DefaultLease. A lease above the server's --max-lease, even the default,
+// is never shortened: the acquire fails with ErrLeaseTooLong.
 func WithLease(d time.Duration) AcquireOption {
 	return func(a *acquireOptions) {
 		a.lease = roundUp(d, time.Millisecond)

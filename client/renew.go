@@ -154,7 +154,7 @@ func (l *grant) renewalEnded(cl *call) {
 	}
 	switch {
 	case cl.err == nil && cl.answer.op == proto.ReplyNotHeld:
-		l.notHeld()
+		l.notHeld(cl.answer.from.checkMaxLease(&cl.request))
 	case l.ending != notEnded:
 	case cl.err != nil:
 		l.renewalFailed(cl.err)

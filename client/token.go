@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -76,7 +77,7 @@ func (p *pool) noteGone(r *request) {
 func (p *pool) release(ctx context.Context, r *request) error {
 	got, err := p.ask(ctx, r)
 	if err == nil && got.op == proto.ReplyNotHeld {
-		return withUnknownOutcome(ErrNotHeld, got.unknown)
+		return withUnknownOutcome(cmp.Or(got.from.checkMaxLease(r), ErrNotHeld), got.unknown)
 	}
 	return err
 }
@@ -84,7 +85,7 @@ func (p *pool) release(ctx context.Context, r *request) error {
 // Keep renews the lease of the lock on key that was granted with token, to this or
 // any other Client, so that it expires no earlier than lease from now. For a Set,
 // key is the first of its Keys. Keep does not postpone Lost of a Lock; use Lock.Keep
-// for that. The errors are those of Release, and ErrUnsupported.
+// for that. The errors are those of Release, ErrUnsupported and ErrLeaseTooLong.
 func (c *Client) Keep(ctx context.Context, key string, token uint64, lease time.Duration) error {
 	return c.KeepSet(ctx, []string{key}, token, lease)
 }
@@ -98,6 +99,9 @@ func (c *Client) KeepSet(ctx context.Context, keys []string, token uint64, lease
 	r := request{op: proto.OpKeep, keys: keys[:1], id: token, lease: roundUp(lease, time.Millisecond)}
 	got, err := c.main.ask(ctx, &r)
 	if err == nil && got.op == proto.ReplyNotHeld {
+		if err := got.from.checkMaxLease(&r); err != nil {
+			return err
+		}
 		c.main.noteGone(&r)
 		return ErrNotHeld
 	}

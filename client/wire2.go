@@ -13,7 +13,8 @@ import (
 type wire2Codec struct {
 	offered   *features
 	nonceHash uint64
-	keys      []byte // a buffer for append
+	limit     time.Duration // see codec.maxLease
+	keys      []byte        // a buffer for append
 }
 
 var (
@@ -44,7 +45,8 @@ func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool) (co
 	}
 	hash := fnv.New64a()
 	_, _ = hash.Write(challenge.Nonce) // it never fails
-	return &wire2Codec{offered: featuresOf(challenge), nonceHash: hash.Sum64()}, nil
+	limit := time.Duration(challenge.MaxLeaseMillis()) * time.Millisecond
+	return &wire2Codec{offered: featuresOf(challenge), nonceHash: hash.Sum64(), limit: limit}, nil
 }
 
 func featuresOf(ch *proto.Challenge) *features {
@@ -62,6 +64,8 @@ func featuresOf(ch *proto.Challenge) *features {
 func (c *wire2Codec) features() *features { return c.offered }
 
 func (c *wire2Codec) salt() uint64 { return c.nonceHash }
+
+func (c *wire2Codec) maxLease() time.Duration { return c.limit }
 
 func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	r := &cl.request
@@ -94,7 +98,7 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 		c.keys = append(append(c.keys, ' '), further...)
 	}
 	acquire := proto.Request{
-		WaitMillis: uint32(min(r.wait.Milliseconds(), proto.WaitForever)), LeaseMillis: uint32(r.lease.Milliseconds()),
+		WaitMillis: uint32(min(r.wait.Milliseconds(), proto.WaitForever)), LeaseMillis: c.leaseMillisOf(r),
 		Owner: r.id, Limit: r.limit, Try: r.tries, Keys: c.keys, Note: r.note,
 	}
 	if explains(c.offered, r) {

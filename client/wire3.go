@@ -77,6 +77,8 @@ func (*wire3Codec) features() *features { return &wire3Features }
 // salt is of no use here: wire 3 sends the number of the call, which means nothing beyond its connection.
 func (*wire3Codec) salt() uint64 { return 0 }
 
+func (*wire3Codec) maxLease() time.Duration { return 0 }
+
 func (c *wire3Codec) negotiate(nc net.Conn, addr string, secret []byte, _ bool) (codec, error) {
 	return c, HandshakeWire3(nc, secret, &c.fingerprint, func(h *wire3.Hello) error { return c.expected(h, addr) })
 }

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,5 +114,27 @@ func TestTheWaitingPeriodIsTheLongerOfGrantAfterAndMaxLease(t *testing.T) {
 		if left := s.status().GrantsInS; left < 3000 || left > 3600 {
 			t.Errorf("with %v it waits for %v s", flags, left)
 		}
+	}
+}
+
+func TestHTTPCallsNameTheLimit(t *testing.T) {
+	s := startLimited(t, 20*time.Second)
+	held := "?key=k&token=" + s.lockCall(http.StatusOK, "/acquire?key=k&lease=20").Token
+	for _, path := range []string{
+		"/acquire?key=free", "/acquire?key=k&wait=1m&lease=20.001", "/acquire?key=free&shared=true&lease=1h",
+		"/renew" + held, "/renew" + held + "&lease=21", "/release" + held + "&after=21",
+	} {
+		text := s.lockCall(http.StatusBadRequest, path).text
+		for _, want := range []string{`"error":"lease_too_long"`, `"max_lease_s":20`, "limit of 20s (--max-lease)"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: %s lacks %s", path, text, want)
+			}
+		}
+	}
+	s.wantLongestLease(20 * time.Second)
+	s.lockCall(http.StatusOK, "/renew"+held+"&lease=20")
+	s.lockCall(http.StatusOK, "/release"+held+"&after=20")
+	if got := s.status().MaxLeaseS; got != 20 {
+		t.Errorf("the status has a limit of %v s", got)
 	}
 }

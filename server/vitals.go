@@ -13,7 +13,7 @@ import (
 // describe adds to a status what package checkup judges, and the node does not know.
 func (s *Server) describe(status *api.Status) {
 	c, v := &s.cfg, status.Vitals
-	status.Settings = c.sharedSettings()
+	status.Settings, status.MaxLeaseS = c.sharedSettings(), c.MaxLease.Seconds()
 	v.ElectionTimeoutS = c.ElectionTimeout.Seconds()
 	v.Certificates, v.Outdated = c.Credentials.certificates(), c.Credentials.outdated()
 	v.Limits = []api.Limit{

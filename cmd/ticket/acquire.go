@@ -25,7 +25,7 @@ type grant struct {
 // Run prints the token of a lock that outlives this program.
 func (f *acquireFlags) Run(g *globals, out *output) error {
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getppid(), ""))) // the calling script is the holder
-	c, lock, err := f.lock(g, out, f.Key, catchSignals())
+	c, lock, err := f.lock(context.Background(), g, out, f.Key, catchSignals())
 	if err != nil {
 		return err
 	}
@@ -39,12 +39,14 @@ func (f *acquireFlags) Run(g *globals, out *output) error {
 
 // lock connects and waits for the key, or for a signal. Without an error the
 // caller closes the Client.
-func (f *lockFlags) lock(g *globals, out *output, keys keyList, signals <-chan os.Signal) (*client.Client, *client.Lock, error) {
+func (f *lockFlags) lock(
+	ctx context.Context, g *globals, out *output, keys keyList, signals <-chan os.Signal,
+) (*client.Client, *client.Lock, error) {
 	watched := out.hasAudience()
 	if watched {
 		out.showSplit(keys)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(ctx)
 	came := make(chan os.Signal, 1)
 	go func() {
 		defer close(came)
@@ -192,6 +194,8 @@ func notDone(keys keyList, verb string, err error) error {
 		return err
 	case errors.Is(err, client.ErrNotHeld):
 		code = exitNo
+	case errors.Is(err, client.ErrLeaseTooLong) && verb != "acquired": // a server has answered, and the lock is unchanged
+		code = exitUsage
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}

@@ -82,6 +82,7 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 	now := time.Now()
 	e.Findings = append(slices.Concat(findSplitBrain(first, e.answers), checkup.Examine(now, views...), checkup.TrustedCAs(now, trusted, views)), e.Findings...)
 	e.checkLongestQueue(mostInformed(e.patients))
+	e.checkLongestLease(mostInformed(e.patients), checkup.LowestMaxLease(views))
 	e.compareCredentials()
 	// A healthy cluster can have a note, so those are left to "ticket status".
 	e.Findings = slices.DeleteFunc(append([]api.Finding{}, e.Findings...), func(f api.Finding) bool { return f.Severity == api.Note })
@@ -345,5 +346,19 @@ func (e *examination) checkLongestQueue(s *serverStatus) {
 	for _, lock := range longest {
 		limit.Used = uint64(lock.Waiters)
 		e.Findings = append(e.Findings, checkup.Limit(&s.Status, limit)...)
+	}
+}
+
+// checkLongestLease looks for a lease that began before the limit did, or under a leader without it.
+func (e *examination) checkLongestLease(s *serverStatus, maxLeaseS float64) {
+	if maxLeaseS == 0 {
+		return
+	}
+	var longest []api.Lock
+	if err := e.get(s.server, "/locks", url.Values{"sort": {"-remaining"}, "limit": {"1"}}, &longest); err != nil {
+		e.skip("the leases were not compared with --max-lease: %v", err)
+	}
+	for _, lock := range longest {
+		e.Findings = append(e.Findings, checkup.LongestLease(lock, maxLeaseS)...)
 	}
 }

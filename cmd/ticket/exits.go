@@ -29,7 +29,7 @@ var exits = []struct {
 }{
 	{0, "Success; for run, the command exited with 0"},
 	{exitNo, "renew, release: the lock is not held with that token. Other commands: the server refused the request or could not be reached"},
-	{exitUsage, "Invalid usage"},
+	{exitUsage, "Invalid usage. renew, release: also a time above the server's --max-lease"},
 	{exitFound, "doctor: it has found a problem"},
 	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason (but see run -E). renew, release: no server answered"},
 	{exitLost, "run: the lock was lost or about to expire while the command ran"},

@@ -63,7 +63,7 @@ type globals struct {
 type lockFlags struct {
 	Wait     waitTime  `short:"w" default:"30s" placeholder:"DURATION" help:"Maximum time to wait for the lock: a duration such as 90 (seconds), 500ms or 5m, or forever; 0 tries once (default ${default})."`
 	Nonblock bool      `short:"n" env:"-" help:"Try once, whatever --wait says."`
-	Lease    leaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration; the lock expires unless renewed (default ${default}, 50ms to 49 days)."`
+	Lease    leaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration; the lock expires unless renewed (default ${default}, 50ms to 49 days or the server's --max-lease)."`
 	// TICKET_LIMIT belongs to ticket locks, and must not turn locks into semaphores.
 	Limit  *int    `env:"TICKET_HOLDER_LIMIT" placeholder:"N" help:"Let up to N hold the key at once, as a semaphore (default 1, at most 65535)."`
 	Shared bool    `help:"Take a read lock, which any number can hold together. Without this flag it is the write lock."`
@@ -100,7 +100,7 @@ Examples:
 type renewFlags struct {
 	Key   keyList   `arg:"" help:"Key or keys given to acquire."`
 	Token uint64    `arg:"" help:"Token printed by acquire."`
-	Lease leaseTime `default:"30s" placeholder:"DURATION" help:"New lease, counted from now (default ${default}, 50ms to 49 days)."`
+	Lease leaseTime `default:"30s" placeholder:"DURATION" help:"New lease, counted from now (default ${default}, 50ms to 49 days or the server's --max-lease)."`
 }
 
 // Help is printed below the flags.
@@ -115,7 +115,7 @@ Examples:
 type releaseFlags struct {
 	Key   keyList  `arg:"" help:"Key or keys given to acquire."`
 	Token uint64   `arg:"" help:"Token printed by acquire."`
-	After duration `default:"0s" env:"-" placeholder:"DURATION" help:"Keep the key taken for this long, whatever is left of the lease. ticket does not wait (default ${default}, at most 49 days)."`
+	After duration `default:"0s" env:"-" placeholder:"DURATION" help:"Keep the key taken for this long, whatever is left of the lease. ticket does not wait (default ${default}, at most 49 days or the server's --max-lease)."`
 }
 
 // Validate is called by the parser.

@@ -57,6 +57,8 @@ func diagnose(err error) (reason, advice string) {
 		return reasonRefused, "pass the server's secret with --auth-token-file, or none if it has none"
 	case errors.Is(err, client.ErrDenied):
 		return reasonRefused, "check the write prefixes of this secret in the server's --rights-file"
+	case errors.Is(err, client.ErrLeaseTooLong):
+		return reasonRefused, "give a shorter --lease, --at-least or --after"
 	case errors.Is(err, client.ErrProtocol):
 		return reasonRefused, "check the port in --addr, and whether it needs --tls"
 	case response.TakesClientSecrets:

@@ -24,7 +24,7 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	signals := catchSignals()
 	out.quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))
-	c, lock, err := f.lock(g, out, f.Key, signals)
+	c, lock, err := f.lock(caller.AtLeast(context.Background(), time.Duration(f.AtLeast)), g, out, f.Key, signals)
 	if err != nil {
 		restoreSignals(signals)
 		return f.onConflict(err)
@@ -166,6 +166,10 @@ func (h *holder) releaseLater(until time.Duration) {
 	// Our clock may be slow, and the server's fast.
 	drift := time.Duration(h.flags.AtLeast) / 1e6 * 2 * client.DriftPPM
 	err := h.lock.ReleaseAfter(context.Background(), max(until+drift-guard.Now(), 0))
+	if tooLong, ok := errors.AsType[*client.MaxLeaseError](err); ok && h.lock.Err() == nil {
+		// The acquire has checked --at-least, so only the allowance for drift is too much.
+		err = h.lock.ReleaseAfter(context.Background(), tooLong.MaxLease)
+	}
 	switch {
 	case errors.Is(err, client.ErrUnsupported), h.lock.Err() == nil:
 		// The second: an older server granted the lock, and has not said whether it was upgraded since.

@@ -59,6 +59,8 @@ type Status struct {
 	Change *Change `json:"change"`
 	// GrantsInS is what is left of the waiting period after a recovery, in which nothing is granted.
 	GrantsInS float64 `json:"grants_in_s"`
+	// MaxLeaseS is this node's --max-lease, or 0 if it has none.
+	MaxLeaseS float64 `json:"max_lease_s"`
 	// Redirected are the hosts that this node keeps sending to the leader, most often first.
 	Redirected []Redirected `json:"redirected"`
 	Rules      Rules        `json:"rules"`

@@ -45,3 +45,17 @@ func AsHolder(ctx context.Context) context.Context { return context.WithValue(ct
 
 // IsHolder reports whether ctx descends from AsHolder.
 func IsHolder(ctx context.Context) bool { return ctx.Value(holderKey{}) != nil }
+
+type atLeastKey struct{}
+
+// AtLeast tells an acquire that its caller means to keep the key for d. The acquire then fails if d is
+// above the server's limit on leases, as with client.WithAtLeast.
+func AtLeast(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, atLeastKey{}, d)
+}
+
+// KeepsAtLeast returns the d of AtLeast, or 0.
+func KeepsAtLeast(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(atLeastKey{}).(time.Duration)
+	return d
+}

@@ -35,13 +35,14 @@ const (
 	FileOutdated    = "file_outdated"
 	NearLimit       = "limit"
 	NearQuota       = "quota"
+	LeaseTooLong    = "lease_too_long"
 	Redirects       = "redirects"
 )
 
 // Examine returns the findings in the statuses of some members of one cluster, worst first. The
 // cluster's health is judged by the first status, and the others add what only they know.
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
-	found := slices.Concat(health(views), addresses(views), roundTrips(views), slowLeader(views), settings(views), certificates(now, views))
+	found := slices.Concat(health(views), addresses(views), roundTrips(views), slowLeader(views), settings(views), maxLeases(views), certificates(now, views))
 	for _, s := range views {
 		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {

@@ -27,6 +27,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ticketing/internal/api"
 	"ticketing/internal/sleep"
 	"ticketing/server"
@@ -56,6 +58,26 @@ func Start(t testing.TB) *Servers {
 	cfg := config()
 	cfg.Memory = true
 	cfg.Addresses = server.Addresses{Listen: anyPort, HTTP: anyPort}
+	return start(t, cfg)
+}
+
+// StartWithMaxLease is Start for a server with --max-lease, which shows whether an application's leases
+// fit that limit. Unlike a new ticketd with that flag, it grants locks at once.
+func StartWithMaxLease(t testing.TB, maxLease time.Duration) *Servers {
+	t.Helper()
+	cfg := config()
+	cfg.FS, cfg.DataDir = vfs.NewMem(), "/store"
+	cfg.Addresses = server.Addresses{Listen: anyPort, HTTP: anyPort}
+	first := start(t, cfg) // a store that has been used has no waiting period
+	if err := first.stop(); err != nil {
+		t.Fatalf("servertest: prepare a store: %v", err)
+	}
+	cfg.MaxLease = maxLease
+	return start(t, cfg)
+}
+
+func start(t testing.TB, cfg server.Config) *Servers {
+	t.Helper()
 	s := new(Servers)
 	if err := s.add(cfg); err != nil {
 		t.Fatalf("servertest: start a server: %v", err)

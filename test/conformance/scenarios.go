@@ -53,6 +53,7 @@ var features = []group{
 	{"Shared", sharedLocks},
 	{"Key sets", keySets},
 	{"Release later", releasingLater},
+	{limitOnLeases, limitedLeases},
 	{"Environment", environment},
 	{"Secrets folder", secretsFolder},
 	{"TLS", certificates},
@@ -131,7 +132,7 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
-	case slices.Contains(s.needs, canThrottle):
+	case slices.Contains(s.needs, canThrottle), s.group == limitOnLeases:
 		return 3
 	case s.isOf(everydayCalls), slices.Contains(s.needs, canExit), slices.Contains(s.needs, hasDefaultLog):
 		return 2

@@ -45,6 +45,7 @@ type errorKind struct {
 
 var (
 	badRequest       = errorKind{http.StatusBadRequest, "bad_request"}
+	leaseTooLong     = errorKind{http.StatusBadRequest, "lease_too_long"}
 	unauthorized     = errorKind{http.StatusUnauthorized, "unauthorized"}
 	forbidden        = errorKind{http.StatusForbidden, "forbidden"}
 	methodNotAllowed = errorKind{http.StatusMethodNotAllowed, "bad_request"}
@@ -63,7 +64,8 @@ type callError struct {
 	Message string `json:"message"`
 	Key     string `json:"key,omitempty"` // with status 409
 	*holder
-	Warning string `json:"warning,omitempty"`
+	Warning   string  `json:"warning,omitempty"`
+	MaxLeaseS float64 `json:"max_lease_s,omitempty"` // with lease_too_long
 
 	AbandonedTokens []string `json:"abandoned_tokens,omitzero"`
 }
@@ -75,6 +77,9 @@ func (k errorKind) errorf(format string, args ...any) *callError {
 }
 
 func asCallError(err error) *callError {
+	if tooLong, ok := errors.AsType[*client.MaxLeaseError](err); ok {
+		return &callError{errorKind: leaseTooLong, Message: tooLong.Error(), MaxLeaseS: seconds(tooLong.MaxLease)}
+	}
 	switch e, ok := errors.AsType[*callError](err); {
 	case ok:
 		return e

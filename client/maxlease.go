@@ -1,0 +1,56 @@
+package client
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// A server announces its limit on leases in the handshake, and refuses a longer request as "busy" or "not held".
+// The client does not refuse such a request by itself, because members may have different limits, and only the
+// leader's counts. It uses the limit to explain the refusal, which only a leader gives.
+
+// MaxLeaseError says that a lease, the delay of a release or the time of WithAtLeast is longer than the
+// server's --max-lease. The request has had no effect. It matches ErrLeaseTooLong.
+//
+// Wire 3 does not announce the limit, so the error is ErrBusy there.
+type MaxLeaseError struct {
+	Asked    time.Duration
+	MaxLease time.Duration // the server's limit
+
+	what string
+}
+
+// Error names what was asked for, and the limit.
+func (e *MaxLeaseError) Error() string {
+	what := cmp.Or(e.what, "the lease of")
+	return fmt.Sprintf("%s %v is longer than the server's limit of %v (--max-lease)", what, e.Asked, e.MaxLease)
+}
+
+// Unwrap returns ErrLeaseTooLong.
+func (*MaxLeaseError) Unwrap() error { return ErrLeaseTooLong }
+
+// checkMaxLease returns a *MaxLeaseError if r asks for more than the server of c allows.
+func (c *conn) checkMaxLease(r *request) error {
+	switch limit := c.codec.maxLease(); {
+	case limit == 0:
+	case r.lease > limit && r.lease == DefaultLease:
+		return &MaxLeaseError{r.lease, limit, "the default lease of"}
+	case r.lease > limit:
+		return &MaxLeaseError{Asked: r.lease, MaxLease: limit}
+	case r.delay > limit:
+		return &MaxLeaseError{r.delay, limit, "the delay of"}
+	case r.atLeast > limit:
+		return &MaxLeaseError{r.atLeast, limit, "keeping the key for at least"}
+	}
+	return nil
+}
+
+// leaseMillisOf returns the lease to send for the acquire r. If the time of WithAtLeast is above the limit, it asks
+// for that time instead. The leader then refuses the acquire, where it would otherwise refuse the release after the work.
+func (c *wire2Codec) leaseMillisOf(r *request) uint32 {
+	if c.limit != 0 && r.atLeast > c.limit {
+		return uint32(roundUp(min(r.atLeast, MaxLease), time.Millisecond).Milliseconds())
+	}
+	return uint32(r.lease.Milliseconds())
+}

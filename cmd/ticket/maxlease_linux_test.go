@@ -1,0 +1,96 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/server"
+	"ticketing/server/servertest"
+	"ticketing/test/cluster"
+	"ticketing/test/require"
+)
+
+func TestCommandsNameTheLimitOnLeases(t *testing.T) {
+	t.Parallel()
+	limited := servertest.StartWithMaxLease(t, time.Hour)
+	s := sceneAround(t, &cluster.Server{Addr: limited.Addrs()[0], HTTP: limited.HTTPAddrs()[0]})
+	token, _ := wantCode(t, s.command("ticket acquire held --lease 1h"), 0)
+	held := "held " + strings.TrimSpace(token)
+	for line, code := range map[string]int{
+		"acquire k --lease 61m":                            exitNotAcquired,
+		"acquire 'a b' --lease 61m -n":                     exitNotAcquired,
+		"run held --lease 61m -E 0 -q -- true":             exitNotAcquired,
+		"run k --at-least 61m -- true":                     exitNotAcquired,
+		"run held --at-least 61m --no-linger -E 0 -- true": exitNotAcquired,
+		"renew " + held + " --lease 61m":                   exitUsage,
+		"release " + held + " --after 61m":                 exitUsage,
+	} {
+		if _, stderr := wantCode(t, s.command("ticket "+line), code); !strings.Contains(stderr, "limit of 1h0m0s (--max-lease)") {
+			t.Errorf("%s printed %q", line, stderr)
+		}
+	}
+	wantCode(t, s.command("ticket release "+held), 0)
+	s.wantEnd(s.start("ticket run k --at-least 1h --no-linger -- true"), "exit status 0")
+	s.wantDone(3600)
+}
+
+// limitLeases restarts members with --max-lease, one at a time.
+func (s *stage) limitLeases(limit time.Duration, nodes ...int) {
+	for _, node := range nodes {
+		s.awaitFormed()
+		s.restart(node, func(cfg *server.Config) { cfg.MaxLease = limit })
+	}
+	s.awaitFormed()
+}
+
+func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
+	t.Parallel()
+	s := stageCluster(t, unchanged)
+	lead := func(node string) {
+		if code, _, stderr := s.ticket("member", "lead", node); code != 0 {
+			t.Fatal(stderr)
+		}
+	}
+	var addrs []string
+	for _, member := range s.servers {
+		addrs = append(addrs, member.Addresses().Listen)
+	}
+	s.flags = append(s.flags, "--addr", strings.Join(addrs, ","))
+	// Both the client and the HTTP call go to node 1 first.
+	acquire := func(key string, wantCode, wantStatus int, wantText string) {
+		t.Helper()
+		if code, _, stderr := s.ticket("acquire", key, "--lease", "2h"); code != wantCode {
+			t.Errorf("%s: exit code %d, %s", key, code, stderr)
+		}
+		response := require.Value(http.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
+		defer response.Body.Close()
+		if body := string(require.Value(io.ReadAll(response.Body))); response.StatusCode != wantStatus || !strings.Contains(body, wantText) {
+			t.Errorf("%s: over HTTP: %s, %s", key, response.Status, body)
+		}
+	}
+
+	s.limitLeases(time.Minute, 1)
+	lead("2")
+	acquire("old", 0, http.StatusOK, "token")
+	const tooLong = "lease_too_long: A lease has …more than --max-lease "
+	s.awaitFindings("settings_differ: …--max-lease: 1m0s on node 1; not set on nodes 2 and 3", tooLong+"1m0s")
+
+	s.limitLeases(time.Hour, 2, 3)
+	s.limitLeases(3*time.Hour, 1)
+	lead("2")
+	acquire("new", exitNotAcquired, http.StatusBadRequest, `"max_lease_s":3600`)
+	s.awaitFindings("settings_differ: …--max-lease: 3h0m0s on node 1; 1h0m0s on nodes 2 and 3", tooLong+"1h0m0s")
+
+	s.limitLeases(time.Hour, 1)
+	s.awaitFindings(tooLong + "1h0m0s")
+	for _, args := range [][]string{{"force-release", "old"}, {"force-release", "old/http"}, {"acquire", "longest", "--lease", "1h"}} {
+		if code, _, stderr := s.ticket(args...); code != 0 {
+			t.Fatal(stderr)
+		}
+	}
+	s.wantSilence("all leases are within the limit")
+}

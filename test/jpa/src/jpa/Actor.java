@@ -108,12 +108,14 @@ final class Actor {
     }
 
     private void actAsRival(Step call) {
+        Map<Cell, Long> before = run.ledger.sums();
         try {
             perform(List.of(call));
         } catch (RuntimeException e) {
             run.rivalFailed(e);
             return;
         }
+        run.ledger.rivalChangedSums(before);
         variables.forEach((key, wallet) -> { // a rival has one variable
             run.ledger.rivalCommitted(key);
             if (!run.ledger.exists(key)) {
@@ -225,16 +227,24 @@ final class Actor {
     void add(Cell cell, boolean isKept, long amount) {
         use(cell.key(), wallet -> {
             referee.changed(cell, amount, 0);
-            (isKept ? kept.get(cell) : wallet.amounts(cell.part())).add(amount);
+            toChange(wallet, cell, isKept).add(amount);
         });
     }
 
     void remove(Cell cell, boolean isKept, long sum) {
         use(cell.key(), wallet -> {
-            Amounts amounts = isKept ? kept.get(cell) : wallet.amounts(cell.part());
+            Amounts amounts = toChange(wallet, cell, isKept);
             referee.changed(cell, 0, amounts.sum() & sum);
             amounts.remove(sum);
         });
+    }
+
+    private Amounts toChange(Wallet wallet, Cell cell, boolean isKept) {
+        if (!isKept) {
+            return wallet.amounts(cell.part());
+        }
+        referee.changesKeptObject(cell);
+        return kept.get(cell);
     }
 
     void checkVersion(Key key) {

@@ -245,9 +245,9 @@ final class Generator {
         }
     }
 
-    /** Hibernate 7.4 drops changes to the embeddable of an entity that it has loaded for update, also without the fence. */
+    /** Hibernate 7.4 drops changes inside the embeddables and converted values of an entity loaded for update, also without the fence. */
     private boolean mayLockRow(Key key) {
-        return isFenced(key) && !parts.contains(Part.ADDRESS);
+        return isFenced(key) && !parts.contains(Part.ADDRESS) && !parts.contains(Part.SETTINGS);
     }
 
     /** Adds any step that can stand in a transaction, or none if the one that it draws does not fit. */

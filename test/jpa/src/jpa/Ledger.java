@@ -2,8 +2,10 @@ package jpa;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import jpa.Key.Cell;
 import wallets.Part;
 
@@ -16,6 +18,7 @@ final class Ledger {
     private final Map<Cell, Long> sums = new HashMap<>();
     private final Map<Key, Integer> lastRivalCommit = new HashMap<>();
     private final Map<Key, Long> rivalsVersion = new HashMap<>();
+    private final Set<Cell> changedByRivals = new HashSet<>();
     private int rivalCommits;
 
     Ledger(List<Key> wallets) {
@@ -50,6 +53,14 @@ final class Ledger {
     void rivalCommitted(Key key) {
         rivalCommits++;
         lastRivalCommit.put(key, rivalCommits);
+    }
+
+    void rivalChangedSums(Map<Cell, Long> before) {
+        before.keySet().stream().filter(cell -> !before.get(cell).equals(sums.get(cell))).forEach(changedByRivals::add);
+    }
+
+    boolean wasChangedByRival(Cell cell) {
+        return changedByRivals.contains(cell);
     }
 
     void rivalLeftVersion(Key key, long version) {

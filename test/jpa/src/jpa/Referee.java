@@ -116,6 +116,13 @@ final class Referee {
         noteBasis(cell.key(), cell.part().changesVersion());
     }
 
+    /** Any refresh replaces a converted object. Release 1.3.0 dropped the change to the old one, which is right only by chance. */
+    void changesKeptObject(Cell cell) {
+        if (cell.part() == Part.SETTINGS && ledger.wasChangedByRival(cell)) {
+            transaction.excuses.add("the program changed a kept converted object, " + cell + ", after a rival had changed that value");
+        }
+    }
+
     void checkedVersion(Key key) {
         transaction.versionChecked.add(key);
         noteBasis(key, true);

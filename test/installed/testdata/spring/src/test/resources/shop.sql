@@ -15,6 +15,8 @@ CREATE TABLE IF NOT EXISTS stock (aisle bigint, board varchar(20), amount bigint
 CREATE TABLE IF NOT EXISTS delivery (aisle bigint, board varchar(20), version bigint, amount bigint, PRIMARY KEY (aisle, board));
 CREATE TABLE IF NOT EXISTS payment (id bigint PRIMARY KEY, amount bigint);
 CREATE TABLE IF NOT EXISTS card (id bigint PRIMARY KEY, holder varchar(20));
+CREATE TABLE IF NOT EXISTS invoice (id bigint PRIMARY KEY, version bigint, amount bigint, deposit_id bigint);
+CREATE TABLE IF NOT EXISTS invoice_payment (invoice_id bigint, payment_id bigint);
 CREATE TABLE IF NOT EXISTS member (name char(5) PRIMARY KEY, amount bigint);
 CREATE TABLE IF NOT EXISTS member_badge (member_name char(5), badge varchar(20));
 CREATE TABLE IF NOT EXISTS rate (id bigint PRIMARY KEY, amount bigint);
@@ -36,6 +38,8 @@ DELETE FROM stock; INSERT INTO stock VALUES (1, 'a', 10);
 DELETE FROM delivery; INSERT INTO delivery VALUES (1, 'a', 0, 10);
 DELETE FROM payment; INSERT INTO payment VALUES (1, 10);
 DELETE FROM card; INSERT INTO card VALUES (1, 'old');
+DELETE FROM invoice; INSERT INTO invoice VALUES (1, 0, 10, 1);
+DELETE FROM invoice_payment; INSERT INTO invoice_payment VALUES (1, 1);
 DELETE FROM member; INSERT INTO member VALUES ('alice', 10);
 DELETE FROM member_badge;
 DELETE FROM rate; INSERT INTO rate VALUES (1, 10);

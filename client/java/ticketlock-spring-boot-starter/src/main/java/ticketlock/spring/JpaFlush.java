@@ -12,12 +12,9 @@ import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.util.ClassUtils;
 
 /** Sends the changes that JPA would send during the commit. It writes nothing else, and fails as the commit would. */
 final class JpaFlush {
-    private static final boolean HAS_HIBERNATE = ClassUtils.isPresent("org.hibernate.Session", JpaFlush.class.getClassLoader());
-
     private JpaFlush() {
     }
 
@@ -25,7 +22,7 @@ final class JpaFlush {
         if (manager instanceof JpaTransactionManager jpa && !status.isReadOnly()
                 && TransactionSynchronizationManager.getResource(jpa.getResourceFactory()) instanceof EntityManagerHolder holder) {
             EntityManager entities = holder.getEntityManager();
-            if (HAS_HIBERNATE && entities.getDelegate() instanceof Session session) {
+            if (Libraries.HAS_HIBERNATE && entities.getDelegate() instanceof Session session) {
                 flushInsteadOfTheCommit(status, entities, session);
             } else {
                 flush(status, entities);

@@ -104,6 +104,11 @@ final class LoadedCollection {
         return propertyValue != wrapper.getValue() || (isLoaded() ? !same(loadedItems(), items(wrapper)) : wrapper.hasQueuedOperations());
     }
 
+    boolean refersTo(Set<Object> entities) {
+        return isLoaded() && items(wrapper).stream().anyMatch(item -> PropertyValues.refersTo(elementType, item.element(), entities)
+                || keyType != null && PropertyValues.refersTo(keyType, item.key(), entities));
+    }
+
     void compareWith(Object copyOfOwner, SessionImplementor reader) {
         Object ownerKey = isLoaded() ? type.getKeyOfOwner(copyOfOwner, reader) : null;
         if (ownerKey != null) {

@@ -4,7 +4,6 @@ import jakarta.persistence.EntityManager;
 import java.util.List;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.util.ClassUtils;
 
 /**
  * Brings the entities that this thread has loaded up to date. A flush would write stale values under a valid token, and clearing the
@@ -13,8 +12,6 @@ import org.springframework.util.ClassUtils;
  * <p>{@link SessionRefresh} has the rules. This class names no type of Hibernate, so that it can report when that is missing.
  */
 final class LoadedEntities {
-    private static final boolean HAS_HIBERNATE = ClassUtils.isPresent("org.hibernate.Session", LoadedEntities.class.getClassLoader());
-
     private LoadedEntities() {
     }
 
@@ -22,7 +19,7 @@ final class LoadedEntities {
     static void refresh(Object... named) {
         List<EntityManager> managers = TransactionSynchronizationManager.getResourceMap().values().stream()
                 .filter(EntityManagerHolder.class::isInstance).map(holder -> ((EntityManagerHolder) holder).getEntityManager()).toList();
-        if (!managers.isEmpty() && !HAS_HIBERNATE) {
+        if (!managers.isEmpty() && !Libraries.HAS_HIBERNATE) {
             throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
         }
         List<SessionRefresh> sessions = managers.stream().map(manager -> SessionRefresh.of(manager)).toList();

@@ -167,6 +167,11 @@ final class LoadedEntity {
         return collections.stream().filter(collection -> !persister.isVersioned() || !collection.role().isVersioned());
     }
 
+    /** Such a lock asks the commit to check the version that was read. A lookup must not update or detach the entity before that. */
+    boolean hasOptimisticLock() {
+        return entry.getLockMode() == LockMode.OPTIMISTIC || entry.getLockMode() == LockMode.OPTIMISTIC_FORCE_INCREMENT;
+    }
+
     private boolean isWrittenByThisTransaction() {
         return entry.getLockMode() == LockMode.WRITE;
     }
@@ -176,10 +181,8 @@ final class LoadedEntity {
         if (changedProperties.isEmpty()) {
             return;
         }
-        for (int i : changedProperties.stream().filter(property -> !isDirty(property)).toArray()) {
-            Object value = values.update(types[i], current[i], fresh[i], instance);
-            persister.setValue(instance, i, value);
-            loaded[i] = types[i].deepCopy(value, session.getFactory());
+        for (int property : changedProperties.stream().filter(i -> !isDirty(i)).toArray()) {
+            updateProperty(property);
         }
         if (persister.isVersioned()) {
             entry.postInsert(freshVersion); // despite its name, this only sets the version
@@ -191,6 +194,21 @@ final class LoadedEntity {
         if (persister.canWriteToCache()) {
             session.getFactory().getCache().evictEntityData(persister.getEntityName(), entry.getId());
         }
+    }
+
+    private void updateProperty(int property) {
+        Object value = values.update(types[property], current[property], fresh[property], instance);
+        persister.setValue(instance, property, value);
+        loaded[property] = types[property].deepCopy(value, session.getFactory());
+    }
+
+    /** Updates only what leads to these entities. The version stays, so an outdated entity still cannot be written. */
+    void updateReferencesTo(Set<Object> entities) {
+        if (!persister.optimisticLockStyle().isAllOrDirty()) { // there, the loaded values are the version
+            changedProperties.stream().filter(i -> !isDirty(i) && PropertyValues.refersTo(types[i], current[i], entities))
+                    .forEach(this::updateProperty);
+        }
+        collections.stream().filter(collection -> collection.refersTo(entities)).forEach(collection -> collection.update(Set.of()));
     }
 
     void updateCollections(Set<Object> changedEntities) {

@@ -6,7 +6,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
-import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.PersistenceContext;
@@ -35,11 +34,8 @@ final class Lookups {
     }
 
     void await(Object entity, EntityEntry entry) {
-        // An optimistic lock asks the commit to check the version that was read.
-        if (entry.getLockMode() != LockMode.OPTIMISTIC && entry.getLockMode() != LockMode.OPTIMISTIC_FORCE_INCREMENT) {
-            awaited.put(entry.getEntityKey(), new Outdated(entity, entry));
-            observeQueries();
-        }
+        awaited.put(entry.getEntityKey(), new Outdated(entity, entry));
+        observeQueries();
     }
 
     void forget(EntityEntry entry) {

@@ -74,7 +74,7 @@ final class MySqlTimeouts implements TransactionSynchronization {
     /** A holder can also stall just before its commit, so the timeouts are restored this early only if there is no later chance. */
     @Override
     public void beforeCompletion() {
-        if (TransactionFence.HAS_JPA && JpaTransactions.commitReleasesConnection()) {
+        if (Libraries.HAS_JPA && JpaTransactions.commitReleasesConnection()) {
             restore();
         }
     }

@@ -10,7 +10,10 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.IntStream;
+import org.hibernate.Hibernate;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -71,6 +74,16 @@ final class PropertyValues {
     /** Is like {@link #comparable}, but does not follow later changes to the value. */
     Object snapshot(Type type, Object value) {
         return comparable(type, type.deepCopy(value, session.getFactory()));
+    }
+
+    /** Returns whether the value is one of these entities, or an embeddable that contains one. It loads nothing. */
+    static boolean refersTo(Type type, Object value, Set<Object> entities) {
+        if (type instanceof ComponentType embeddable) {
+            Type[] types = embeddable.getSubtypes();
+            Object[] parts = embeddable.getPropertyValues(value);
+            return IntStream.range(0, types.length).anyMatch(i -> refersTo(types[i], parts[i], entities));
+        }
+        return Hibernate.isInitialized(value) && entities.contains(Hibernate.unproxy(value));
     }
 
     /** Returns null if the entity has no ID yet. */

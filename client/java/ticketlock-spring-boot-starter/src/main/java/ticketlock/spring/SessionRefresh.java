@@ -75,11 +75,29 @@ final class SessionRefresh {
         FreshRows.read(session, List.of(entity), () -> {
             if (!entity.isGone()) {
                 refresh(List.of(entity), named -> true);
-            } else if (mayDetach) {
-                entity.detach();
             }
         });
+        if (entity.isGone() && mayDetach) {
+            detachGoneEntities();
+        }
         return !entity.isGone() || mayDetach;
+    }
+
+    /**
+     * Detaches all gone entities at once, and takes them out of the others. A flush that reached a detached entity from a managed one
+     * would fail, or would insert it again by a cascade.
+     */
+    private void detachGoneEntities() {
+        List<LoadedEntity> entities = loadedEntities(new PropertyValues(session));
+        FreshRows.read(session, entities, () -> {
+            List<LoadedEntity> gone = entities.stream()
+                    .filter(entity -> entity.isGone() && !entity.isDirty() && !entity.hasOptimisticLock()).toList();
+            Set<Object> instances = Collections.newSetFromMap(new IdentityHashMap<>());
+            gone.forEach(entity -> instances.add(entity.instance()));
+            entities.stream().filter(entity -> !entity.isGone() && !entity.isRemoved())
+                    .forEach(entity -> entity.updateReferencesTo(instances));
+            gone.forEach(LoadedEntity::detach);
+        });
     }
 
     private List<LoadedEntity> loadedEntities(PropertyValues values) {
@@ -116,7 +134,8 @@ final class SessionRefresh {
                 (staysOutdated ? outdated : toUpdate).add(entity);
             }
         }
-        outdated.forEach(entity -> FencedSession.of(session).lookups().await(entity.instance(), entity.entry()));
+        outdated.stream().filter(entity -> !entity.hasOptimisticLock())
+                .forEach(entity -> FencedSession.of(session).lookups().await(entity.instance(), entity.entry()));
         outdated.stream().filter(LoadedEntity::isGone).forEach(LoadedEntity::refuseWrites);
         toUpdate.forEach(entity -> FencedSession.forget(session, entity.instance(), entity.entry()));
 

@@ -19,7 +19,6 @@ import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
-import org.springframework.util.ClassUtils;
 import ticketlock.Held;
 import ticketlock.LockView;
 import ticketlock.shedlock.JobLock;
@@ -38,11 +37,6 @@ import ticketlock.shedlock.JobLock;
  * A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.
  */
 public final class TransactionFence {
-    static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
-            && isPresent("jakarta.persistence.EntityManager");
-    private static final boolean HAS_SHEDLOCK = isPresent("net.javacrumbs.shedlock.core.LockProvider")
-            && isPresent("ticketlock.shedlock.JobLock");
-
     private final DataSource dataSource;
     private final JdbcTemplate jdbc;
 
@@ -50,10 +44,6 @@ public final class TransactionFence {
     public TransactionFence(DataSource dataSource) {
         this.dataSource = dataSource;
         jdbc = new JdbcTemplate(dataSource);
-    }
-
-    private static boolean isPresent(String type) {
-        return ClassUtils.isPresent(type, TransactionFence.class.getClassLoader());
     }
 
     /**
@@ -72,7 +62,7 @@ public final class TransactionFence {
 
     private List<Held> locksOfThread() {
         List<Held> innermostFirst = CurrentLock.all();
-        if (innermostFirst.isEmpty() && HAS_SHEDLOCK) {
+        if (innermostFirst.isEmpty() && Libraries.HAS_SHEDLOCK) {
             // A lambda would become a method with JobLock in its signature, and Spring could not inspect this class without that jar.
             innermostFirst = JobLock.all().stream().map(JobLock::held).toList();
         }
@@ -102,7 +92,7 @@ public final class TransactionFence {
      * @throws jakarta.persistence.EntityNotFoundException if the row of one of them has been deleted
      */
     public void fenceAndRefresh(Object... entities) {
-        if (!HAS_JPA && entities.length > 0) {
+        if (!Libraries.HAS_JPA && entities.length > 0) {
             throw new IllegalArgumentException("only JPA entities can be refreshed, and this application has no JPA");
         }
         fence(locksOfThread(), entities);
@@ -140,7 +130,7 @@ public final class TransactionFence {
                     + " @Transactional method");
         }
         List<Claim> claims = locks.stream().map(this::claim).toList();
-        if (HAS_JPA && (named.length > 0 || claims.stream().anyMatch(claim -> !claim.refreshed))) {
+        if (Libraries.HAS_JPA && (named.length > 0 || claims.stream().anyMatch(claim -> !claim.refreshed))) {
             LoadedEntities.refresh(named);
             claims.forEach(claim -> claim.refreshed = true);
         }
@@ -280,7 +270,7 @@ public final class TransactionFence {
                     connection.rollback();
                     return null;
                 });
-                if (HAS_JPA) {
+                if (Libraries.HAS_JPA) {
                     stepForJpa.run();
                 }
             } catch (RuntimeException e) {

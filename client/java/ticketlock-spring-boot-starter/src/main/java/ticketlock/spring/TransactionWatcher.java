@@ -7,17 +7,9 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
-import org.springframework.util.ClassUtils;
 
 /** Listens to each transaction manager, to learn when a transaction begins and to check its locks at the last moment before the commit. */
 final class TransactionWatcher implements BeanPostProcessor, PriorityOrdered {
-    private static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.JpaTransactionManager")
-            && isPresent("jakarta.persistence.EntityManager");
-
-    private static boolean isPresent(String type) {
-        return ClassUtils.isPresent(type, TransactionWatcher.class.getClassLoader());
-    }
-
     /** Being a PriorityOrdered, this also sees a manager that another post-processor depends on. */
     @Override
     public int getOrder() {
@@ -50,7 +42,7 @@ final class TransactionWatcher implements BeanPostProcessor, PriorityOrdered {
             if (transaction == null || !transaction.needsValidLocks() || execution.isRollbackOnly()) {
                 return;
             }
-            if (HAS_JPA && execution instanceof TransactionStatus status) {
+            if (Libraries.HAS_JPA && execution instanceof TransactionStatus status) {
                 JpaFlush.beforeCommit(manager, status); // it may wait for a row for longer than the lock lasts
             }
             transaction.checkLocks();

@@ -7,6 +7,7 @@ import example.shop.Refunds;
 import example.shop.Shop.Card;
 import example.shop.Shop.Cart;
 import example.shop.Shop.Delivery;
+import example.shop.Shop.Invoice;
 import example.shop.Shop.Line;
 import example.shop.Shop.Member;
 import example.shop.Shop.Parcel;
@@ -189,6 +190,17 @@ class LoadedEntitiesTest extends WithDatabase {
             fenced(WithDatabase::nothing);
         });
         assertThat(texts("SELECT id FROM line")).containsExactly("1", "2", "3", "4");
+    }
+
+    @Test
+    void aLineThatIsAddedBeforeItsCollectionIsLoadedIsKept() {
+        in.transaction(() -> {
+            Cart cart = entities.find(Cart.class, 1L);
+            cart.lines.add(newLine(3, cart));
+            assertThat(cart.lines).hasSize(3);
+            fenced(() -> assertThat(cart.lines).hasSize(3));
+        });
+        assertThat(texts("SELECT id FROM line")).containsExactly("1", "2", "3");
     }
 
     // Changed rows without a new version
@@ -635,6 +647,48 @@ class LoadedEntitiesTest extends WithDatabase {
         });
         assertThat(number("SELECT total FROM cart")).isEqualTo(30);
         assertThat(number("SELECT amount FROM line WHERE id = 2")).as("detaching does not cascade").isEqualTo(21);
+    }
+
+    @Test
+    void deletedEntitiesThatReferToEachOtherDoNoHarmAfterALookup() {
+        Stream.of(Cart.class, Line.class).forEach(lookedUp -> {
+            resetShop();
+            inRequest(() -> {
+                wholeCart();
+                rival("DELETE FROM cart", "DELETE FROM line", "DELETE FROM parcel");
+                fenced(() -> {
+                    assertThat(entities.find(lookedUp, 1L)).isNull();
+                    refund().amount++;
+                });
+            });
+            assertThat(number("SELECT amount FROM refund WHERE id = 1")).isEqualTo(11);
+            assertThat(texts("SELECT id FROM cart UNION ALL SELECT id FROM line")).isEmpty();
+        });
+    }
+
+    @Test
+    void aDeletedEntityDoesNotComeBackThroughAnOutdatedOne() {
+        inRequest(() -> {
+            Invoice outdated = entities.find(Invoice.class, 1L);
+            Hibernate.initialize(outdated.payments);
+            rival("UPDATE invoice SET version = 1, deposit_id = NULL", "DELETE FROM invoice_payment", "DELETE FROM card",
+                    "DELETE FROM payment");
+            fenced(() -> assertThat(entities.find(Payment.class, 1L)).isNull());
+            assertThatThrownBy(() -> in.transaction(() -> outdated.amount++)).isInstanceOf(OptimisticLockingFailureException.class);
+        });
+        assertThat(texts("SELECT id FROM payment")).isEmpty();
+    }
+
+    /** On MariaDB, the transaction's snapshot hides the deletions. */
+    @Test
+    @EnabledIf("starter.Database#isPostgreSQL")
+    void aLookupOfADeletedEntityDoesNotUndoAnOptimisticLockOnAnother() {
+        assertThatThrownBy(() -> in.transaction(() -> {
+            entities.find(Refund.class, 2L, LockModeType.OPTIMISTIC);
+            entities.find(Rate.class, 1L);
+            rival("DELETE FROM refund", "DELETE FROM rate");
+            fenced(() -> assertThat(entities.find(Rate.class, 1L)).isNull());
+        })).isInstanceOf(OptimisticLockingFailureException.class);
     }
 
     @Test

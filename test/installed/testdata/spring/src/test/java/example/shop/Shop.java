@@ -236,6 +236,20 @@ public final class Shop {
         public String holder;
     }
 
+    @Entity(name = "Invoice")
+    public static class Invoice {
+        @Id
+        public long id;
+        @Version
+        public long version;
+        public long amount;
+        @ManyToOne(cascade = CascadeType.ALL)
+        public Payment deposit;
+        @ManyToMany(cascade = CascadeType.ALL)
+        @JoinTable(name = "invoice_payment", inverseJoinColumns = @JoinColumn(name = "payment_id"))
+        public Set<Payment> payments;
+    }
+
     @Entity(name = "Member")
     @SQLRestriction("amount > 0")
     public static class Member {

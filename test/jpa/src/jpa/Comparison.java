@@ -28,7 +28,7 @@ final class Comparison {
     /** Alone, a program reads the same, ends in the same way and leaves the same rows as without the fence. */
     Verdict alone(Program program) {
         Run fenced = Run.alone(application, program, fencing);
-        List<String> faults = new ArrayList<>(fenced.ledger.faults);
+        List<String> faults = objections(program, fenced);
         count("alone", fenced);
         if (fenced.excuse.isPresent()) { // it has lost a lock
             return new Verdict(faults, fenced.failure);
@@ -51,7 +51,7 @@ final class Comparison {
      */
     Verdict besideRivals(Program program) {
         Run fenced = Run.besideRivals(application, program, fencing);
-        List<String> faults = new ArrayList<>(fenced.ledger.faults);
+        List<String> faults = objections(program, fenced);
         count("beside rivals", fenced);
         if (fenced.failure != null && fenced.excuse.isEmpty()) {
             Stream.of(Fencing.NONE, Fencing.refreshingEverything(application.entities))
@@ -59,6 +59,18 @@ final class Comparison {
                     .ifPresent(other -> faults.add("the program " + fenced.outcome() + ", but that step is right with " + other));
         }
         return new Verdict(faults, fenced.failure);
+    }
+
+    /**
+     * Hibernate by itself gets a few programs wrong. For example, it keeps a line that is added, inserted by a merge and removed again
+     * before the flush. The referee cannot judge the fence by such a program, so only the comparison of the two runs does.
+     */
+    private List<String> objections(Program program, Run fenced) {
+        if (!fenced.ledger.faults.isEmpty() && !Run.alone(application, program, Fencing.NONE).ledger.faults.isEmpty()) {
+            tally.merge("runs of a program that is wrong with neither fence nor rival", 1, Integer::sum);
+            return new ArrayList<>();
+        }
+        return new ArrayList<>(fenced.ledger.faults);
     }
 
     private void count(String how, Run run) {

@@ -38,6 +38,9 @@ Scripts get only the holds that have ended: with --json, and in a pipe or a file
 
 // Validate is called by the parser.
 func (f *historyFlags) Validate() error {
+	if f.Until.Before(f.Since.Time) && !f.Until.laterToday.IsZero() { // such as 02:50 to 03:10, asked at 03:00
+		f.Until.Time = f.Until.laterToday
+	}
 	switch {
 	case f.Limit < 1 || f.Limit > api.RowsMax:
 		return fmt.Errorf("--limit must be from 1 to %d", api.RowsMax)

@@ -7,35 +7,39 @@ import (
 )
 
 // moment is a flag that names a time in the past.
-type moment struct{ time.Time }
+type moment struct {
+	time.Time
+	// laterToday is set if the flag is a time of day that is yet to come today. Time is then yesterday's.
+	laterToday time.Time
+}
 
 // UnmarshalText is called by the parser.
 func (m *moment) UnmarshalText(text []byte) (err error) {
-	m.Time, err = parseMoment(strings.TrimSpace(string(text)), time.Now())
+	*m, err = parseMoment(strings.TrimSpace(string(text)), time.Now())
 	return err
 }
 
 // parseMoment reads how long ago something was, a date, or the latest time at which the clock showed
 // a time of day. Without a zone, it takes that of now.
-func parseMoment(text string, now time.Time) (time.Time, error) {
+func parseMoment(text string, now time.Time) (moment, error) {
 	if ago, err := parseDuration(text); err == nil {
-		return now.Add(-ago), nil
+		return moment{Time: now.Add(-ago)}, nil
 	}
 	for _, layout := range []string{time.RFC3339, localLayout, "2006-01-02T15:04", time.DateOnly} {
 		if at, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
-			return at, nil
+			return moment{Time: at}, nil
 		}
 	}
 	for _, layout := range []string{time.TimeOnly, "15:04"} {
 		if clock, err := time.Parse(layout, text); err == nil {
 			at := time.Date(now.Year(), now.Month(), now.Day(), clock.Hour(), clock.Minute(), clock.Second(), 0, now.Location())
 			if at.After(now) {
-				at = at.AddDate(0, 0, -1)
+				return moment{Time: at.AddDate(0, 0, -1), laterToday: at}, nil
 			}
-			return at, nil
+			return moment{Time: at}, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q: expected how long ago, such as 8h, or a time, such as 03:00 or 2026-01-31T03:00", text)
+	return moment{}, fmt.Errorf("%q: expected how long ago, such as 8h, or a time, such as 03:00 or 2026-01-31T03:00", text)
 }
 
 const localLayout = "2006-01-02T15:04:05"

@@ -5,6 +5,7 @@ import type { Connection } from "./connection.js";
 import { ClientClosedError, LockHeldError, LockLostError, PermissionError, ServerBusyError, UnavailableError, waitingPeriodError } from "./errors.js";
 import { Lease } from "./lease.js";
 import { backoff, guaranteedPart, jitter } from "./limits.js";
+import { exceededLimit } from "./maxlease.js";
 import type { Activity, Pool } from "./pool.js";
 import { quote } from "./quoting.js";
 import { Renewals } from "./renewals.js";
@@ -137,6 +138,11 @@ class Acquisition implements Activity, Requester, AbortListener {
   private outwaitBusyServer(request: Request, time: number): void {
     if (request.tries > 1) {
       request.withdraw(); // the server has refused this try, but may still have an earlier one
+    }
+    const tooLong = exceededLimit(request);
+    if (tooLong) {
+      this.aborted(tooLong);
+      return;
     }
     const error = new ServerBusyError("a quota or the server's limit on keys, waiters or requests is reached");
     if (time >= this.waitUntil) {

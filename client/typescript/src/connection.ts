@@ -78,6 +78,8 @@ export class NoService extends Error {}
 export class Connection extends Alarm implements Receiver {
   level = Level.Basic;
   salt: Salt = [0, 0];
+  /** The server's limit on leases. */
+  maxLease = Infinity;
   phase: "dialling" | "open" | "lingering" | "ended" = "dialling";
   /** Set while an answer is late. The connection then takes no new requests, but its answers count. */
   inDoubt = false;
@@ -308,10 +310,11 @@ export class Connection extends Alarm implements Receiver {
       }
       return 0;
     }
-    const { answer, level, salt, full } = answerChallenge(text.slice(0, length), this.secret);
+    const { answer, level, salt, full, maxLease } = answerChallenge(text.slice(0, length), this.secret);
     this.transport.writeLine(answer);
     this.level = level;
     this.salt = salt;
+    this.maxLease = maxLease;
     this.awaitsAdmission = full && text.length === length + 1;
     if (!this.awaitsAdmission) {
       this.open();

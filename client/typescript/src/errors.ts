@@ -80,7 +80,8 @@ export function reasonFor(ending: Ending): LossReason {
 }
 
 export function endingError(key: string, ending: Ending, lastError?: Error, options?: { cause: unknown }): LockLostError {
-  const why = { ...LOSSES, expired: "its fixed lease ran out", detached: "it has been detached" }[ending];
+  const reasons = { ...LOSSES, expired: "its fixed lease ran out", detached: "it has been detached" };
+  const why = lastError instanceof LeaseTooLongError ? "its renewal was refused" : reasons[ending];
   return new LockLostError(key, reasonFor(ending), lastError, options, `lost: ${why}`);
 }
 
@@ -137,6 +138,21 @@ export class ServerBusyError extends LockError {
   override name = "ServerBusyError";
 }
 
+/** A lease, a delay or `atLeastMs` is above the server's `--max-lease`. The request has had no effect. */
+export class LeaseTooLongError extends LockError {
+  override name = "LeaseTooLongError";
+
+  constructor(
+    readonly askedMs: number,
+    /** The server's limit. */
+    readonly maxLeaseMs: number,
+    /** What the message says before the time. */
+    what = "the lease of",
+  ) {
+    super(`${what} ${askedMs / 1000} s is longer than the server's limit of ${maxLeaseMs / 1000} s (--max-lease)`);
+  }
+}
+
 /** The server is too old for the call. The message says what it needs. */
 export class UnsupportedError extends LockError {
   override name = "UnsupportedError";
@@ -160,7 +176,7 @@ export class ClientClosedError extends LockError {
 // client. So each class also recognises the errors of the other copies, by a symbol that all of them know.
 const CLASSES = {
   LockError, LockHeldError, LockLostError, UnavailableError, AuthenticationError, PermissionError, ServerBusyError, UnsupportedError,
-  ProtocolError, ClientClosedError, FencedOffError,
+  ProtocolError, ClientClosedError, FencedOffError, LeaseTooLongError,
 };
 for (const [name, type] of Object.entries(CLASSES)) {
   const brand = Symbol.for(`ticketlock.${name}`);

@@ -38,7 +38,8 @@ export interface Held extends AsyncDisposable {
 
   /**
    * Like `release`, but the key stays taken for `delayMs`, which replaces `atLeastMs`. For this client the lock ends at once. With a server before
-   * release 1.2.0, it rejects with `UnsupportedError` and the lock is unchanged.
+   * release 1.2.0, it rejects with `UnsupportedError` and the lock is unchanged. A delay above the server's `--max-lease`
+   * gives `LeaseTooLongError`. The lock is then unchanged too, unless the client had to reconnect: it then ends with its lease.
    */
   releaseAfter(delayMs: number): Promise<void>;
 }
@@ -48,6 +49,7 @@ export interface Renewable extends Held {
   /**
    * Makes the lock last at least `leaseMs` from now. It never shortens the lease. It rejects with `LockLostError` if the lock
    * has ended, and with `UnavailableError` if no server answers within the leader timeout; the lock then keeps its deadline.
+   * So it does after `LeaseTooLongError`, for a lease above the server's `--max-lease`.
    */
   renew(leaseMs: number): Promise<void>;
 }

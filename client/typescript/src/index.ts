@@ -6,6 +6,7 @@ export {
   ClientClosedError,
   FencedOffError,
   type Holder,
+  LeaseTooLongError,
   LockError,
   LockHeldError,
   LockLostError,

@@ -2,8 +2,9 @@ import { Alarm } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
 import type { Connection } from "./connection.js";
-import { ClientClosedError, type Ending, endingError, FencedOffError, LockLostError, reasonFor } from "./errors.js";
+import { ClientClosedError, type Ending, endingError, FencedOffError, type LeaseTooLongError, LockLostError, reasonFor } from "./errors.js";
 import { guaranteedPart, MAX_DURATION, MIN_LEASE, renewalAnswerTime } from "./limits.js";
+import { delayTooLong, exceededLimit, throwIfTooLong } from "./maxlease.js";
 import type { Activity, Pool } from "./pool.js";
 import { Question } from "./question.js";
 import { quote } from "./quoting.js";
@@ -62,6 +63,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   #error: LockLostError | undefined;
   #controller: AbortController | undefined;
   #release: Promise<void> | undefined;
+  /** Set if a server has refused the delay of the release. */
+  #refusedDelay: LeaseTooLongError | undefined;
 
   constructor(pool: Pool, wish: Wish, grant: ReplyFrame, confirmed: Request, arrivedAt: number, arrivedOn: Connection | undefined) {
     super();
@@ -355,6 +358,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (frame.reply === Reply.NotHeld) {
       this.#arrivedOn?.grantEnded(now());
       this.#arrivedOn = undefined;
+      this.#lastError = exceededLimit(renewal); // the lock ends then too, because the answer hides whether it still exists
       this.#end("not-held");
       return;
     }
@@ -377,6 +381,9 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     const extension = new Question(this.#pool);
     const extensions = (this.#extensions ??= new Set()).add(extension);
     const { request, frame } = await extension.askUntilAnswered("renew", terms, this.token).finally(() => extensions.delete(extension));
+    if (frame.reply === Reply.NotHeld) {
+      throwIfTooLong(request);
+    }
     this.#takeAnswer(request, frame, true);
     this.#throwIfEnded();
   }
@@ -424,7 +431,16 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       // The server may have been upgraded since. If not, the lock must stay as it is.
       await new Question(this.#pool).ask("release", this.#wish, PROBE_TOKEN, Level.Detailed);
     }
+    const { connection } = this.#latest;
+    const first = !this.#release;
+    // After a restart, the limit may be another.
+    if (first && connection?.phase === "open" && delay > connection.maxLease) {
+      throw delayTooLong(delay, connection.maxLease);
+    }
     await this.release(delay);
+    if (first && this.#refusedDelay) {
+      throw this.#refusedDelay;
+    }
   }
 
   detach(): void {
@@ -439,14 +455,15 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     }
   }
 
-  /** Returns the delay that keeps the key for as long as `atLeastMs` asks, even if the clocks drift. */
+  /** Returns the delay that keeps the key for as long as `atLeastMs` asks, even if the clocks drift, within the server's limit. */
   #restOfAtLeast(): number {
     const { atLeast } = this.#wish;
     if (atLeast === 0) {
       return 0;
     }
     const drift = atLeast - guaranteedPart(atLeast);
-    return Math.min(Math.max(Math.ceil(this.since + atLeast + drift - now()), 0), MAX_DURATION);
+    const limit = Math.max(this.#latest.connection?.maxLease ?? Infinity, atLeast);
+    return Math.min(Math.max(Math.ceil(this.since + atLeast + drift - now()), 0), limit, MAX_DURATION);
   }
 
   /** Waits until a server has said whether the jump of the wall clock has cost the lock. */
@@ -477,7 +494,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       this.#end("released"); // a deadline that passes from here on is no loss
     } else if (delay === 0) {
       // Probably no server answers, and the caller should learn of the loss now.
-      if (this.#ending !== "not-held") {
+      if (this.#ending !== "not-held" || this.#lastError) { // the latter: only the renewal was refused
         pool.backlog.release(this.terms, this.token, this.#arrivedOn);
       }
       return Promise.resolve();
@@ -485,8 +502,11 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     return new Promise((resolve) => {
       pool.backlog.release(this.terms, this.token, this.#arrivedOn, delay, {
         answered: (request, { reply }) => {
-          // "Not held" proves nothing if an earlier try may have worked, or if the lease has run out on the way.
-          if (reply === Reply.NotHeld && wasValid && !request.repeated && now() < this.#until) {
+          this.#refusedDelay = reply === Reply.NotHeld ? exceededLimit(request) : undefined;
+          if (this.#refusedDelay) {
+            pool.log.warn(`could not keep ${quote(this.key)} for the time asked; it ends with its lease: ${this.#refusedDelay.message}`);
+          } else if (reply === Reply.NotHeld && wasValid && !request.repeated && now() < this.#until) {
+            // "Not held" proves nothing if an earlier try may have worked, or if the lease has run out on the way.
             this.#ending = "not-held";
             this.#error = undefined;
           }

@@ -2,6 +2,7 @@
 
 import { type Holder, LockLostError, PermissionError, waitingPeriodError } from "./errors.js";
 import { DEFAULT_LEASE } from "./limits.js";
+import { throwIfTooLong } from "./maxlease.js";
 import type { Pool } from "./pool.js";
 import { Question } from "./question.js";
 import { quote } from "./quoting.js";
@@ -44,8 +45,9 @@ export async function inspectKey(pool: Pool, key: string): Promise<Inspection> {
 }
 
 export async function renewByToken(pool: Pool, keys: Terms["keys"], token: bigint, lease: number): Promise<void> {
-  const { frame } = await new Question(pool).askUntilAnswered("renew", termsFor(keys, lease), token);
+  const { request, frame } = await new Question(pool).askUntilAnswered("renew", termsFor(keys, lease), token);
   if (frame.reply === Reply.NotHeld) {
+    throwIfTooLong(request);
     pool.detached.ended(keys[0], token);
     throw new LockLostError(keys[0], "not-held");
   }

@@ -64,6 +64,7 @@ export class Request extends Alarm implements Sender {
   jumpsWhenSent = 0;
   breaksWhenSent = 0;
   wait = 0;
+  lease = 0;
   delay = 0;
   level = Level.Basic;
   connection: Connection | undefined;
@@ -113,6 +114,9 @@ export class Request extends Alarm implements Sender {
     this.breaksWhenSent = this.dispatcher.breaks;
     this.level = connection.level;
     this.wait = this.restOfWait(time);
+    // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
+    const { lease, atLeast = 0 } = this.terms;
+    this.lease = atLeast > connection.maxLease ? atLeast : lease;
     this.delay = Math.min(Math.max(Math.ceil(this.delayUntil - time), 0), MAX_DURATION);
     this.connection = connection;
     this.call = connection.send(this);

@@ -39,6 +39,8 @@ export interface Terms {
   /** 0 for a shared lock. */
   readonly limit: number;
   readonly note: string;
+  /** For how long the caller means to keep the key. */
+  readonly atLeast?: number;
 }
 
 export interface RequestFrame {
@@ -47,6 +49,8 @@ export interface RequestFrame {
   /** The request number of an acquire, a withdrawal or an inspect, and otherwise the token. */
   readonly id: bigint;
   readonly wait: number;
+  /** What an extended acquire asks for in place of the lease of its terms. */
+  readonly lease: number;
   readonly delay: number;
   /** How often the acquire has been sent as an extended request before. */
   readonly tries: number;
@@ -138,7 +142,7 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       }
       opcode = level >= Level.Detailed ? "X" : "Q";
       next = out.writeUInt32BE(Math.min(request.wait, MAX_DURATION), next);
-      next = out.writeUInt32BE(terms.lease, next);
+      next = out.writeUInt32BE(request.lease, next);
       next = writeUint64(out, id, next);
       next = out.writeUInt16BE(terms.limit, next);
       next = out.writeUInt16BE(request.tries, next);
@@ -256,8 +260,18 @@ function readState(frame: ReplyFrame, header: Buffer, text: string): void {
   }
 }
 
+/** A client's answer to the challenge, and what that has announced. */
+interface Handshake {
+  answer: string;
+  level: Level;
+  salt: Salt;
+  full: boolean;
+  /** Infinity if the server has no limit on leases. */
+  maxLease: number;
+}
+
 /** Takes the server's first line without its newline, one character for each byte. */
-export function answerChallenge(line: string, secret: Uint8Array): { answer: string; level: Level; salt: Salt; full: boolean } {
+export function answerChallenge(line: string, secret: Uint8Array): Handshake {
   const nonce = /^sha256 (.+)$/.exec(line)?.[1];
   if (nonce === undefined) {
     throw /^\w+$/.test(line)
@@ -272,6 +286,7 @@ export function answerChallenge(line: string, secret: Uint8Array): { answer: str
     level: nonce.endsWith(".d.q") ? detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,
     salt: [hash.readInt32LE(0), hash.readInt32LE(4)],
     full: letters.includes("f"),
+    maxLease: Number(/m(\d+)/.exec(letters)?.[1]) || Infinity,
   };
 }
 

@@ -84,6 +84,7 @@ final class Acquisition {
             request = newRequest();
             reply = router.ask(request);
             if (reply.op() == Reply.BUSY) {
+                LeaseTooLongException.throwIfAny(LeaseTooLongException.of(request.call));
                 throw new BusyException();
             }
             if (reply.op() != Reply.ACQUIRED) {
@@ -122,7 +123,7 @@ final class Acquisition {
         next.note = options.note;
         next.wait = wait;
         next.waitEndsAt = waitEndsAt;
-        next.releasesLater = options.atLeast > 0;
+        next.atLeast = options.atLeast;
         return next;
     }
 
@@ -148,7 +149,7 @@ final class Acquisition {
         long keptUntil = options.atLeast == 0 ? 0 : clock.now() + options.atLeast + drift;
         int place = options.limit == 0 || options.keys.count() > 1 ? -1 : reply.place();
         try {
-            return startLease(confirm(granted), place, keptUntil, granted.connection.features);
+            return startLease(confirm(granted), place, keptUntil, granted.connection);
         } catch (InterruptedException | RuntimeException e) {
             router.loop.runLocked(() -> router.cancel(request));
             throw e;
@@ -184,7 +185,7 @@ final class Acquisition {
         return renewal.call;
     }
 
-    private Held startLease(Call confirmed, int place, long keptUntil, Features grantedWith) {
+    private Held startLease(Call confirmed, int place, long keptUntil, Connection grantedOn) {
         router.loop.lock();
         try {
             if (router.isClosing()) {
@@ -194,7 +195,7 @@ final class Acquisition {
             lease.start();
             lease.requireValid();
             router.grantTaken(request);
-            Held held = new Held(router, lease, place, keptUntil, grantedWith, observation);
+            Held held = new Held(router, lease, place, keptUntil, grantedOn, observation);
             lease.handle = router.misuse.watch(held, lease);
             return held;
         } finally {

@@ -108,6 +108,7 @@ public final class Client implements AutoCloseable {
      *
      * @throws LockLostException if the token does not hold the lock, or the secret has no right to it
      * @throws UnavailableException if no server answered; the renewal may have taken effect
+     * @throws LeaseTooLongException if the lease is above the server's limit
      */
     public void renew(String name, long token, Duration lease) throws InterruptedException {
         renew(List.of(name), token, lease);
@@ -117,7 +118,9 @@ public final class Client implements AutoCloseable {
     public void renew(Collection<String> names, long token, Duration lease) throws InterruptedException {
         Keys keys = new Keys(names.toArray(new String[0]));
         long nanos = Limits.checked("the lease", lease, Limits.LEASE_MIN);
-        if (router.ask(Request.renewal(keys, checked(token), nanos, deadline())).op() == Reply.NOT_HELD) {
+        Request renewal = Request.renewal(keys, checked(token), nanos, deadline());
+        if (router.ask(renewal).op() == Reply.NOT_HELD) {
+            LeaseTooLongException.throwIfAny(LeaseTooLongException.of(renewal.call));
             throw new LockLostException(keys, LockLostException.Reason.NOT_HELD, null);
         }
     }

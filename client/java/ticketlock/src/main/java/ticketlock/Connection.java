@@ -58,6 +58,8 @@ final class Connection {
 
     final Endpoint endpoint;
     final Features features;
+    /** The server's limit on leases, or FOREVER. */
+    final long maxLease;
     final String secret;
     /** Sets the request numbers of this connection apart from those of all others. */
     final long salt;
@@ -119,6 +121,7 @@ final class Connection {
         loop = router.loop;
         endpoint = dial.endpoint;
         features = dial.features;
+        maxLease = dial.maxLease;
         secret = dial.secret;
         salt = dial.salt;
         transport = dial.transport;
@@ -215,7 +218,8 @@ final class Connection {
             last.next = call;
         }
         unanswered++;
-        Frames.write(out, request, request.kind == Request.Kind.RELEASE_LATER ? request.nextDelay(call.sentAt) : call.wait, features);
+        long wait = request.kind == Request.Kind.RELEASE_LATER ? request.nextDelay(call.sentAt) : call.wait;
+        Frames.write(out, request, wait, features, maxLease);
         lastKeys = request.keys;
         lastWriteAt = call.sentAt;
         markUsed(call, call.sentAt);

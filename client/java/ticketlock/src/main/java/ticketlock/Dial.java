@@ -24,6 +24,7 @@ final class Dial {
     // The result, which may be read once the dial has ended without a failure.
     Transport transport;
     Features features;
+    long maxLease;
     String secret;
     long salt;
 
@@ -146,6 +147,7 @@ final class Dial {
             return false;
         }
         features = Features.of(nonce);
+        maxLease = Features.maxLease(nonce);
         salt = Frames.salt(nonce);
         secret = credentials.secret();
         if (!transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)))) {

@@ -29,9 +29,23 @@ enum Features {
 
     /** Reports whether a nonce of the form RANDOM[.LETTERS][.d][.q] has this among its letters. */
     static boolean hasLetter(String nonce, char letter) {
+        return letters(nonce).indexOf(letter) >= 0;
+    }
+
+    /** Returns the limit on leases that the nonce announces, or FOREVER. */
+    static long maxLease(String nonce) {
+        String letters = letters(nonce);
+        long millis = 0;
+        for (int i = letters.indexOf('m') + 1; i > 0 && i < letters.length() && Character.isDigit(letters.charAt(i)); i++) {
+            millis = Math.min(10 * millis + Character.digit(letters.charAt(i), 10), Limits.LEASE_MAX / Limits.MILLISECOND);
+        }
+        return millis == 0 ? Limits.FOREVER : millis * Limits.MILLISECOND;
+    }
+
+    private static String letters(String nonce) {
         String rest = withoutEnding(withoutEnding(nonce, ".q"), ".d");
         int dot = rest.indexOf('.');
-        return dot >= 0 && rest.indexOf(letter, dot) >= 0;
+        return dot < 0 ? "" : rest.substring(dot + 1);
     }
 
     private static String withoutEnding(String text, String ending) {
@@ -46,7 +60,7 @@ enum Features {
     String missing(Request request) {
         if (this != INSPECTING && request.kind == Request.Kind.INSPECT) {
             return "inspecting a key";
-        } else if (!includes(DETAILED) && (request.kind == Request.Kind.RELEASE_LATER || request.releasesLater)) {
+        } else if (!includes(DETAILED) && (request.kind == Request.Kind.RELEASE_LATER || request.atLeast > 0)) {
             return "a release after a delay";
         } else if (this != BASIC) {
             return null;

@@ -61,12 +61,13 @@ final class Frames {
     }
 
     /** Appends a request, with this try's wait or delay. The buffer must have room for REQUEST_BYTES_MAX. */
-    static void write(ByteBuffer out, Request request, long wait, Features features) {
+    static void write(ByteBuffer out, Request request, long wait, Features features, long maxLease) {
         boolean basic = features == Features.BASIC;
         switch (request.kind) {
             case ACQUIRE -> {
                 if (!basic) {
-                    writeExtendedAcquire(out, request, wait, features);
+                    // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
+                    writeExtendedAcquire(out, request, wait, request.atLeast > maxLease ? request.atLeast : request.lease, features);
                     return;
                 }
                 out.put((byte) 'A').putShort(seconds(wait)).putShort(seconds(request.lease)).putLong(request.id);
@@ -86,8 +87,8 @@ final class Frames {
         out.put(request.keys.get(0)).put(NEWLINE);
     }
 
-    private static void writeExtendedAcquire(ByteBuffer out, Request request, long wait, Features features) {
-        out.put((byte) (features == Features.EXTENDED ? 'Q' : 'X')).putInt(millis(wait)).putInt(millis(request.lease)).putLong(request.id);
+    private static void writeExtendedAcquire(ByteBuffer out, Request request, long wait, long lease, Features features) {
+        out.put((byte) (features == Features.EXTENDED ? 'Q' : 'X')).putInt(millis(wait)).putInt(millis(lease)).putLong(request.id);
         out.putShort((short) request.limit).putShort((short) request.tries).put((byte) request.keys.count()).put(request.keys.get(0));
         for (int i = 1; i < request.keys.count(); i++) {
             out.put((byte) ' ').put(request.keys.get(i));

@@ -26,7 +26,7 @@ public final class Held implements AutoCloseable {
     private final int place;
     /** Until when the key must stay taken after the work; 0 for no such time. */
     private final long keptUntil;
-    private final Features grantedWith;
+    private final Connection grantedOn;
     /** It is null without an observer. */
     private final Observation observation;
     private final Closing closing = new Closing();
@@ -66,12 +66,12 @@ public final class Held implements AutoCloseable {
         }
     }
 
-    Held(Router router, Lease lease, int place, long keptUntil, Features grantedWith, Observation observation) {
+    Held(Router router, Lease lease, int place, long keptUntil, Connection grantedOn, Observation observation) {
         this.router = router;
         this.lease = lease;
         this.place = place;
         this.keptUntil = keptUntil;
-        this.grantedWith = grantedWith;
+        this.grantedOn = grantedOn;
         this.observation = observation;
         loop = router.loop;
     }
@@ -197,6 +197,7 @@ public final class Held implements AutoCloseable {
      *
      * @throws LockLostException if the lock has ended
      * @throws UnavailableException if no server answered; the lock then lasts as long as it would have
+     * @throws LeaseTooLongException if the length is above the server's limit; the same holds then
      */
     public void renew(Duration length) throws InterruptedException {
         long nanos = Limits.checked("the lease", length, Limits.LEASE_MIN);
@@ -204,8 +205,11 @@ public final class Held implements AutoCloseable {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
+        Request renewal = loop.getLocked(() -> lease.requestRenewal(nanos));
         try {
-            router.await(loop.getLocked(() -> lease.requestRenewal(nanos)));
+            if (router.await(renewal).op() == Reply.NOT_HELD) {
+                LeaseTooLongException.throwIfAny(LeaseTooLongException.of(renewal.call));
+            }
         } catch (UnavailableException | AuthenticationException e) {
             loop.runLocked(() -> lease.failed(e));
             requireValid();
@@ -247,13 +251,18 @@ public final class Held implements AutoCloseable {
      *
      * @throws LockLostException as {@link #close} does
      * @throws ServerTooOldException if the lock was granted by a server before release 1.2.0; it is then still held
+     * @throws LeaseTooLongException if the delay is above the server's limit. The lock is then still held, unless the client has had
+     *     to reconnect since the grant: in that case it is closed, and the key is free when its lease ends
      */
     public void releaseAfter(Duration delay) {
         long nanos = Limits.checked("the delay", delay, 0);
-        if (nanos > 0 && !grantedWith.includes(Features.DETAILED)) {
+        if (nanos > 0 && !grantedOn.features.includes(Features.DETAILED)) {
             throw new ServerTooOldException("a release after a delay", Request.Kind.RELEASE_LATER);
         }
-        release(nanos == 0 ? 0 : loop.clock.now() + nanos);
+        if (nanos > grantedOn.maxLease && loop.getLocked(() -> lease.ending() == null && !grantedOn.hasEnded())) {
+            throw LeaseTooLongException.ofDelay(nanos, grantedOn.maxLease); // after a restart, the limit may be another
+        }
+        LeaseTooLongException.throwIfAny(release(nanos == 0 ? 0 : loop.clock.now() + nanos));
     }
 
     /**
@@ -266,15 +275,14 @@ public final class Held implements AutoCloseable {
     @Override
     public void close() {
         long now = keptUntil == 0 ? 0 : loop.clock.now();
-        release(keptUntil > now ? Math.min(keptUntil, now + Limits.LEASE_MAX) : 0);
+        // The allowance for drift must not take the delay above the server's limit.
+        release(keptUntil > now ? Math.min(keptUntil, now + Math.min(grantedOn.maxLease, Limits.LEASE_MAX)) : 0);
     }
 
-    /** DelayEndsAt is 0 for a release at once. */
-    private void release(long delayEndsAt) {
+    /** DelayEndsAt is 0 for a release at once. Returns why the server has refused the delay, or null. */
+    private LeaseTooLongException release(long delayEndsAt) {
         try {
-            if (closing.begin()) {
-                releaseAndReport(delayEndsAt);
-            }
+            return closing.begin() ? releaseAndReport(delayEndsAt) : null;
         } catch (Error e) { // a block that has filled the heap is closed while the heap may still be full
             lease.orphan(delayEndsAt, e);
             throw e;
@@ -283,15 +291,17 @@ public final class Held implements AutoCloseable {
         }
     }
 
-    private void releaseAndReport(long delayEndsAt) {
+    private LeaseTooLongException releaseAndReport(long delayEndsAt) {
         long now = observation == null ? 0 : loop.clock.now();
+        LeaseTooLongException tooLong;
         try {
-            sendRelease(delayEndsAt);
+            tooLong = sendRelease(delayEndsAt);
         } catch (LockLostException e) {
             reportEnd(lease.outcomeOfLoss(e.reason()), Math.min(now, lease.until()), e);
             throw e;
         }
         reportEnd(Outcome.RELEASED, now, null);
+        return tooLong;
     }
 
     private void reportEnd(Outcome outcome, long endedAt, LockLostException loss) {
@@ -300,7 +310,7 @@ public final class Held implements AutoCloseable {
         }
     }
 
-    private void sendRelease(long delayEndsAt) {
+    private LeaseTooLongException sendRelease(long delayEndsAt) {
         Request release;
         LockLostException loss;
         loop.lock();
@@ -315,7 +325,7 @@ public final class Held implements AutoCloseable {
             if (!lease.options.awaitsReleaseAfterStop && delayEndsAt == 0 && !lease.mayGoOn()) {
                 router.submit(release);
                 lease.end(Reason.RELEASED);
-                return;
+                return null;
             }
             release.deadline = now + router.settings.leaderTimeout();
             release.waiter = Thread.currentThread();
@@ -331,10 +341,17 @@ public final class Held implements AutoCloseable {
         if (loss != null) {
             throw loss;
         }
-        // "Not held" proves nothing if an earlier try may have worked, or if the lease may have run out while this one was under way.
-        if (release.failure == null && release.answer.op() == Reply.NOT_HELD && !release.repeated && loop.clock.now() < lease.until()) {
+        if (release.failure != null || release.answer.op() != Reply.NOT_HELD) {
+            return null;
+        }
+        LeaseTooLongException tooLong = LeaseTooLongException.of(release.call);
+        if (tooLong != null) {
+            router.log.warn("could not keep " + lease.keys + " for the time asked; it becomes free when its lease ends", tooLong);
+        } else if (!release.repeated && loop.clock.now() < lease.until()) {
+            // "Not held" proves nothing if an earlier try may have worked, or if the lease may have run out while this one was under way.
             throw new LockLostException(lease.keys, Reason.NOT_HELD, null);
         }
+        return tooLong;
     }
 
     private void logFailure(Request release) {

@@ -193,7 +193,7 @@ final class Lease {
 
     /** Returns a new exception each time, because one cannot suppress itself. The lock must have ended. */
     LockLostException loss() {
-        return new LockLostException(keys, ending, ending == Reason.NOT_HELD || ending == Reason.RELEASED ? null : failure);
+        return new LockLostException(keys, ending, ending == Reason.RELEASED ? null : failure);
     }
 
     void end(Reason reason) {
@@ -411,7 +411,7 @@ final class Lease {
             return;
         }
         if (reply.op() == Reply.NOT_HELD) {
-            end(Reason.NOT_HELD);
+            refused(call);
         } else if (automatic || !call.request.inBackground) {
             extend(call);
         } else { // it was only a check
@@ -419,6 +419,18 @@ final class Lease {
             failure = null;
         }
         advance();
+    }
+
+    /**
+     * A renewal above the server's limit gets "not held" too. If the holder has asked for it, the lock keeps its deadline. If it is the
+     * client's own, the lock ends, because that answer hides whether it still exists.
+     */
+    private void refused(Call call) {
+        LeaseTooLongException tooLong = LeaseTooLongException.of(call);
+        if (tooLong == null || call.request.inBackground) {
+            failure = tooLong;
+            end(Reason.NOT_HELD);
+        }
     }
 
     private void extend(Call call) {

@@ -11,7 +11,7 @@ public class LockLostException extends LockException {
     public enum Reason {
         /** The lease ran out because no server answered. The exception's cause has the last failure. */
         NO_ANSWER,
-        /** The server no longer knows the lock. */
+        /** The server no longer knows the lock, or has refused to renew it. The cause is then a {@link LeaseTooLongException}. */
         NOT_HELD,
         /** The lease ran out because the server refused the secret. */
         SECRET_REFUSED,
@@ -24,7 +24,7 @@ public class LockLostException extends LockException {
     private final Reason reason;
 
     LockLostException(Keys keys, Reason reason, LockException failure) {
-        this("the lock on " + keys + " is lost: " + describe(reason), reason, failure);
+        this("the lock on " + keys + " is lost: " + describe(reason, failure), reason, failure);
     }
 
     private LockLostException(String message, Reason reason, LockException failure) {
@@ -48,10 +48,10 @@ public class LockLostException extends LockException {
         return reason;
     }
 
-    private static String describe(Reason reason) {
+    private static String describe(Reason reason, LockException failure) {
         return switch (reason) {
             case NO_ANSWER, SECRET_REFUSED -> "the lease ran out while renewal failed";
-            case NOT_HELD -> "the server no longer knows it";
+            case NOT_HELD -> failure != null ? "its renewal was refused" : "the server no longer knows it";
             case NOT_RENEWED -> "the lease ran out before it was renewed";
             case RELEASED -> "it has been released or detached";
         };

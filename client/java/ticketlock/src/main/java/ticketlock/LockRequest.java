@@ -71,7 +71,8 @@ public final class LockRequest {
 
     /**
      * Keeps the key taken until this long after the grant arrived, even if the lock is closed sooner. Closing does not wait for that.
-     * If the program dies first, the key is free after one lease, so choose a lease that is no shorter.
+     * If the program dies first, the key is free after one lease, so choose a lease that is no shorter. If the time is above the
+     * server's {@code --max-lease}, acquiring throws {@link LeaseTooLongException}.
      */
     public LockRequest atLeast(Duration time) {
         return with(o -> o.atLeast = Limits.checked("\"at least\"", time, 0));

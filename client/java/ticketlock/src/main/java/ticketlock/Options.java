@@ -3,9 +3,10 @@ package ticketlock;
 /** The settings of a {@link LockRequest}, which never changes them once it has them. Times are in nanoseconds. */
 final class Options {
     static final long UNSET = -1;
+    static final long DEFAULT_LEASE = 30 * Limits.SECOND;
 
     final Keys keys;
-    long lease = 30 * Limits.SECOND;
+    long lease = DEFAULT_LEASE;
     long wait = UNSET;
     long atLeast;
     long stopBefore;

@@ -33,7 +33,7 @@ final class Request {
     byte[] note;
     long wait;
     long waitEndsAt;
-    boolean releasesLater;
+    long atLeast;
     /** Whether Misuse has yet to look at it. */
     boolean mayWaitForItself;
     /** How many tries were sent that a later one replaces. */

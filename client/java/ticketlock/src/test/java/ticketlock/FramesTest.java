@@ -38,7 +38,7 @@ class FramesTest {
 
     private static void assertWrites(String name, Request request, long wait, Features features) {
         ByteBuffer out = ByteBuffer.allocate(Frames.REQUEST_BYTES_MAX);
-        Frames.write(out, request, wait, features);
+        Frames.write(out, request, wait, features, Limits.FOREVER);
         assertArrayEquals(VECTORS.get(name), Arrays.copyOf(out.array(), out.position()), name);
     }
 

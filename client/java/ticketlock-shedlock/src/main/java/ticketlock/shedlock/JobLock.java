@@ -14,6 +14,7 @@ import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import ticketlock.AuthenticationException;
 import ticketlock.Held;
+import ticketlock.LeaseTooLongException;
 import ticketlock.LockException;
 import ticketlock.LockLostException;
 import ticketlock.ServerTooOldException;
@@ -178,7 +179,7 @@ public final class JobLock {
         } catch (LockLostException e) {
             LOG.log(Level.WARNING, "the job " + quote(name()) + " has lost its lock, so another run may have overlapped: "
                     + e.getMessage());
-        } catch (ServerTooOldException e) { // only an extension can have asked for a delay
+        } catch (ServerTooOldException | LeaseTooLongException e) { // an extension has asked for a delay, or the limit is new
             LOG.log(Level.WARNING, "the job " + quote(name()) + " stays locked until lockAtMostFor ends: " + e.getMessage());
         } finally {
             onRelease.run();

@@ -30,8 +30,8 @@ import ticketlock.Names;
  * </pre>
  *
  * <p>{@code lockAtMostFor} is the lease, which is renewed only when ShedLock extends the lock. An extension cannot shorten the server's
- * lease. It returns empty only when the lock has ended or the thread is interrupted. After ShedLock's own deadline, it releases the key and
- * returns empty.
+ * lease. It returns empty only when the lock has ended, the server's {@code --max-lease} forbids it, or the thread is interrupted. After
+ * ShedLock's own deadline, it releases the key and returns empty.
  */
 public final class TicketLockProvider implements ExtensibleLockProvider, AutoCloseable {
     static final Logger LOG = System.getLogger("ticketlock.shedlock");
@@ -79,7 +79,8 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
     /**
      * Tries once to get the lock.
      *
-     * @throws LockException if no server answers, or it refuses the secret or is too old
+     * @throws LockException if no server answers, or it refuses the secret, is too old, or has a {@code --max-lease} below
+     *     {@code lockAtMostFor}
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {

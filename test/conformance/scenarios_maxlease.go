@@ -66,6 +66,17 @@ var limitedLeases = []scenario{
 		expectLimitNamed(s, c.finish(), limit, "lost")
 		s.poll("the release of the key, which the server still has", func() bool { return len(s.holders(s.key)) == 0 })
 	}},
+	{name: "warns if a new limit refuses the rest of at least", needs: needs(lockProtocol, hasAtLeast), only: standalone, play: func(s *scene) {
+		restart := s.ownRestartableServer()
+		c := s.start().hold(ask{atLeast: 2 * longLease, lease: longLease})
+		restart("--max-lease", longLease.String())
+		c.awaitRenewal("a renewal after the restart", func(frame) bool { return true })
+		c.succeed()
+		c.awaitUntil("a warning that names the limit", func() bool {
+			return slices.ContainsFunc(c.adapter.events("log"), func(e event) bool { return strings.Contains(e.Message, "--max-lease") })
+		})
+		s.forbid(len(s.holders(s.key)) == 0, "the key is free before its lease has ended")
+	}},
 }
 
 // expectLimitNamed checks that a call has failed with an error that names the limit. kind is the error, or "" for any.

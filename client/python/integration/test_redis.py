@@ -460,6 +460,43 @@ def test_only_an_application_that_has_seen_the_loss_gives_up_its_lock_without_a_
     assert sorted(re.findall(r"lock '(.*)' is renewed again", caplog.text)) == ["acquired-again", "dropped"]
 
 
+@pytest.fixture
+def limit_leases(new_lock):
+    """Switches to a server with a store. Returns a function that restarts it with --max-lease."""
+
+    def restart(limit):
+        server.kill()
+        server.command.append(f"--max-lease={limit}")
+        server.start()
+
+    with Server(durable=True) as server:
+        ticketlock.set_default_client(ticketlock.Client(server.addr, leader_timeout=PATIENCE))
+        yield restart
+
+
+def test_a_timeout_above_the_limit_is_refused_and_changes_nothing(new_lock, limit_leases):
+    limit_leases("10m")
+    with pytest.raises(redis.ResponseError, match="limit of 600 s"):
+        new_lock(timeout=601).acquire()
+    with new_lock(timeout=300) as lock:
+        with pytest.raises(redis.ResponseError, match="limit of 600 s"):
+            lock.extend(500)
+        assert lock.extend(100)
+        assert 300 < remaining() <= 401
+
+
+def test_a_lock_without_a_timeout_follows_the_limit(new_lock, limit_leases, caplog):
+    with new_lock("older") as older:
+        limit_leases("3s")
+        until(lambda: "is renewed again" in caplog.text)
+        assert "--max-lease" in caplog.text
+        assert older.held._retainer.due_at < ticketlock._system.now() + 3
+        assert older.owned()
+        with new_lock():
+            assert 0 < remaining() <= 3
+    assert not older.locked()
+
+
 def test_a_wrong_secret_is_an_authentication_error(new_lock, tmp_path):
     with Server(f"--auth-token-file={secret_file(tmp_path, 'the secret of this test')}") as server:
         ticketlock.set_default_client(ticketlock.Client(server.addr, secret="another secret"))

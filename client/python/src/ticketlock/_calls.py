@@ -9,6 +9,7 @@ from ._claim import Duration, bounded_seconds
 from ._errors import Denied, Inspection, LockError, LockLost, waiting_period
 from ._flag import Flag
 from ._green import hub_for_callbacks
+from ._max_lease import too_long
 from ._names import describe, encode_key, sorted_keys
 from ._request import Request
 from ._router import Router
@@ -135,10 +136,13 @@ def inspect_call(router: Router, name: str) -> Call[Inspection]:
 
 def renew_call(router: Router, names: str | Iterable[str], token: int, lease: Duration) -> Call[None]:
     keys, encoded = _identify(names, token)
-    frame = wire.renew(keys[0], encoded, bounded_seconds("lease", lease, wire.MIN_LEASE))
+    seconds = bounded_seconds("lease", lease, wire.MIN_LEASE)
+    frame = wire.renew(keys[0], encoded, seconds)
 
-    def interpret(_: Request, response: wire.Response) -> None:
+    def interpret(request: Request, response: wire.Response) -> None:
         if response.op != wire.RENEWED:
+            if error := too_long(request.max_lease, seconds):
+                raise error
             router.forget_grant(keys[0], encoded)
             raise _not_held(keys, token)
 

@@ -12,6 +12,8 @@ from typing import NamedTuple, TypedDict
 from . import _wire as wire
 from ._names import describe, sorted_keys
 
+DEFAULT_LEASE = 30
+
 Duration = float | datetime.timedelta
 
 
@@ -48,7 +50,7 @@ class Claim(NamedTuple):
 def make_claim(
     names: tuple[str, ...],
     wait: Duration | None,
-    lease: Duration = 30,
+    lease: Duration = DEFAULT_LEASE,
     limit: int = 1,
     shared: bool = False,
     note: str | None = None,

@@ -66,6 +66,7 @@ class Connection:
         self.reset_at = math.inf  # known once another connection has done better
         self.probe: Request | None = None  # the latest probe, which is never repeated on another connection
         self.rules = 0
+        self.max_lease = math.inf  # the server's limit on leases
         self.salt = 0  # sets the request numbers of this connection apart from those of all others
         self.secret = b""
         self.pending: dict[wire.Tag, list[Request]] = {}
@@ -109,7 +110,7 @@ class Connection:
         self._batch.append(frame)
 
     def expect(self, request: Request, tag: wire.Tag, wait: float) -> None:
-        request.connection = self
+        request.connection, request.max_lease = self, self.max_lease
         request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
@@ -231,7 +232,7 @@ class Connection:
             self.stream.send(wire.digest(self.secret, nonce))
             self.stream.keep_session()
             self.received, self.rules, self.salt = rest, wire.rules_of(nonce), wire.salt_of(nonce)
-            self._awaits_admission = wire.is_full(nonce)
+            self._awaits_admission, self.max_lease = wire.is_full(nonce), wire.max_lease_of(nonce)
         if self._awaits_admission and not self.received:
             return False
         self.ready, self._awaits_admission = True, False

@@ -50,7 +50,8 @@ class Denied(LockError):
 class LockLost(LockError):
     """Somebody else may have held the lock while the block ran. What the block did has not been undone.
 
-    If the lease ran out because renewals failed, __cause__ is their error: Unavailable or AuthFailed.
+    If the lease ran out because renewals failed, __cause__ is their error: Unavailable or AuthFailed. If the
+    server refused to renew so long a lease, it is LeaseTooLong.
     """
 
 
@@ -60,6 +61,12 @@ class FencedOff(LockError):
 
 class Busy(LockError):
     """A quota or the server's limit on keys, waiters or requests is reached."""
+
+
+class LeaseTooLong(LockError):
+    """A lease, a delay or at_least is above the server's --max-lease. The request has had no effect."""
+
+    max_lease: float  # the server's limit, in seconds
 
 
 class Unavailable(LockError):

@@ -11,6 +11,7 @@ from ._claim import Claim, default_note
 from ._errors import AuthFailed, Busy, Denied, LockError, LockLost, LockTimeout, Unavailable, waiting_period
 from ._flag import Flag
 from ._lanes import Lane
+from ._max_lease import too_long
 from ._request import Carrier, Origin, Request
 from ._router import Router
 from ._system import now, thread_id
@@ -41,6 +42,7 @@ class Hold:
     error: LockError | None = None  # why the lock was not granted
     loss: str | None = None  # how it was lost
     loss_cause: LockError | None = None
+    refused_delay: LockError | None = None  # why the server has refused the delay of the release
     stop_reason: str | None = None  # why the work was told to stop while the lock was still valid
     stop_cause: LockError | None = None
     on_loss: Callable[[], object] | None = None  # called on the keeper
@@ -148,8 +150,19 @@ class Hold:
         """Return the call that makes the lock last at least this long from now."""
         if self.claim.renews:  # its answer takes the place of an automatic renewal's
             lease = max(lease, self.claim.lease)
-        frame, on_answer = wire.renew(self._key, self.token, lease), functools.partial(self._on_renewed, lease=lease)
+        frame = wire.renew(self._key, self.token, lease)
+
+        def on_answer(request: Request, response: wire.Response) -> None:
+            if response.op != wire.RENEWED and (error := too_long(request.max_lease, lease)):
+                raise error  # the lock keeps its deadline
+            self._on_renewed(request, response, lease)
+
         return Call(self.router, self._key, frame, wire.RULES_EXTENDED, on_answer, self._valid_until)
+
+    def check_delay(self, delay: float) -> None:
+        """Raise LeaseTooLong if the server of the grant would refuse the delay. A later one may have another limit."""
+        if self._carrier and not self._carrier.ended and (error := too_long(self._carrier.max_lease, delay=delay)):
+            raise error
 
     def detach(self) -> None:
         """Stop renewing, and send no release."""
@@ -170,6 +183,8 @@ class Hold:
         """Have the release leave the key held for delay seconds from now, and for the claim's at_least."""
         if not self._stopped:
             at_least = self.granted_at + self.claim.at_least / GUARANTEED if self.claim.at_least else -math.inf
+            if self.claim.at_least and self._carrier:  # the allowance for drift must stay within the server's limit
+                at_least = min(at_least, now() + self._carrier.max_lease)
             self._free_at = max(at_least, now() + delay if delay else -math.inf)
 
     def stop(self, may_block: bool = False) -> None:
@@ -246,6 +261,8 @@ class Hold:
         if self._carrier:  # this try replaces any earlier grant
             self._carrier.grants.discard(self)
         keys, wait, lease, limit, note, _, _, _ = self.claim
+        if self.claim.at_least > connection.max_lease:  # the leader must refuse this now, and not after the work
+            lease = max(lease, self.claim.at_least)
         wait = max(self._wait_left(), 0.001) if wait else 0
         note = default_note(self.router.keeper.pid) if note is None else note
         frame = wire.acquire(connection.rules, self._number, self._tries, wait, lease, limit, keys, note)
@@ -268,7 +285,9 @@ class Hold:
         self._request = None
         if response.op == wire.BUSY:
             why = "a quota or the server's limit on keys, waiters or requests is reached"
-            self._fail(Busy(f"{self.claim} was refused: {why}"))
+            limit = self._carrier.max_lease if self._carrier else math.inf
+            error = too_long(limit, self.claim.lease, at_least=self.claim.at_least)
+            self._fail(error or Busy(f"{self.claim} was refused: {why}"))
         elif response.op != wire.ACQUIRED:
             self._tries = 0  # nothing is left to withdraw
             self._fail(self._refusal(response))
@@ -435,7 +454,9 @@ class Hold:
         if not self.remaining():  # a loss is final, even if the server has renewed the lease after all
             self._announce_loss()
         elif response.op != wire.RENEWED:
-            self.loss = NOT_HELD
+            # A renewal above the server's limit ends the lock too, because its answer hides whether that still exists.
+            self.loss_cause = too_long(request.max_lease, lease)
+            self.loss = f"its renewal was refused, because {self.loss_cause}" if self.loss_cause else NOT_HELD
             self._announce_loss()
         elif request.sent_at >= self._confirmed_at or request.sent_at + lease * GUARANTEED > self._valid_until:
             self._replace_renewal()
@@ -592,12 +613,23 @@ class Hold:
 
     def _new_release(self) -> Request:
         asked_at = now()
-        later = self._free_at > asked_at
+        later, delay = self._free_at > asked_at, 0.0
 
         def next_try(_: Carrier) -> tuple[wire.Frame, float]:
+            nonlocal delay
             if later:
-                return wire.release_later(self._key, self.token, max(self._free_at - now(), 0)), 0
+                delay = max(self._free_at - now(), 0)
+                return wire.release_later(self._key, self.token, delay), 0
             return wire.release(self._key, self.token), 0
+
+        def on_answer(request: Request, response: wire.Response) -> None:
+            if later and response.op == wire.NOT_HELD and (error := too_long(request.max_lease, delay=delay)):
+                self.refused_delay, self.reported = error, Flag()
+                message = f"{self.claim} could not be kept for the time asked, and ends with its lease: {error}"
+                self.router.keeper.log.warn(message, self.reported.set)
+                self._finish()
+            else:
+                self._on_released(response, request.repeated)
 
         def on_failure(error: LockError) -> None:
             end = "ends with its lease, which may be sooner than was asked for" if later else "ends with its lease"
@@ -609,7 +641,7 @@ class Hold:
 
         request = Request(
             next_try,
-            lambda request, response: self._on_released(response, request.repeated),
+            on_answer,
             on_failure,
             asked_at + self.router.settings.leader_timeout,
             wire.RULES_RELEASE_LATER if later else wire.RULES_EXTENDED,

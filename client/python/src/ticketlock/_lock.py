@@ -141,7 +141,7 @@ class Lock:
     def renew(self, lease: Duration) -> None:
         """Make the lock last at least lease seconds from now. This never shortens it.
 
-        Raises LockLost if the lock has ended. After Unavailable, it still has what was left of its lease.
+        Raises LockLost if the lock has ended. After Unavailable or LeaseTooLong, it keeps its deadline.
         """
         try:
             self._renewal(lease).run()
@@ -178,21 +178,22 @@ class Lock:
     def release_after(self, delay: Duration) -> None:
         """End the lock now, but have the server keep others out for delay seconds more, and for the rest of at_least.
 
-        If the server is too old for that, this raises Unsupported, and the lock is still held.
+        If the server is too old for that, this raises Unsupported, and the lock is still held. So it is after
+        LeaseTooLong, unless the client has reconnected since the grant: the key is then free when its lease ends.
         """
         delay = bounded_seconds("delay", delay, 0)
         if check := self._check_of_support():
             check.run()
-        if not self._end(delay, None) or self._hold.loss:
-            raise self._hold.lost_error()
+        self._hold.check_delay(delay)
+        self._report_release_after(self._end(delay, None))
 
     async def release_after_async(self, delay: Duration) -> None:
         """Like release_after, for asyncio."""
         delay = bounded_seconds("delay", delay, 0)
         if check := self._check_of_support():
             await check.run_async()
-        if not await self._end_async(delay, None) or self._hold.loss:
-            raise self._hold.lost_error()
+        self._hold.check_delay(delay)
+        self._report_release_after(await self._end_async(delay, None))
 
     def detach(self) -> int:
         """End this handle without releasing the lock, and return the token for Client.renew and Client.release.
@@ -443,6 +444,12 @@ class Lock:
     def _release_time(self, error: BaseException | None) -> float:
         hold = self._hold
         return HURRIED_EXIT_TIME if error or hold.loss else hold.router.settings.leader_timeout + HURRIED_EXIT_TIME
+
+    def _report_release_after(self, is_first: bool) -> None:
+        if not is_first or self._hold.loss:
+            raise self._hold.lost_error()
+        if self._hold.refused_delay:
+            raise self._hold.refused_delay
 
     def _report_loss(self, error: BaseException | None) -> None:
         """Work that was told to stop, but has ended normally under a valid lock, is a success."""

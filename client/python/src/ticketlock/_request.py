@@ -15,6 +15,7 @@ class Carrier(Protocol):
     """The Connection that carries a try, as the sender of the request sees it."""
 
     rules: int
+    max_lease: float
     salt: int
     grants: set[object]
     in_doubt: bool
@@ -53,6 +54,7 @@ class Request:
     awaited: bool = False  # although it is replaced, its connection stays open for the answer
     # Of the latest try:
     connection: Carrier | None = None
+    max_lease: float = math.inf  # that of its server, which is still known after the answer
     sent_at: float = 0
     late_at: float = math.inf
 

@@ -3,6 +3,9 @@
 A lease does not run while all servers are down, so they still have the lock when they are back. Its handle has been
 lost by the clock, and stays lost. But code that was written for Redis never asks, and goes on working. So the lock is
 renewed by its token, until a server answers that it is not held.
+
+The application has not chosen the lease of such a lock, and cannot shorten it. So if a server has got a lower limit
+meanwhile, and the handle is lost for that, the lock is renewed within the limit.
 """
 
 import functools
@@ -10,7 +13,7 @@ import math
 
 from . import _wire as wire
 from ._hold import NOT_HELD, Hold
-from ._request import Origin, Request
+from ._request import Carrier, Origin, Request
 from ._system import now
 
 
@@ -38,22 +41,28 @@ class Retainer:
         router, claim, time = self._router, self._hold.claim, now()
         if self._request:
             router.replace(self._request)
-        try_ = wire.renew(claim.keys[0], self._hold.token, claim.lease), 0
+
+        def next_try(connection: Carrier) -> tuple[wire.Frame, float]:
+            return wire.renew(claim.keys[0], self._hold.token, min(claim.lease, connection.max_lease)), 0
+
         # The search is paced as for a lease that has most of its time left, since that is what the servers have.
-        self._request = Request(lambda _: try_, self._on_answer, origin=Origin.RENEWAL, needed_by=time + claim.lease)
+        self._request = Request(next_try, self._on_answer, origin=Origin.RENEWAL, needed_by=time + claim.lease)
         router.submit(self._request)
-        self.due_at = time + claim.lease / 3
-        router.renewals.changed.add(self)
-        router.tick_by(self.due_at)
+        self._set_alarm(time + claim.lease / 3)
 
     on_due = resume
+
+    def _set_alarm(self, time: float) -> None:
+        self.due_at = time
+        self._router.renewals.changed.add(self)
+        self._router.tick_by(time)
 
     def _begin(self) -> None:
         if not self._stopped and self._hold.loss is not NOT_HELD:
             self._router.calls.add(self)
             self.resume()
 
-    def _on_answer(self, _: Request, response: wire.Response) -> None:
+    def _on_answer(self, request: Request, response: wire.Response) -> None:
         if self._stopped:
             return
         claim, log = self._hold.claim, self._router.keeper.log
@@ -62,7 +71,10 @@ class Retainer:
                 log.warn(f"{claim} is lost: {NOT_HELD}")
             self._router.forget_grant(claim.keys[0], self._hold.token)
             self._end()
-        elif not self._confirmed:
+            return
+        if request.max_lease < claim.lease:
+            self._set_alarm(request.sent_at + request.max_lease / 3)
+        if not self._confirmed:
             self._confirmed = True
             log.warn(f"{claim} is renewed again: the server has kept it, and nobody else has held it")
 

@@ -99,6 +99,13 @@ def is_full(nonce: bytes) -> bool:
     return b"f" in _capabilities(nonce)
 
 
+def max_lease_of(nonce: bytes) -> float:
+    """Return the server's limit on leases in seconds, which may be infinite."""
+    after = _capabilities(nonce).partition(b"m")[2]
+    digits = after.removesuffix(after.lstrip(b"0123456789"))
+    return int(digits or 0) / 1000 or math.inf
+
+
 def _capabilities(nonce: bytes) -> bytes:
     return nonce.removesuffix(b".q").removesuffix(b".d").partition(b".")[2]
 
@@ -178,4 +185,5 @@ def parse(data: bytes, start: int) -> tuple[Response | None, int]:
 
 
 def _millis(seconds: float) -> int:
-    return math.ceil(seconds * 1000) if seconds < FOREVER_MS / 1000 else FOREVER_MS
+    # The product of two floats can be a little too high, which must not turn the limit on leases into more.
+    return math.ceil(seconds * 1000 - 1e-6) if seconds < FOREVER_MS / 1000 else FOREVER_MS

@@ -112,7 +112,7 @@ class Lock(shared.Translation, redis.lock.Lock):
         with self._redis_errors():
             chosen = shared.chosen_token(token)
             try:
-                held = ticketlock.acquire(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
+                held = self._take(wait)
             except ticketlock.LockTimeout:
                 return None
         if chosen is not None:
@@ -125,6 +125,15 @@ class Lock(shared.Translation, redis.lock.Lock):
                     held.release()
                 raise
         return self._note_grant(held, chosen)
+
+    def _take(self, wait: float | None) -> ticketlock.Lock:
+        try:
+            return ticketlock.acquire(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
+        except ticketlock.LeaseTooLong as error:
+            if self.timeout:
+                raise
+            lease = error.max_lease  # the application has asked for no lease, and has no way to choose one
+        return ticketlock.acquire(self._key, wait=wait, lease=lease)
 
     def _owner(self, token: Any) -> shared.Owner:
         return self._local_owner(token) or self._remote_owner(token, self.redis.get(self._record_name(token)))
@@ -149,7 +158,8 @@ class Lock(shared.Translation, redis.lock.Lock):
     def _prolong(self, token: Any, seconds: float, from_now: bool) -> None:
         owner = self._owner(token)
         lease = shared.to_lease(seconds) if from_now else owner.add_time(self._time_left(owner), seconds)
-        self._renew(owner, lease)
+        with owner.taking_back(0 if from_now else seconds):
+            self._renew(owner, lease)
         if owner.grant and from_now:
             owner.grant.note_lease(lease)
         if owner.recorded:

@@ -27,7 +27,7 @@ from .._system import now
 from .._wire import MAX_SECONDS, MIN_LEASE, RULES_AND_INSPECT
 from ._retained import RetainedLock
 
-RENEWED_LEASE = 30.0  # of a lock without a timeout
+RENEWED_LEASE = 30.0  # of a lock without a timeout, unless the server's limit is lower
 # The server confirms a token only by renewing it. With this much time left, the shortest renewal changes nothing.
 CONFIRMABLE_TIME = 2 * MIN_LEASE
 
@@ -115,6 +115,16 @@ class Owner:
         lease = to_lease(max(self.grant.ends_at - now(), left) + seconds)
         self.grant.note_lease(lease)
         return lease
+
+    @contextlib.contextmanager
+    def taking_back(self, added: float) -> Iterator[None]:
+        """Undo add_time if the server refuses the lease. Otherwise every later extension would be too long as well."""
+        try:
+            yield
+        except ticketlock.LeaseTooLong:
+            if self.grant:
+                self.grant.ends_at -= max(added, 0)
+            raise
 
 
 class Translation:

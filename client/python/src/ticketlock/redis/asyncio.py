@@ -90,7 +90,7 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         with self._redis_errors():
             chosen = shared.chosen_token(token)
             try:
-                held = await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
+                held = await self._take(wait)
             except ticketlock.LockTimeout:
                 return None
         if chosen is not None:
@@ -103,6 +103,15 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
                     await held.release_async()
                 raise
         return self._note_grant(held, chosen)
+
+    async def _take(self, wait: float | None) -> ticketlock.Lock:
+        try:
+            return await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
+        except ticketlock.LeaseTooLong as error:
+            if self.timeout:
+                raise
+            lease = error.max_lease  # the application has asked for no lease, and has no way to choose one
+        return await ticketlock.acquire_async(self._key, wait=wait, lease=lease)
 
     async def _owner(self, token: Any) -> shared.Owner:
         return self._local_owner(token) or self._remote_owner(token, await self.redis.get(self._record_name(token)))
@@ -127,7 +136,8 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
     async def _prolong(self, token: Any, seconds: float, from_now: bool) -> None:
         owner = await self._owner(token)
         lease = shared.to_lease(seconds) if from_now else owner.add_time(await self._time_left(owner), seconds)
-        await self._renew(owner, lease)
+        with owner.taking_back(0 if from_now else seconds):
+            await self._renew(owner, lease)
         if owner.grant and from_now:
             owner.grant.note_lease(lease)
         if owner.recorded:

@@ -50,7 +50,7 @@ func openReplica(c *Config) (*replica, error) {
 		var err error
 		r.store, recovered, chunks, err = storage.Open(c.DataDir, storage.Options{
 			Identity: c.identity(),
-			Create:   c.Member == nil && !c.RequireStore,
+			Create:   c.createsStore(),
 			Logger:   c.Log.Logger,
 			OnFatal:  c.storeFailed,
 			FS:       c.FS,
@@ -77,6 +77,9 @@ func openReplica(c *Config) (*replica, error) {
 	}
 	return r, nil
 }
+
+// createsStore reports whether Start creates a store that is missing.
+func (c *Config) createsStore() bool { return c.Member == nil && !c.RequireStore }
 
 // identity returns the identity that the store must have.
 func (c *Config) identity() storage.Identity {

@@ -44,10 +44,15 @@ func (f *serveFlags) readMembers() (err error) {
 	return checkClusterName(f.Cluster)
 }
 
+// isApplicant reports whether this machine must first found or join a cluster.
+func (f *serveFlags) isApplicant(cfg *server.Config) bool {
+	return f.machines != nil && !f.RequireStore && cfg.LacksStore()
+}
+
 // awaitStore lets a machine without a store found or join a cluster. It returns context.Canceled
 // if it is stopped before that.
 func (f *serveFlags) awaitStore(cfg server.Config) error {
-	if f.machines == nil || f.RequireStore || !cfg.LacksStore() {
+	if !f.isApplicant(&cfg) {
 		return nil
 	}
 	cfg.Log.Info("there is no store yet, so this machine will found or join a cluster", "dir", cfg.DataDir, "members", f.machines.String())

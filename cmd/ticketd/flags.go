@@ -15,6 +15,7 @@ import (
 // --max-keys); the flag wins.
 type cli struct {
 	Serve   serveFlags   `cmd:"" help:"Run a standalone server, or with --cluster one cluster member. Logs \"ready\" once it accepts clients."`
+	Check   checkFlags   `cmd:"" help:"Tell whether \"serve\" would accept these settings and files. It changes nothing, and can run beside the server."`
 	Certs   certsFlags   `cmd:"" help:"Make the CA, certificates and secrets: one folder for each host, and one for clients. Run it again to add a host or to renew."`
 	Init    initFlags    `cmd:"" help:"Convert a standalone server's data directory, or create that of a new cluster's member by hand (run once). \"serve --members\" creates it automatically."`
 	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster by hand, and create its data directory. \"serve --members\" does that automatically."`

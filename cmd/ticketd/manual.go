@@ -17,7 +17,7 @@ var manual = help.Manual{
 	Exits: []help.Item{
 		{Term: "0", Text: "Success, or a requested stop."},
 		{Term: fmt.Sprint(exitFailure), Text: "Failure, such as an address in use or a missing or damaged store."},
-		{Term: fmt.Sprint(exitUsage), Text: "An invalid option, or a crash."},
+		{Term: fmt.Sprint(exitUsage), Text: "An invalid option, an unusable secret, certificate or rights file, or a crash."},
 	},
 	Files: []help.Item{
 		{Term: "/etc/default/ticketd", Text: "Environment variables of the systemd service."},
@@ -31,6 +31,11 @@ type manFlags struct{}
 
 // Run prints the man page.
 func (*manFlags) Run(k *kong.Context, out *output) error {
+	for _, command := range k.Model.Children {
+		if command.Name == "check" {
+			command.Flags = nil // the page has them under serve
+		}
+	}
 	_, err := fmt.Fprint(out.stdout, manual.Page(k.Model))
 	return err
 }

@@ -112,10 +112,15 @@ func (f *serveFlags) placeAtOwn(cfg *server.Config) error {
 	return checkAddresses(cfg.Addresses, cfg.Credentials.TLS != nil)
 }
 
+// mayHaveMoved reports whether err says that the member's addresses are not this machine's.
+func mayHaveMoved(err error) bool {
+	return errors.As(err, new(lateError)) || errors.As(err, new(peerCertificateError))
+}
+
 // orSecondChoice returns err, unless that says that the member's addresses are not this machine's, and it
 // can start on its second choice. It then moves as soon as it can use the first.
 func (f *serveFlags) orSecondChoice(ctx context.Context, cfg *server.Config, err error) error {
-	if cfg.Member == nil || !errors.As(err, new(lateError)) && !errors.As(err, new(peerCertificateError)) {
+	if cfg.Member == nil || !mayHaveMoved(err) {
 		return err
 	}
 	for _, at := range f.ownChoices(cfg)[1:] {
@@ -195,13 +200,18 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 	return nil
 }
 
+// checkOwn completes cfg for cfg.Own, and returns why a server could not start there, even if its ports are free.
+func (f *serveFlags) checkOwn(ctx context.Context, cfg *server.Config) error {
+	if err := f.placeAtOwn(cfg); err != nil {
+		return err
+	}
+	return f.checkNetwork(ctx, cfg, realNetwork())
+}
+
 // checkMove completes next, and returns why a server could not start with it. The server that
 // still runs must not be given up for one that fails.
 func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old server.Addresses) error {
-	if err := f.placeAtOwn(next); err != nil {
-		return err
-	}
-	if err := f.checkNetwork(ctx, next, realNetwork()); err != nil {
+	if err := f.checkOwn(ctx, next); err != nil {
 		return err
 	}
 	for _, a := range addressFlags(next.Addresses) {

@@ -117,7 +117,7 @@ func fileMaker(t *testing.T, dir string) func(name, text string) (path string) {
 	}
 }
 
-// wantUsageErrors runs each command line.
+// wantUsageErrors runs each command line. Where that is one of serve, check must say the same.
 func wantUsageErrors(t *testing.T, cases []usageCase) {
 	t.Helper()
 	data := filepath.Join(t.TempDir(), "data")
@@ -134,6 +134,9 @@ func wantUsageErrors(t *testing.T, cases []usageCase) {
 			if strings.Count(stderr, "\n") != 1 {
 				t.Fatalf("more than a line: %q", stderr)
 			}
+			if len(args) > 0 && args[0] == "serve" {
+				wantCheck(t, exitUsage, stderr, args[1:]...)
+			}
 		})
 	}
 	if _, err := os.Stat(data); !os.IsNotExist(err) {
@@ -147,7 +150,7 @@ func TestEnvironmentVariables(t *testing.T) {
 	if code != exitUsage || !strings.Contains(stderr, "max-keys") {
 		t.Fatalf("exit code %d, %q", code, stderr)
 	}
-	for _, what := range []string{"serve", "init", "join", "version"} {
+	for _, what := range []string{"serve", "check", "init", "join", "version"} {
 		wantVariables(t, what)
 	}
 	s := serveEnv(t, []string{"TICKETD_MAX_KEYS=1", "TICKETD_MEMORY=true", "TICKETD_WAIT_ZERO=block"}, "--wait-zero=try")

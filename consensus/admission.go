@@ -117,7 +117,7 @@ func (c *Core) admit(h *Hello) {
 		c.writeMembership()
 	}
 	if !c.Admitted(h) {
-		m.newcomers[h.Node-1] = newcomer{}
+		m.newcomers[h.Node-1], m.admittedAt[h.Node-1] = newcomer{}, c.now
 		// Phase one may have found this member in a list, and could not reach it before (rule 3).
 		if c.election.preparing && (m.record.hasList() || len(c.lists.pending) > 0) {
 			c.sendPrepare(h.Node)

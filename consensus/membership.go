@@ -19,6 +19,9 @@ type membership struct {
 	newcomers [MaxMembers]newcomer // never the admitted process
 	copies    []Copy               // found since the last Take
 	probation probation            // of this process
+
+	// admittedAt is when each member's process was admitted, which is as long as it is known to be up.
+	admittedAt [MaxMembers]MonotonicTime
 }
 
 // recoverMembership begins a new incarnation on what the store holds.

@@ -260,6 +260,27 @@ func TestATransferAsksEachFollowerThatHasCaughtUpInTurn(t *testing.T) {
 	s.require(!s.TransferringLeadership() && s.Ready() && len(s.take(MsgTransferLeadership)) == 0, "it does not resume")
 }
 
+func TestATransferPrefersTheFollowerThatHasBeenUpLongest(t *testing.T) {
+	for young, old := range map[NodeID]NodeID{2: 3, 3: 2} {
+		for lag, want := range map[MonotonicTime]NodeID{0: old, soloHeartbeat - 1: old, soloHeartbeat: young} {
+			s := voterSolo(t).win(2, 3)
+			s.pass(1)
+			s.meet(helloOf(young, func(h *Hello) { h.History[0], h.Self = h.Self.Process, LastSeen{Incarnation: 2, Process: 99, Last: 1} }))
+			s.pass(1)
+			s.meet(helloOf(old)) // the same process again
+			s.answer(young, 1)
+			s.answer(old, 0)
+			s.TransferLeadership()
+			s.round()
+			s.pass(lag)
+			s.answer(old, 1)
+			s.round()
+			asked := s.take(MsgTransferLeadership)
+			s.require(len(asked) == 1 && asked[0].To == want, fmt.Sprintf("with a lag of %d it asks %v, not member %d", lag, asked, want))
+		}
+	}
+}
+
 func TestALeaderDoesNotPreemptItsSuccessor(t *testing.T) {
 	for has, isAsked := range []bool{false, true} {
 		s := newSolo(t, 3, Recovered{}).win(2)

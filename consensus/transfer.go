@@ -1,10 +1,15 @@
 package consensus
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // leadershipTransfer is a planned change of leader.
 type leadershipTransfer struct {
 	active    bool
+	began     MonotonicTime
 	until     MonotonicTime // when it is abandoned
 	only      NodeID        // the one follower that may take over; 0: any
 	successor NodeID        // the follower that was asked last
@@ -15,17 +20,17 @@ type leadershipTransfer struct {
 // ballot is then probably the successor's, and must not be preempted.
 func (h *leadershipTransfer) succeeding() bool { return h.active && h.successor != 0 }
 
-// TransferLeadership stops proposing and tells the first follower that has caught up to
-// start phase one. If none takes over within two election timeouts, this node resumes.
-// Chosen entries are still delivered. It does nothing unless this node leads, and is not the
-// only voter.
+// TransferLeadership stops proposing and tells a follower that has caught up to start phase
+// one, if possible the one that has been up longest. If none takes over within two election
+// timeouts, this node resumes. Chosen entries are still delivered. It does nothing unless this
+// node leads, and is not the only voter.
 func (c *Core) TransferLeadership() {
 	if c.role != RoleLeader || c.lists.alone {
 		return
 	}
 	h := &c.leadership.transfer
 	if !h.active {
-		*h = leadershipTransfer{active: true, until: c.now + 2*c.cfg.ElectionTimeout}
+		*h = leadershipTransfer{active: true, began: c.now, until: c.now + 2*c.cfg.ElectionTimeout}
 	}
 	h.only = 0
 }
@@ -75,19 +80,33 @@ func (c *Core) tickTransfer() {
 	}
 }
 
-// askSuccessor asks an up-to-date follower to take over. It tries them in turn, in
-// case one does not react.
+// askSuccessor asks an up-to-date follower to take over. It tries them in turn, in case one
+// does not react.
+//
+// The turns begin with the follower that has been up longest. Clients have had the most time to
+// connect to it, and in a rolling restart the others have only just come back. It may lack the
+// latest entries, so it gets one heartbeat interval to catch up before a younger one is asked.
 func (c *Core) askSuccessor() {
-	h := &c.leadership.transfer
-	for i := range NodeID(MaxMembers) {
-		to := (h.successor+i)%MaxMembers + 1
+	h, upSince := &c.leadership.transfer, &c.membership.admittedAt
+	byAge := slices.SortedStableFunc(slices.Values(c.contacts.nodes), func(a, b NodeID) int {
+		return cmp.Compare(upSince[a-1], upSince[b-1])
+	})
+	next := slices.Index(byAge, h.successor) + 1
+	isPatient := c.now-h.began < c.cfg.Heartbeat
+	var awaited NodeID // the oldest follower that is still catching up
+	for _, to := range slices.Concat(byAge[next:], byAge[:next]) {
 		f := &c.leadership.followers[to-1]
-		if !c.maySucceed(to) || !c.alive(f) || f.match < c.log.last() {
-			continue
+		switch {
+		case !c.maySucceed(to) || !c.alive(f):
+		case f.match < c.log.last():
+			awaited = cmp.Or(awaited, to)
+		case isPatient && awaited != 0 && upSince[awaited-1] < upSince[to-1]:
+			return
+		default:
+			h.successor, h.askedAt = to, c.now
+			c.send(to, Message{Type: MsgTransferLeadership, Ballot: c.promised})
+			return
 		}
-		h.successor, h.askedAt = to, c.now
-		c.send(to, Message{Type: MsgTransferLeadership, Ballot: c.promised})
-		return
 	}
 }
 

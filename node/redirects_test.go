@@ -37,6 +37,14 @@ func TestAFollowerReportsHostsThatItKeepsRedirecting(t *testing.T) {
 	}
 	ask("192.0.2.7", 50, 0)
 	expect("after many clients have reconnected at once", "")
+	for port := range 12 {
+		c := f.edge.Open(edge.V2{}, edge.Client{Address: fmt.Sprint("192.0.2.9:", port)})
+		c.Context = edge.V2{}
+		f.release(c, "k", 1)
+		f.flush()
+		wait(second / 2)
+	}
+	expect("after clients have probed their spare connections", "")
 	ask("[2001:db8::1]", 12, second/2)
 	expect("while one keeps coming back", "2001:db8::1 12")
 	for range redirectsGap / second {

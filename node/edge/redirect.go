@@ -96,7 +96,8 @@ func (e *Edge) sendRedirect(c *Conn, id uint64, why refusal) (result lock.Result
 	if result == exchange.Moved || result == exchange.NoLeader {
 		e.submission.Counts.Redirects++
 	}
-	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway { // a gateway knows every member
+	// A gateway knows every member, and healthy clients probe the followers to which they keep spare connections.
+	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway && !c.probed {
 		e.submission.AddRedirected(c.client.Address)
 	}
 	e.refuse(c, id, result, nil)

@@ -79,6 +79,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
 	e.countRequest(c, r)
 	if !e.admits(c) {
+		c.probed = r.isProbe()
 		e.redirect(c, r.ID, notAdmitted)
 		return
 	}

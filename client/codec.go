@@ -17,6 +17,7 @@ type request struct {
 	probe      bool          // it has no effect, and only shows that the leader answers
 	onlyAsks   bool          // it has no effect either, but a caller waits for its answer however late that is
 	challenges bool          // it is a probe after a member has announced a leader
+	onSpare    bool          // it is a probe that leaves its connection a spare; see spare_probe.go
 
 	deadline time.Duration // when to stop trying, by the client's clock
 	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another

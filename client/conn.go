@@ -59,6 +59,11 @@ type conn struct {
 	// --release-on-disconnect, closing the connection would free their keys.
 	grants atomic.Int64
 
+	// The pool's mu guards these three. See spare_probe.go.
+	wasCurrent   bool     // so it is no spare
+	probe        *attempt // nil unless it is a spare whose probe is open
+	refusedProbe bool     // its member was not the leader when a probe asked
+
 	input      input
 	lastReadAt atomic.Int64  // a time.Duration
 	crowded    atomic.Bool   // the latest read has answered several calls, whose callers may be about to send more
@@ -79,6 +84,7 @@ type conn struct {
 	calls      callTable
 	callCounts // always agrees with calls, until the connection ends
 	// About the call that was queued last. Before the first, its number is 0 and it has no keys.
+	// The probe of a spare leaves no keys either.
 	lastNumber    uint64
 	lastKeys      []string
 	lastRequestAt time.Duration
@@ -162,7 +168,10 @@ func (c *conn) queue(cl *call, offersToRead bool) error {
 		defer c.mu.Unlock()
 		return abortedError{cause: cmp.Or(c.cause, errRetired)}
 	}
-	c.lastNumber, c.lastKeys, c.lastRequestAt = c.lastNumber+1, cl.request.keys, now
+	c.lastNumber, c.lastRequestAt = c.lastNumber+1, now
+	if !cl.request.onSpare {
+		c.lastKeys = cl.request.keys
+	}
 	cl.number, cl.sentAt, cl.answer.breaks = c.lastNumber, now, breaks
 	c.out, cl.echo = c.codec.append(c.out, cl)
 	c.calls.add(cl)
@@ -230,7 +239,7 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 		case n == 0:
 			return taken, nil
 		case f.fatal != nil:
-			err = f.fatal
+			err = c.judgeFatal(f.fatal)
 		case f.leader != "":
 			c.pool.followLeader(c, f.leader)
 		case f.isAnswer:
@@ -238,13 +247,21 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 		}
 		taken += n
 	}
+	return taken, err
+}
+
+// judgeFatal returns why a redirect or an error frame ends the connection, or nil if it does not.
+func (c *conn) judgeFatal(err error) error {
 	if moved, ok := err.(movedError); ok {
 		err = c.pool.redirect(c.endpoint, moved.addr)
 	}
-	if err == ErrAuth {
-		err = c.judgeRefusal()
+	switch {
+	case err == ErrAuth:
+		return c.judgeRefusal()
+	case c.survives(err):
+		return nil
 	}
-	return taken, err
+	return err
 }
 
 // deliver gives f to the oldest call that it answers, and moves that to input.answered.
@@ -273,6 +290,9 @@ func (c *conn) deliver(f *serverFrame) error {
 		}
 		if c.pool.hasDoubts.Load() {
 			c.pool.outdo(cl.sentAt)
+		}
+		if cl.request.onSpare {
+			c.pool.probeAnswered(c)
 		}
 		f.from, f.breaks, f.sentAt, f.since = c, cl.answer.breaks, cl.sentAt, max(cl.sentAt, c.probedAt)
 		cl.answer = f.answer

@@ -14,7 +14,7 @@ import (
 
 // This file runs the dials. A dial belongs to no request, and is not cut short when the search moves on.
 
-// attempt is a dial, up to the end of its handshakes.
+// attempt is a dial, up to the end of its handshakes, or the probe of a spare. A probe has neither cancel nor err.
 type attempt struct {
 	beganAt time.Duration
 	cancel  func()
@@ -91,7 +91,7 @@ func (p *pool) dialFailed(s *server) {
 // serverFailed passes err to the requests that wait for the search. The caller holds mu.
 func (p *pool) serverFailed(s *server, err error) {
 	s.misconfigured = misconfigured(err)
-	if p.current.Load() == nil { // otherwise it was only for the spare
+	if p.current.Load() == nil { // otherwise it was only for a spare
 		p.recordFailure(s, err)
 		p.search.tell(err)
 	}

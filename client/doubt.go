@@ -154,7 +154,7 @@ func (c *conn) followUp() {
 }
 
 // probeSoon sends a probe, so that a connection with only waiters has an answer that can be late. One
-// that has carried no request has none to lose, and a probe would only get it closed. The caller holds mu.
+// that has carried no request has none to lose. The caller holds mu.
 func (c *conn) probeSoon(challenges bool) {
 	if c.cause != nil || c.lastKeys == nil {
 		return

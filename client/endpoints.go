@@ -96,13 +96,14 @@ func (p *pool) endpoints() (all []*endpoint) {
 // caller holds mu.
 func (p *pool) endpointOf(addr string) *endpoint {
 	if s := p.serverOf(addr); s != nil {
-		return oneMachine(s.endpoints)
+		return p.oneMachine(s.endpoints)
 	}
 	return nil
 }
 
 // oneMachine returns the best of the endpoints of a name, or nil unless they lead to just one machine.
-func oneMachine(endpoints []*endpoint) *endpoint {
+// The caller holds mu.
+func (p *pool) oneMachine(endpoints []*endpoint) *endpoint {
 	for _, e := range endpoints {
 		if slices.ContainsFunc(endpoints, e.isAnotherMachine) {
 			return nil
@@ -110,6 +111,11 @@ func oneMachine(endpoints []*endpoint) *endpoint {
 	}
 	if len(endpoints) == 0 {
 		return nil
+	}
+	for _, e := range endpoints {
+		if p.usableConn(e, 0) != nil || p.probedConn(e) != nil {
+			return e
+		}
 	}
 	return endpoints[max(slices.IndexFunc(endpoints, func(e *endpoint) bool { return e.failure == nil }), 0)]
 }

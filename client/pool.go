@@ -74,6 +74,7 @@ func (p *pool) start(cn *conn) {
 
 // use makes cn the current connection. The caller holds mu.
 func (p *pool) use(cn *conn) {
+	cn.wasCurrent = true
 	p.current.Store(cn)
 	p.search.last, p.search.usedAt = cn.endpoint, p.client.now()
 	p.search.tell(nil)
@@ -85,7 +86,7 @@ func (p *pool) use(cn *conn) {
 func (p *pool) usableConn(e *endpoint, heardSince time.Duration) (best *conn) {
 	for cn, usable := range p.conns {
 		alive := cn.answered.Load() || time.Duration(cn.lastReadAt.Load()) >= heardSince
-		if usable && alive && cn.endpoint == e && (best == nil || cn.features.exceeds(best.features)) {
+		if usable && alive && cn.probe == nil && cn.endpoint == e && (best == nil || cn.features.exceeds(best.features)) {
 			best = cn
 		}
 	}
@@ -106,12 +107,14 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 	if _, open := p.conns[cn]; open {
 		p.conns[cn] = false
 	}
-	moved, isMoved := cause.(movedError)
+	if cn.probe != nil {
+		p.endProbe(cn, nil)
+	}
 	if !p.current.CompareAndSwap(cn, nil) {
-		if isMoved && p.current.Load() == nil { // a connection in doubt has come back to life
+		if moved, isMoved := cause.(movedError); isMoved && p.current.Load() == nil { // a connection in doubt has come back to life
 			p.followRedirect(moved.addr)
 		} else if cause == ErrAuth {
-			p.spare.dialAt = p.client.now() + spareDelayAfterRefusal
+			p.spare.refusedUntil = p.client.now() + spareDelayAfterRefusal
 		}
 		return
 	}
@@ -122,12 +125,18 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 			p.search.first = cn.endpoint
 		}
 	}
+	p.noteFailure(cn.endpoint, cause)
+}
+
+// noteFailure records why the search cannot go on with e, and follows a redirect. The caller holds mu.
+func (p *pool) noteFailure(e *endpoint, cause error) {
+	moved, isMoved := cause.(movedError)
 	switch {
 	case cause == errRetired, moved.known:
 	case moved.mayBeListed: // with one name for all members, this is the usual way to the leader
 		p.lastFailure = cause
 	default:
-		p.recordFailure(cn.endpoint.server, cause)
+		p.recordFailure(e.server, cause)
 	}
 	if isMoved {
 		p.followRedirect(moved.addr)

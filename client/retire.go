@@ -91,7 +91,7 @@ func (c *conn) isBusy(now time.Duration) bool {
 
 // isIdle is called with mu held.
 func (c *conn) isIdle(now time.Duration) bool {
-	if c.lastNumber == 0 && c != c.pool.current.Load() { // a spare is no reason to stay connected, however young
+	if c.lastKeys == nil && c != c.pool.current.Load() { // a spare is no reason to stay connected, however young
 		return true
 	}
 	return c.wanted == 0 && c.grants.Load() == 0 && now-max(c.lastRequestAt, c.lastAnswerAt) >= idleTime
@@ -112,7 +112,7 @@ func (c *conn) closeIfIdle(now time.Duration) {
 func (c *conn) drain() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.open == c.wanted || c.doubt != nil && c.abandonedAcquires == 0 {
+	if c.open == c.wanted || c.lastKeys == nil || c.doubt != nil && c.abandonedAcquires == 0 {
 		return false
 	}
 	c.retire(errRetired)

@@ -27,10 +27,11 @@ type search struct {
 	tried   []*endpoint
 
 	first  *endpoint // the presumed leader, which comes before the others; may be nil
+	named  *endpoint // first, if a server has said that it leads; otherwise nil
 	naming string    // a leader whose name is being looked up to find first, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
 
-	dial   *attempt // the dial that has its head start, or nil
+	dial   *attempt // the dial or probe that has its head start, or nil
 	dialAt time.Duration
 	usedAt time.Duration // when the current connection became that
 
@@ -112,7 +113,7 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 	for {
 		p.mu.Lock()
 		now := p.client.now()
-		wakeAt := p.advance(now, p.paceOf(r, now))
+		wakeAt := p.advance(now, p.paceOf(r, now), r.keys)
 		cn, news := p.current.Load(), p.search.news
 		warn := cn == nil && p.shouldWarn(r, now)
 		p.mu.Unlock()
@@ -152,8 +153,8 @@ func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 	return true
 }
 
-// advance takes the steps that are due, and returns when the next one is. The caller holds mu.
-func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
+// advance takes the steps that are due, and returns when the next one is. keys are for probes. The caller holds mu.
+func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time.Duration) {
 	s := &p.search
 	for p.current.Load() == nil {
 		if !s.begun {
@@ -185,7 +186,9 @@ func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
 			return now + max(pace.pause, dialHeadStart)
 		}
 		s.tried, s.last = append(s.tried, e), e
-		switch running := e.youngestDial(); {
+		switch running := p.youngestAttempt(e); {
+		case cn != nil && e != s.named && cn.takesProbe(keys):
+			s.dial, s.dialAt = p.startProbe(cn, keys), now
 		case cn != nil:
 			p.use(cn)
 		case running == nil || now-running.beganAt >= pace.secondDial:
@@ -193,9 +196,18 @@ func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
 		case e == s.first:
 			s.dial, s.dialAt = running, now
 		}
-		s.first = nil
+		s.first, s.named = nil, nil
 	}
 	return now
+}
+
+// youngestAttempt returns the latest dial or probe of e that is under way, or nil. The caller holds mu.
+func (p *pool) youngestAttempt(e *endpoint) *attempt {
+	dial := e.youngestDial()
+	if cn := p.probedConn(e); cn != nil && (dial == nil || dial.beganAt < cn.probe.beganAt) {
+		return cn.probe
+	}
+	return dial
 }
 
 // nextEndpoint returns the endpoint to try now, or nil if the round is over. The caller holds mu.
@@ -237,7 +249,7 @@ func (p *pool) aimAt(leader string) {
 	s := &p.search
 	defer s.tell(nil)
 	if e := p.endpointOf(leader); e != nil {
-		s.prefer(e)
+		p.prefer(e)
 		return
 	}
 	if leader == "" || !slices.ContainsFunc(p.servers, func(each *server) bool { return len(each.endpoints) > 1 }) {
@@ -254,17 +266,20 @@ func (p *pool) aimAt(leader string) {
 			return
 		}
 		s.naming = ""
-		if e := oneMachine(slices.DeleteFunc(p.endpoints(), func(e *endpoint) bool { return !slices.Contains(addresses, e.address) })); e != nil {
-			s.prefer(e)
+		matching := slices.DeleteFunc(p.endpoints(), func(e *endpoint) bool { return !slices.Contains(addresses, e.address) })
+		if e := p.oneMachine(matching); e != nil {
+			p.prefer(e)
 		}
 		s.tell(nil)
 	})
 }
 
 // prefer puts e first. If the round has tried it and failed, that is for the next round: members go on
-// naming a dead leader for a while.
-func (s *search) prefer(e *endpoint) {
-	if s.first = e; len(e.dials) > 0 {
+// naming a dead leader for a while. The caller holds mu.
+func (p *pool) prefer(e *endpoint) {
+	s := &p.search
+	s.first, s.named = e, e
+	if p.youngestAttempt(e) != nil {
 		s.tried = slices.DeleteFunc(s.tried, func(tried *endpoint) bool { return tried == e })
 	}
 }

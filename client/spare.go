@@ -1,23 +1,25 @@
 package client
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
 )
 
-// This file decides which connections a client keeps without a request: a spare while it is in use,
-// and none once it is idle.
+// This file decides which connections a client keeps without a request: one to every member while it is
+// in use, and none once it is idle.
 //
-// A leader whose machine vanishes closes no connections, so acquires would wait there until its
-// keep-alives are missed. But the other members announce its successor on all their connections. The
-// spare is such a connection. It carries no requests, because its member would answer with a redirect
-// and close it, until that member is presumed to lead.
+// A connection that has never been the current one is a spare. When its member becomes the leader, the client
+// needs no handshake, which a whole fleet would otherwise begin just when its leases are at risk. Spares also
+// bring the announcement of a new leader. That matters if the old one's machine vanishes, which closes nothing.
 
 // spareState is guarded by the pool's mu.
 type spareState struct {
-	dialAt time.Duration // when to dial the spare that is missing; 0 if that has not been decided
-	last   *endpoint     // that was dialled for one; nil before the first
+	dialAt       time.Duration // when to dial the next spare; 0 if that has not been decided
+	isFurther    bool          // dialAt was chosen while the client had a connection to another member
+	refusedUntil time.Duration // no spare is dialled before this, because a member has refused the secret
+	last         *endpoint     // that was dialled for a spare; nil before the first
 }
 
 // tendSoon has ring called, after a change to the connections or the endpoints. The caller holds mu.
@@ -33,10 +35,16 @@ func (p *pool) tendSoon() {
 func (p *pool) ring() {
 	now := p.client.now()
 	p.closeIdle(now)
+	var keys []string
+	if current := p.current.Load(); current != nil {
+		current.mu.Lock()
+		keys = current.lastKeys
+		current.mu.Unlock()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.conns) > 0 && !p.client.closing.Load() {
-		p.client.alarms.set(&p.alarm, min(p.tendSpare(now), now+idleCheckEvery), now)
+		p.client.alarms.set(&p.alarm, min(p.tendSpares(now, keys), now+idleCheckEvery), now)
 	}
 }
 
@@ -48,8 +56,8 @@ func (p *pool) closeIdle(now time.Duration) {
 		if current == nil { // the search may want any of them, and a member's announcement
 			conns = nil
 		} else {
-			spare := p.findSpare(current)
-			conns = slices.DeleteFunc(conns, func(cn *conn) bool { return cn == current || cn == spare })
+			kept, _ := p.otherMembers(current)
+			conns = slices.DeleteFunc(conns, func(cn *conn) bool { return cn == current || slices.Contains(kept, cn) })
 		}
 		p.mu.Unlock()
 	}
@@ -58,60 +66,91 @@ func (p *pool) closeIdle(now time.Duration) {
 	}
 }
 
-// tendSpare dials a spare if one is missing and due. It returns when to call it again. The caller holds mu.
-func (p *pool) tendSpare(now time.Duration) (next time.Duration) {
+// tendSpares dials a spare if one is missing and due. It returns when to call it again. keys are those of
+// the latest request, if there was one. The caller holds mu.
+func (p *pool) tendSpares(now time.Duration, keys []string) (next time.Duration) {
 	current := p.current.Load()
 	if current == nil || !current.features.extended {
 		return now + forever
 	}
-	others := p.otherMembers(current)
-	if p.findSpare(current) != nil || slices.ContainsFunc(others, func(e *endpoint) bool { return len(e.dials) > 0 }) {
+	connected, missing := p.otherMembers(current)
+	if len(missing) == 0 { // a member may be added without breaking any connection
+		p.lookUp(now, spareLookupEvery)
+	}
+	if len(missing) == 0 || slices.ContainsFunc(missing, func(e *endpoint) bool { return len(e.dials) > 0 }) {
 		p.spare.dialAt = 0
 		return now + forever
 	}
-	if len(others) == 0 { // a server may grow into a cluster without breaking its connections
-		p.lookUp(now, spareLookupEvery)
+	isFurther := len(connected) > 0
+	if due := p.spare.due(now, isFurther); now < due {
+		return due
+	}
+	if isFurther && !p.mayAddSpare(connected, keys) {
 		return now + forever
-	}
-	if p.spare.dialAt == 0 {
-		p.spare.dialAt = now + spareDelayMin + rand.N(spareDelayMax-spareDelayMin)
-		if p.spare.last == nil {
-			p.spare.dialAt = now + firstSpareDelay
-		}
-	}
-	if now < p.spare.dialAt {
-		return p.spare.dialAt
 	}
 	if readyAt := p.lookUp(now, lookupLife); now < readyAt { // an IP address may be somebody else's by now
 		return readyAt
 	}
 	// A fleet spreads over the members, and a client passes over one that is down.
-	turn := slices.Index(others, p.spare.last) + 1
+	turn := slices.Index(missing, p.spare.last) + 1
 	if turn == 0 {
-		turn = rand.N(len(others))
+		turn = rand.N(len(missing))
 	}
-	p.spare = spareState{last: others[turn%len(others)]}
+	p.spare.dialAt, p.spare.last = 0, missing[turn%len(missing)]
 	p.startDial(p.spare.last)
 	return now + forever
 }
 
-// otherMembers returns the endpoints of members other than that of current. The caller holds mu.
-func (p *pool) otherMembers(current *conn) []*endpoint {
-	leader := current.endpoint
-	return slices.DeleteFunc(p.endpoints(), func(e *endpoint) bool {
-		if len(p.servers) > 1 {
-			return e.server == leader.server
-		}
-		return e.server == leader.server && !leader.isAnotherMachine(e) // one name may stand for all members
-	})
+// due returns when to dial the next spare. It chooses that time once, and again if isFurther has changed.
+func (s *spareState) due(now time.Duration, isFurther bool) time.Duration {
+	switch {
+	case s.dialAt != 0 && s.isFurther == isFurther:
+	case isFurther:
+		s.dialAt = now + furtherSpareDelayMin + rand.N(furtherSpareDelayMax-furtherSpareDelayMin)
+	case s.last == nil:
+		s.dialAt = now + firstSpareDelay
+	default:
+		s.dialAt = now + spareDelayMin + rand.N(spareDelayMax-spareDelayMin)
+	}
+	s.isFurther = isFurther
+	return max(s.dialAt, s.refusedUntil)
 }
 
-// findSpare returns nil if there is none. The caller holds mu.
-func (p *pool) findSpare(current *conn) *conn {
-	for _, e := range p.otherMembers(current) {
-		if cn := p.usableConn(e, 0); cn != nil {
-			return cn
+// mayAddSpare reports whether conns has no spare, or one that is known to lead to a follower. Otherwise it sends a
+// probe to find out. All addresses of a load balancer lead to the leader, where further spares would only use up
+// a quota. The caller holds mu.
+func (p *pool) mayAddSpare(conns []*conn, keys []string) bool {
+	spares := slices.DeleteFunc(conns, func(cn *conn) bool { return cn.wasCurrent }) // a redirect would close the others
+	if len(spares) == 0 || slices.ContainsFunc(spares, func(cn *conn) bool { return cn.refusedProbe }) {
+		return true
+	}
+	for _, cn := range spares {
+		if cn.takesProbe(keys) && cn.probe == nil && !cn.answered.Load() {
+			p.startProbe(cn, keys)
+			break
 		}
 	}
-	return nil
+	return false
+}
+
+// otherMembers looks at all members but that of current. It returns one connection to each that has any,
+// and the endpoints of the rest. The caller holds mu.
+func (p *pool) otherMembers(current *conn) (connected []*conn, missing []*endpoint) {
+	reached := []*endpoint{current.endpoint}
+	isReached := func(e *endpoint) bool {
+		return slices.ContainsFunc(reached, func(other *endpoint) bool { return p.isSameMember(e, other) })
+	}
+	all := p.endpoints()
+	for _, e := range all {
+		if cn := cmp.Or(p.usableConn(e, 0), p.probedConn(e)); cn != nil && !isReached(e) {
+			connected, reached = append(connected, cn), append(reached, e)
+		}
+	}
+	return connected, slices.DeleteFunc(all, isReached)
+}
+
+// isSameMember takes each of several addresses for one member. A client's only address may stand for all members.
+// The caller holds mu.
+func (p *pool) isSameMember(a, b *endpoint) bool {
+	return a.server == b.server && (len(p.servers) > 1 || !a.isAnotherMachine(b))
 }

@@ -1,0 +1,88 @@
+package client
+
+// This file asks the member behind a spare whether it leads, without losing the connection.
+//
+// A member that does not lead refuses a request with a redirect or with "no leader". Neither says which request it
+// means, so a connection that has carried requests must then be closed. But if a probe is all that is open on a
+// connection, the refusal is its answer, and the connection can stay for the time when that member leads.
+
+// takesProbe reports whether c is a spare that can be sent a probe for keys. The caller holds the pool's mu.
+func (c *conn) takesProbe(keys []string) bool {
+	return !c.wasCurrent && c.features.extended && len(keys) > 0
+}
+
+// startProbe sends a probe on the spare cn, which takes no requests until that has ended. The caller holds mu.
+func (p *pool) startProbe(cn *conn, keys []string) *attempt {
+	cn.probe = &attempt{beganAt: p.client.now(), done: make(chan struct{})}
+	r := probe(keys)
+	r.onSpare = true
+	p.client.workers.Go(func() { cn.send(r) }) // send takes the connection's mu, which must come before the pool's
+	return cn.probe
+}
+
+// probedConn returns a connection to e that waits for the answer to such a probe, or nil. The caller holds mu.
+func (p *pool) probedConn(e *endpoint) *conn {
+	for cn := range p.conns {
+		if cn.endpoint == e && cn.probe != nil {
+			return cn
+		}
+	}
+	return nil
+}
+
+// endProbe lets the search go on. failure, which may be nil, is for the requests that wait for it. The caller holds mu.
+func (p *pool) endProbe(cn *conn, failure error) {
+	close(cn.probe.done)
+	cn.probe = nil
+	p.search.tell(failure)
+	p.tendSoon()
+}
+
+// probeAnswered records that the spare cn leads to the leader.
+func (p *pool) probeAnswered(cn *conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if cn.probe == nil { // the connection has been retired
+		return
+	}
+	p.endProbe(cn, nil)
+	if p.current.Load() == nil {
+		p.use(cn)
+	}
+}
+
+// survives handles a frame that normally ends the connection with cause. It reports whether that has only refused
+// the probe of a spare, which stays.
+func (c *conn) survives(cause error) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lastKeys != nil || c.open != 1 || !c.pool.probeRefused(c, cause) {
+		return false
+	}
+	for cl := range c.calls.all() {
+		c.count(cl, -1)
+	}
+	c.calls = callTable{} // nobody waits for the probe's call
+	return true
+}
+
+// probeRefused moves the search on, and reports whether cn is kept.
+func (p *pool) probeRefused(cn *conn, cause error) (kept bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	moved, isMoved := cause.(movedError)
+	if cn.probe == nil || !isMoved && cause != ErrNoLeader {
+		return false
+	}
+	cn.refusedProbe = true
+	if p.current.Load() != nil {
+		p.endProbe(cn, nil)
+		return true
+	}
+	p.endProbe(cn, cause)
+	p.noteFailure(cn.endpoint, cause)
+	// A load balancer may have tied this connection to a former leader. Only a new one then reaches the next.
+	s := &p.search
+	mayBeTied := isMoved && !moved.known && s.begun && p.client.now()-s.beganAt >= secondDialTime
+	return !mayBeTied
+}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -24,13 +24,12 @@ const (
 	fleetStepMax = 3 * time.Minute
 	// fleetPoll is the resolution of the times that are reported.
 	fleetPoll = 50 * time.Millisecond
-	// fleetCalm is how long no client must have connected before the next disturbance. It is more than
-	// the second after which the first clients of a fleet replace their spare connections.
-	fleetCalm = 1500 * time.Millisecond
+	// fleetCallerEvery makes a tenth of the clients callers, in the rows that have any.
+	fleetCallerEvery = 10
 	// fleetProcessesMax bounds the processes of a fleet, of which there is one for each processor.
 	fleetProcessesMax = 8
-	// fleetProcessClients keeps a process, with three connections for a client, below 20,000 descriptors.
-	fleetProcessClients = 6000
+	// fleetProcessClients keeps a process, with up to four connections for a client, below 20,000 descriptors.
+	fleetProcessClients = 5000
 )
 
 // fleetRow is a kind of fleet: separate clients that each hold one lock through the restarts of three nodes.
@@ -43,10 +42,14 @@ type fleetRow struct {
 	haproxy     bool
 	spreadOver  time.Duration // if not 0, the clients connect at an even rate in this time; only in Go
 	leaderOnly  bool          // the only disturbance is the planned restart of the leader
+	callers     bool          // some clients also take a free key each second; only in Go
+	hurried     bool          // each step follows as soon as the cluster is healthy
 }
 
 var fleetRows = []fleetRow{
 	{name: "fleet-go", title: "Go", language: "go", clients: 3000},
+	{name: "fleet-go-10000", title: "Go, a tenth taking free keys", language: "go", clients: 10_000, callers: true},
+	{name: "fleet-go-hurried", title: "The same, without calm between the steps", language: "go", clients: 3000, callers: true, hurried: true},
 	{name: "fleet-haproxy", title: "Go, through HAProxy", language: "go", haproxy: true},
 	{name: "fleet-python", title: "Python, RSA-4096", language: "python", key: rsa4096},
 	{name: "fleet-typescript", title: "TypeScript, RSA-4096", language: "typescript", key: rsa4096},
@@ -56,7 +59,7 @@ var fleetRows = []fleetRow{
 }
 
 var largeFleetRows = []fleetRow{
-	{name: "fleet-go-10000", title: "Go", language: "go", clients: 10_000},
+	{name: "fleet-go-18000", title: "Go, a tenth taking free keys", language: "go", clients: 18_000, callers: true},
 	{name: "fleet-haproxy-5000", title: "Go, through HAProxy", language: "go", clients: 5000, haproxy: true},
 }
 
@@ -102,7 +105,7 @@ type fleetRun struct {
 // census is what the processes of a fleet answer, added up.
 type census struct {
 	Clients, Lost, Behind float64
-	Dials                 float64 // 0 in the languages that cannot count them
+	Dials, Pairs          float64 // 0 in the languages that cannot count them
 }
 
 func (c *comparison) fleetPart(row fleetRow, measure func(*fleetRun) (map[string]any, error)) part {
@@ -152,7 +155,7 @@ func (f *fleetRun) run(measure func(*fleetRun) (map[string]any, error)) (_ map[s
 	if err != nil {
 		return nil, err
 	}
-	// With the leader first, each run has the same two connections for each client to begin with.
+	// With the leader first, each run begins with the same connections.
 	f.addrs = slices.Concat(f.members.AddrsTLS()[leader-1:], f.members.AddrsTLS()[:leader-1])
 	if f.haproxy {
 		balancer, addr, startErr := f.startHAProxy(f.members.AddrsTLS(), f.https)
@@ -185,6 +188,9 @@ func (f *fleetRun) connect() (clients float64, err error) {
 	if f.spreadOver > 0 {
 		command = append(command, "-spread="+f.spreadOver.String())
 	}
+	if f.callers {
+		command = append(command, fmt.Sprint("-caller-every=", fleetCallerEvery))
+	}
 	for range count {
 		process := &library{command: command}
 		if err := process.start(); err != nil {
@@ -211,7 +217,7 @@ func (f *fleetRun) ask(line func(process int) string) (sum census, err error) {
 	}
 	asking.Wait()
 	for _, a := range answers {
-		sum = census{sum.Clients + a.Clients, sum.Lost + a.Lost, sum.Behind + a.Behind, sum.Dials + a.Dials}
+		sum = census{sum.Clients + a.Clients, sum.Lost + a.Lost, sum.Behind + a.Behind, sum.Dials + a.Dials, sum.Pairs + a.Pairs}
 	}
 	if err := errors.Join(failures...); err != nil {
 		return sum, fmt.Errorf("%s gave no figures: %w", fleetPrograms[f.language], err)
@@ -226,25 +232,27 @@ func (f *fleetRun) census(t time.Time) (census, error) {
 	})
 }
 
-// sum adds up a metric of all nodes.
-func (f *fleetRun) sum(metric string) (total float64, err error) {
+// accepted returns how many connections each node has accepted since it started, by its number.
+func (f *fleetRun) accepted() (counts map[int]float64, err error) {
+	counts = map[int]float64{}
 	for _, node := range f.members.Numbers() {
 		g := gauges{server: f.server, node: node}
-		total, err = total+g.metric(metric), errors.Join(err, g.err)
+		counts[node] = g.metric("ticketd_connections_total")
+		err = errors.Join(err, g.err)
 	}
-	return total, err
+	return counts, err
 }
 
 func (f *fleetRun) awaitCalm() error {
-	began, since, last := time.Now(), time.Now(), math.NaN()
-	for ; time.Since(since) < fleetCalm; time.Sleep(fleetCalm / 6) {
-		accepted, err := f.sum("ticketd_connections_total")
+	var last map[int]float64
+	for began, since := time.Now(), time.Now(); time.Since(since) < f.size.fleetCalm; time.Sleep(f.size.fleetCalm / 12) {
+		accepted, err := f.accepted()
 		switch {
 		case err != nil:
 			return err
 		case time.Since(began) > fleetStepMax:
 			return fmt.Errorf("the clients were still connecting after %v", fleetStepMax)
-		case accepted != last:
+		case !maps.Equal(accepted, last):
 			since, last = time.Now(), accepted
 		}
 	}
@@ -279,15 +287,18 @@ func (f *fleetRun) disturbances() (map[string]any, error) {
 	}
 	trial := map[string]any{"clients": clients}
 	before, err := f.census(time.Now())
-	for _, step := range steps {
+	for i, step := range steps {
 		if err != nil || before.Lost > 0 {
 			break
 		}
-		if trial[step.name], before, err = f.disturb(step, before); err != nil {
+		if trial[step.name], before, err = f.disturb(step, before, i == len(steps)-1); err != nil {
 			err = fmt.Errorf("%s: %w", step.name, err)
 		}
 	}
 	trial["lost"] = before.Lost
+	if f.callers {
+		trial["pairs"] = before.Pairs
+	}
 	return trial, err
 }
 
@@ -302,27 +313,36 @@ func (f *fleetRun) leader() (int, error) {
 }
 
 // disturb returns what a step has cost, and the census after it.
-func (f *fleetRun) disturb(step disturbance, before census) (cost map[string]any, after census, err error) {
-	leader, err := f.leader()
-	if err != nil {
+func (f *fleetRun) disturb(step disturbance, before census, isLast bool) (cost map[string]any, after census, err error) {
+	leader, err1 := f.leader()
+	accepted, err2 := f.accepted()
+	if err := errors.Join(err1, err2); err != nil {
 		return nil, after, err
 	}
 	node := cmp.Or(step.follower, leader)
+	accepted[node] = 0 // its next process counts anew
 	witness := gauges{server: f.server, node: node%f.members.Size() + 1}
 	changes := witness.metric("ticketd_leader_changes_total")
 
 	cost, began := map[string]any{}, time.Now()
 	restarted := make(chan error, 1)
 	go func() { restarted <- f.restart(node, step.end) }()
-	// The restart of a follower calls for no renewal. A lock that it has cost is counted after a later step.
-	if step.follower == 0 {
+	// The restart of a follower calls for no renewal. A lock that a step has cost may be counted after a later one.
+	awaitsRenewals := step.follower == 0 && (!f.hurried || isLast)
+	if awaitsRenewals {
 		if after, err = f.awaitRenewals(began); after.Lost == 0 {
 			cost["renewed_ms"] = float64(time.Since(began).Milliseconds())
 		}
 	}
 	// A storm that has cost locks may never end.
 	if err = errors.Join(err, <-restarted); err == nil && after.Lost == 0 {
-		err = errors.Join(f.awaitSettled(), f.awaitCalm())
+		err = f.awaitSettled()
+		if err == nil && awaitsRenewals {
+			cost["handshakes"], err = f.handshakesOfLeader(accepted)
+		}
+		if err == nil && !f.hurried && !isLast {
+			err = f.awaitCalm()
+		}
 		cost["leader_changes"] = witness.metric("ticketd_leader_changes_total") - changes
 	}
 	if err = errors.Join(err, witness.err); err != nil {
@@ -332,6 +352,13 @@ func (f *fleetRun) disturb(step disturbance, before census) (cost map[string]any
 		cost["dials"] = after.Dials - before.Dials
 	}
 	return cost, after, err
+}
+
+// handshakesOfLeader returns how many connections the present leader has accepted since the counts before.
+func (f *fleetRun) handshakesOfLeader(before map[int]float64) (float64, error) {
+	leader, err1 := f.leader()
+	now, err2 := f.accepted()
+	return now[leader] - before[leader], errors.Join(err1, err2)
 }
 
 // awaitRenewals returns once each lock is lost or has been renewed since t, which takes at most a lease.

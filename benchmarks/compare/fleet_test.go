@@ -34,10 +34,11 @@ func TestAFleetsLineSumsUpItsRuns(t *testing.T) {
 		return record{Part: "fleet-go", Trial: map[string]any{"clients": 3000.0, "lost": lost, "restart": restart}}
 	}
 	got := results{
-		run(0, map[string]any{"renewed_ms": 1000.0, "dials": 4000.0}), run(12, map[string]any{"dials": 9000.0}),
+		run(0, map[string]any{"renewed_ms": 1000.0, "dials": 4000.0, "handshakes": 7.0}), run(12, map[string]any{"dials": 9000.0}),
 		run(0, map[string]any{"renewed_ms": 1000.0, "dials": 5000.0}),
 	}.fleetLines()
-	want := fleetLine{Title: "Go", Runs: 3, Unhurt: 2, Clients: "3,000", Lost: "0 (12)", Restart: "1,000", Dials: "5,000 (9,000)"}
+	want := fleetLine{Title: "Go", Runs: 3, Unhurt: 2, Clients: "3,000", Lost: "0 (12)", Restart: "1,000", Dials: "5,000 (9,000)",
+		RestartHandshakes: "7"}
 	if !slices.Equal(got, []fleetLine{want}) {
 		t.Errorf("got %+v", got)
 	}

@@ -124,6 +124,9 @@ func (f *fleetRun) costsAtRest() (map[string]any, error) {
 	}
 	empty, err1 := f.usage(leader)
 	clients, err2 := f.connect()
+	if err2 == nil && f.members != nil { // the clients are still dialling the followers
+		err2 = f.awaitCalm()
+	}
 	connected, err3 := f.usage(leader)
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, err

@@ -14,6 +14,8 @@ type fleetLine struct {
 	Clients, Lost string
 	Restart, Kill string // milliseconds until all had renewed
 	Dials         string // of the planned restart of the leader
+	// RestartHandshakes and KillHandshakes are the connections that the new leader accepted until all had renewed.
+	RestartHandshakes, KillHandshakes string
 }
 
 func (all results) fleetLines() (lines []fleetLine) {
@@ -23,7 +25,8 @@ func (all results) fleetLines() (lines []fleetLine) {
 			continue
 		}
 		line := fleetLine{Title: row.title, Runs: len(runs), Clients: runs.typical("clients"), Lost: runs.typical("lost"),
-			Restart: runs.typical("restart.renewed_ms"), Kill: runs.typical("kill.renewed_ms"), Dials: runs.typical("restart.dials")}
+			Restart: runs.typical("restart.renewed_ms"), Kill: runs.typical("kill.renewed_ms"), Dials: runs.typical("restart.dials"),
+			RestartHandshakes: runs.typical("restart.handshakes"), KillHandshakes: runs.typical("kill.handshakes")}
 		for _, r := range runs {
 			if lost, _ := r.figure("lost"); lost == 0 {
 				line.Unhurt++

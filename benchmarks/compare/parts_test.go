@@ -62,7 +62,7 @@ func checkRecord(t *testing.T, r record) {
 	case "failover", "expiry":
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
 	}
-	if name, ok := map[string]string{"fleet-go": "kill.renewed_ms", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
+	if name, ok := map[string]string{"fleet-go": "kill.handshakes", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
 		_, complete = r.figure(name)
 	}
 	if r.Part == recommendedGo {

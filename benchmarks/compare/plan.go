@@ -20,6 +20,9 @@ type size struct {
 
 	fleet      int           // the most clients of a fleet
 	connectFor time.Duration // sets the size of a fleet that has no fixed one
+	// fleetCalm is how long no client of a fleet must have connected before its next disturbance. In a full run, that
+	// outlasts the 5 s after which the first clients dial a member that has restarted.
+	fleetCalm  time.Duration
 	spreadOver time.Duration // in which idle holders connect: whole periods of renewal, so that they renew at an even rate
 
 	paired       int // runs of ticketd, and as many of the baseline
@@ -32,12 +35,12 @@ var (
 	fullSize = size{
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
 		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
-		fleet: 100_000, connectFor: 5 * time.Second, spreadOver: 2 * renewalPeriod,
+		fleet: 100_000, connectFor: 5 * time.Second, fleetCalm: 6 * time.Second, spreadOver: 2 * renewalPeriod,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
 		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
-		fleet: 50, connectFor: time.Second,
+		fleet: 50, connectFor: time.Second, fleetCalm: 1500 * time.Millisecond,
 	}
 )
 

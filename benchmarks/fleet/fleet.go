@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// A disturbance is over once no client has dialled for calmTime, which outlasts a client's wait before it
-	// replaces its spare connection. The wait for that ends after calmWaitMax, because clients keep dialling an
+	// A disturbance is over once no client has dialled for calmTime, which outlasts the wait before a fleet begins
+	// to replace its spare connections. The wait for that ends after calmWaitMax, because clients keep dialling an
 	// address where nothing listens. A client dials its first spare well within startCalmTime.
 	calmTime      = 6 * time.Second
 	startCalmTime = time.Second
@@ -50,6 +50,8 @@ type Config struct {
 	// renew at an even rate, for which their leases differ a little. Next does not allow for that.
 	SpreadOver time.Duration
 	Lease      time.Duration
+	// CallerEvery, if it is not 0, makes every so many clients also take and release a free key once a second.
+	CallerEvery int
 }
 
 // leaseOf returns the lease of the nth client. A client rounds the times of its renewals to a beat that depends on
@@ -72,10 +74,11 @@ type Fleet struct {
 	stop    context.CancelFunc
 	holding sync.WaitGroup
 
-	// These count from the end of the last disturbance.
-	dials, lost atomic.Int64
-	began       atomic.Pointer[time.Time] // nil in calm
-	lastDial    atomic.Pointer[time.Time]
+	dials, pairs atomic.Int64              // since the start; a pair is a free key that was taken and released
+	lost         atomic.Int64              // since the end of the last disturbance
+	began        atomic.Pointer[time.Time] // of the disturbance; nil in calm
+	dialsBefore  atomic.Int64              // dials at that time
+	lastEvent    atomic.Pointer[time.Time] // the latest dial, or the beginning of the disturbance
 }
 
 // holder is one client with its key.
@@ -126,6 +129,9 @@ func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 					return
 				}
 				f.holding.Go(func() { f.hold(holdCtx, h) })
+				if f.cfg.CallerEvery > 0 && n%int64(f.cfg.CallerEvery) == 0 {
+					f.holding.Go(func() { f.call(holdCtx, h) })
+				}
 				mu.Lock()
 				f.holders = append(f.holders, h)
 				mu.Unlock()
@@ -161,7 +167,7 @@ func acquireOptions(lease time.Duration) []client.AcquireOption {
 }
 
 func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
-	f.lastDial.Store(f.disturb())
+	f.lastEvent.Store(new(time.Now()))
 	f.dials.Add(1)
 	nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -170,7 +176,7 @@ func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return watchedConn{nc.(*net.TCPConn), f}, nil
 }
 
-// watchedConn begins a disturbance when it ends, since its client may move to its spare without a dial.
+// watchedConn begins a disturbance when it ends. A dial is no sign of one, since clients add their spares slowly.
 type watchedConn struct {
 	*net.TCPConn
 	fleet *Fleet
@@ -181,12 +187,27 @@ func (c watchedConn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// disturb begins a disturbance unless one is under way, and returns the time.
-func (f *Fleet) disturb() *time.Time {
+// disturb begins a disturbance unless one is under way.
+func (f *Fleet) disturb() {
 	now := new(time.Now())
-	f.began.CompareAndSwap(nil, now)
-	return now
+	if f.began.CompareAndSwap(nil, now) {
+		f.dialsBefore.Store(f.dials.Load())
+		f.lastEvent.Store(now)
+	}
 }
+
+// call takes and releases a free key once a second, until ctx ends. Unlike a renewal, such a call is in a hurry.
+func (f *Fleet) call(ctx context.Context, h *holder) {
+	for sleep.For(ctx, time.Second) {
+		lock, err := h.client.TryAcquire(ctx, h.key+":"+rand.Text()[:8], acquireOptions(h.lease)...)
+		if err == nil && lock.Release(context.WithoutCancel(ctx)) == nil {
+			f.pairs.Add(1)
+		}
+	}
+}
+
+// Pairs returns how many free keys the clients have taken and released. See Config.CallerEvery.
+func (f *Fleet) Pairs() int64 { return f.pairs.Load() }
 
 // hold renews a lock until ctx ends. It takes a lost lock again, so that the next disturbance meets the whole fleet.
 func (f *Fleet) hold(ctx context.Context, h *holder) {
@@ -212,7 +233,7 @@ func (f *Fleet) hold(ctx context.Context, h *holder) {
 	}
 }
 
-// Next waits for a disturbance, which begins with a closed connection, a dial or a lost lock, and returns when it is over. If
+// Next waits for a disturbance, which begins with a closed connection or a lost lock, and returns when it is over. If
 // ctx ends first, it returns what there is so far, and happened says whether a disturbance had begun.
 func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 	if !poll(ctx, func() bool { return f.began.Load() != nil }) {
@@ -230,7 +251,7 @@ func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 	d.Seconds = time.Since(began).Seconds()
 	f.awaitCalm(ctx, calmTime)
 	f.began.Store(nil)
-	d.Lost, d.Dials = f.lost.Swap(0), f.dials.Swap(0)
+	d.Lost, d.Dials = f.lost.Swap(0), f.dials.Load()-f.dialsBefore.Load()
 	return d, true
 }
 
@@ -238,7 +259,7 @@ func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 // renewal that was sent after t.
 func LeftIfRenewedSince(lease time.Duration, t time.Time) time.Duration {
 	fresh := lease - lease/1e6*2*client.DriftPPM // what is left of a lease when its request is sent
-	// The client may read its clock for a renewal just before it closes a connection or dials.
+	// The client may read its clock for a renewal just before it closes a connection.
 	return fresh - time.Since(t) - pollInterval
 }
 
@@ -258,7 +279,7 @@ func (f *Fleet) Census(least time.Duration) (lost, behind int, dials int64) {
 func (f *Fleet) awaitCalm(ctx context.Context, quiet time.Duration) bool {
 	began := time.Now()
 	return poll(ctx, func() bool {
-		return time.Since(*cmp.Or(f.lastDial.Load(), &began)) >= quiet || time.Since(began) >= calmWaitMax
+		return time.Since(*cmp.Or(f.lastEvent.Load(), &began)) >= quiet || time.Since(began) >= calmWaitMax
 	})
 }
 

@@ -80,6 +80,16 @@ func TestARunThatEndsDuringADisturbanceSaysSo(t *testing.T) {
 	}
 }
 
+func TestCallersTakeFreeKeys(t *testing.T) {
+	t.Parallel()
+	f := start(t, servertest.Start(t), Config{Clients: size, CallerEvery: 2})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if !poll(ctx, func() bool { return f.Pairs() >= 2 }) {
+		t.Errorf("%d pairs", f.Pairs())
+	}
+}
+
 func TestATimeForConnectingLimitsTheFleet(t *testing.T) {
 	t.Parallel()
 	const many = 1_000_000

@@ -17,6 +17,7 @@ import (
 
 func main() {
 	spread := flag.Duration("spread", 0, "connect the clients at an even rate in this time")
+	callerEvery := flag.Int("caller-every", 0, "every so many clients also take a free key each second")
 	flag.Parse()
 	var clients int
 	var seconds float64
@@ -31,6 +32,7 @@ func main() {
 		Addrs:   strings.Split(os.Getenv("TICKET_ADDR"), ","),
 		Options: []client.Option{client.WithCAFile(os.Getenv("TICKET_TLS_CA")), client.WithSecretFile(os.Getenv("TICKET_AUTH_TOKEN_FILE"))},
 		Clients: clients, Connectors: connectors, ConnectFor: duration(seconds), SpreadOver: *spread, Lease: client.DefaultLease,
+		CallerEvery: *callerEvery,
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -41,7 +43,7 @@ func main() {
 			return
 		}
 		lost, behind, dials := f.Census(duration(seconds))
-		fmt.Printf("{\"lost\": %d, \"behind\": %d, \"dials\": %d}\n", lost, behind, dials)
+		fmt.Printf("{\"lost\": %d, \"behind\": %d, \"dials\": %d, \"pairs\": %d}\n", lost, behind, dials, f.Pairs())
 	}
 }
 

@@ -92,6 +92,7 @@ const (
 	canUseOldestServer ability = "oldest_server"
 	canReportBoth      ability = "both_errors"
 	livesLong          ability = "long_life"
+	keepsAllMembers    ability = "all_members"
 	hasNote            ability = "note"
 	hasLimit           ability = "limit"
 	hasShared          ability = "shared"
@@ -132,7 +133,7 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
-	case slices.Contains(s.needs, canThrottle), s.group == limitOnLeases:
+	case slices.Contains(s.needs, canThrottle), slices.Contains(s.needs, keepsAllMembers), s.group == limitOnLeases:
 		return 3
 	case s.isOf(everydayCalls), slices.Contains(s.needs, canExit), slices.Contains(s.needs, hasDefaultLog):
 		return 2

@@ -19,6 +19,8 @@ const (
 	quietMax = 10 * time.Second
 	// backlogPause is the longest time between two tries of a holder or of the backlog.
 	backlogPause = 2 * time.Second
+	// furtherSpareMax is how long a client with a spare may wait before it dials another member.
+	furtherSpareMax = 20 * time.Second
 )
 
 var releasedInTheEnd = []scenario{
@@ -106,6 +108,19 @@ var noStampede = []scenario{
 		s.require(s.sawOn(spare.Conn, proxy.Renewed), "the client has dialled the new leader, although connection %d led there", spare.Conn)
 		c.succeed()
 	}},
+	{name: "an election needs no handshake", needs: needs(lockProtocol, keepsAllMembers), only: standalone, play: electWithoutHandshake},
+	{name: "a balancer with several addresses gets two connections", needs: needs(lockProtocol, keepsAllMembers), only: standalone, play: func(s *scene) {
+		s.startProxy(proxy.Config{}, slices.Repeat(s.targets(), memberCount)) // each front leads to the leader
+		c := s.start().hold(ask{lease: longLease})
+		s.letPass(furtherSpareMax + s.lease)
+		open := slices.DeleteFunc(s.frames(proxy.Connect), func(f frame) bool { return s.sawOn(f.Conn, proxy.Closed) })
+		fronts := map[int]bool{}
+		for _, f := range open {
+			fronts[f.Front] = true
+		}
+		s.require(len(fronts) <= 2, "the client is connected to the leader through %d addresses", len(fronts))
+		c.succeed()
+	}},
 	{name: "a TLS session is resumed", needs: needs(hasTLS, lockProtocol), only: standalone, play: func(s *scene) {
 		s.useNewCA()
 		c := s.start().hold(ask{lease: longLease})
@@ -169,6 +184,45 @@ var noStampede = []scenario{
 		c.awaitWorking()
 		c.succeed()
 	}},
+}
+
+// electWithoutHandshake kills the leader of a client that has been running for a while, and elects the member that
+// the client has dialled last.
+func electWithoutHandshake(s *scene) {
+	cluster, a := s.playCluster(0), s.start()
+	holder := a.hold(ask{lease: longLease})
+	var followers []int
+	s.patience += furtherSpareMax
+	s.await("a connection to each follower", func() bool {
+		followers = nil
+		for _, f := range s.frames(proxy.Digest) {
+			if f.Front != 0 && !s.sawOn(f.Conn, proxy.Closed) && !slices.Contains(followers, f.Front) {
+				followers = append(followers, f.Front)
+			}
+		}
+		return len(followers) == memberCount-1
+	})
+	s.letPass(s.lease / 10) // the client may not have finished its side of the handshake
+	last, next := len(s.frames(proxy.Connect)), followers[len(followers)-1]
+
+	s.journal.remark("the leader dies, and there is none for a while")
+	members := [memberCount]member{{condition: down}}
+	cluster.enter(phase{leader: noLeader, members: members})
+	var caller *call
+	if s.client.cannot[string(livesLong)] == "" { // unlike a holder, a caller tries every member again and again
+		caller = a.call(ask{keys: numberedKeys(s, 1), lease: longLease})
+	}
+	s.letPass(s.lease)
+	s.journal.remark("member %d takes over", next)
+	cluster.enter(phase{leader: next, members: members})
+	holder.awaitRenewal("a renewal by the new leader", func(f frame) bool { return f.Front == next })
+	if caller != nil {
+		caller.awaitWorking()
+	}
+	for _, f := range s.framesAfter(last, proxy.Connect) {
+		s.require(f.Front == 0, "the client has dialled member %d, to which it was connected", f.Front)
+	}
+	holder.succeed()
 }
 
 var idleIsFree = []scenario{

@@ -25,10 +25,9 @@ export class Cluster {
     return this.servers.flatMap((server) => server.endpoints);
   }
 
-  /** Returns the endpoints of the other members. */
-  othersThan(member: Endpoint): Endpoint[] {
+  areTwoMembers(one: Endpoint, other: Endpoint): boolean {
     // A single name may stand for all members.
-    return this.endpoints.filter((other) => (this.servers.length > 1 ? other.server !== member.server : member.isAnotherMachine(other)));
+    return this.servers.length > 1 ? other.server !== one.server : one.isAnotherMachine(other);
   }
 
   /** Returns the endpoints that a server means by an address. A name for several machines does not say which. */
@@ -95,10 +94,16 @@ export class Cluster {
     return [...this.connections].filter((each) => each.endpoint === endpoint && each.phase === "dialling");
   }
 
+  /** Returns the latest dial or probe of a spare that is under way to one of the endpoints. */
+  latestTryOf(endpoints: Endpoint[]): Connection | undefined {
+    const tries = [...this.connections].filter((each) => endpoints.includes(each.endpoint) && each.triedSince !== undefined);
+    return tries.sort((a, b) => (a.triedSince ?? 0) - (b.triedSince ?? 0)).pop();
+  }
+
   /** Returns the newest connection that can take requests. An older one may predate an upgrade of the server. */
   usableTo(endpoint: Endpoint): Connection | undefined {
     const time = now();
-    return [...this.connections].findLast((each) => each.endpoint === endpoint && each.isUsable(time, jumps(time)));
+    return [...this.connections].findLast((each) => each.endpoint === endpoint && each.isUsable(time, jumps(time)) && !each.isProbed);
   }
 
   failed(endpoint: Endpoint, failure: Error): void {

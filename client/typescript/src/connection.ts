@@ -35,6 +35,8 @@ export interface Owner {
   keptAlive(connection: Connection): void;
   missedKeepAlive(connection: Connection): void;
   announced(connection: Connection, leader: string): void;
+  /** The server has refused the probe of a spare. Returns whether the spare stays open. */
+  keepsSpare(spare: Connection, refusal: Error): boolean;
   /** Returns when the client last needed the connection. */
   neededAt(connection: Connection, time: number): number;
   /** Called before the unanswered requests are handed back. Without a cause, the server is not to blame. */
@@ -83,6 +85,10 @@ export class Connection extends Alarm implements Receiver {
   phase: "dialling" | "open" | "lingering" | "ended" = "dialling";
   /** Set while an answer is late. The connection then takes no new requests, but its answers count. */
   inDoubt = false;
+  /** Until this is set, an open connection is a spare: it has carried nothing but probes. */
+  wasCurrent = false;
+  /** Set if it has refused a probe as a spare, which shows that it does not lead to the leader. */
+  hasRefusedProbe = false;
   readonly dialledAt = now();
   /** When the latest bytes arrived. */
   heardAt = this.dialledAt;
@@ -130,6 +136,19 @@ export class Connection extends Alarm implements Receiver {
 
   get hasAnswered(): boolean {
     return this.decidedAt > -Infinity;
+  }
+
+  /** Whether it is a spare whose probe is unanswered. It takes no request meanwhile. */
+  get isProbed(): boolean {
+    return !this.wasCurrent && this.byToken.has(PROBE_TOKEN);
+  }
+
+  /** When its dial, or its probe as a spare, began. It is undefined unless one is under way. */
+  get triedSince(): number | undefined {
+    if (this.phase === "dialling") {
+      return this.dialledAt;
+    }
+    return this.isProbed ? this.byToken.get(PROBE_TOKEN)?.request.sentAt : undefined;
   }
 
   /** Whether a call is open, or a grant unreleased. */
@@ -340,10 +359,14 @@ export class Connection extends Alarm implements Receiver {
         this.owner.announced(this, frame.text);
         return;
       case Reply.Moved:
-        this.end(new Redirect(frame.text));
+        this.notLeader(new Redirect(frame.text));
         return;
       case Reply.Error:
-        this.end(this.errorFor(frame.text));
+        if (frame.text === "no_leader") {
+          this.notLeader(new NoService("the cluster has no leader"));
+        } else {
+          this.end(this.errorFor(frame.text));
+        }
         return;
       case Reply.Withdrawn:
         this.deliver(this.withdrawals, frame);
@@ -361,10 +384,20 @@ export class Connection extends Alarm implements Receiver {
     }
   }
 
+  /** Such a reply names no request. So only a spare, whose one request is its probe, can be used further. */
+  private notLeader(refusal: Error): void {
+    if (!this.isProbed || !this.owner.keepsSpare(this, refusal)) {
+      this.end(refusal);
+      return;
+    }
+    this.byToken.get(PROBE_TOKEN)?.request.interrupt(false, undefined);
+    this.byToken.clear();
+    this.unanswered = 0;
+    this.hasRefusedProbe = true;
+  }
+
   private errorFor(reason: string): Error {
     switch (reason) {
-      case "no_leader":
-        return new NoService("the cluster has no leader");
       case "not_active":
         return new NoService("the server is shutting down");
       case "auth_failed":

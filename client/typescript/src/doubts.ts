@@ -1,7 +1,7 @@
 import { Reminder } from "./alarms.js";
 import { now } from "./clock.js";
 import { type Connection, isProbe, silence } from "./connection.js";
-import { type Dispatcher, newProbe, type Request } from "./request.js";
+import { backgroundProbe, type Dispatcher, type Request } from "./request.js";
 import { ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN } from "./timers.js";
 import type { Terms } from "./wire.js";
 
@@ -140,10 +140,4 @@ class Doubt {
     this.probe?.cancel();
     this.dispatcher.alarms.cancel(this.alarm);
   }
-}
-
-function backgroundProbe(dispatcher: Dispatcher, terms: Terms, late?: () => void): Request {
-  const probe = newProbe(dispatcher, terms, Infinity, { answered: () => undefined, failed: () => undefined, late });
-  probe.background = true;
-  return probe;
 }

@@ -13,7 +13,7 @@ import { type Claim, Nesting } from "./nesting.js";
 import { type Dispatcher, type Request, take } from "./request.js";
 import { Search } from "./search.js";
 import type { Server } from "./servers.js";
-import { Spare } from "./spare.js";
+import { Spares } from "./spare.js";
 import { Upgrade } from "./upgrade.js";
 import { Level, type Terms } from "./wire.js";
 
@@ -41,7 +41,7 @@ export class Pool implements Dispatcher, Owner {
 
   private readonly cluster: Cluster;
   private readonly search: Search;
-  private readonly spare: Spare;
+  private readonly spares: Spares;
   private readonly upgrade: Upgrade;
   private readonly doubts = new Doubts(this);
   private jumpsSeen = jumps(now());
@@ -61,11 +61,11 @@ export class Pool implements Dispatcher, Owner {
     this.cluster = new Cluster(servers, this, log, () => {
       this.search.goOn();
     });
-    this.search = new Search(this.cluster, this.alarms, log, () => {
+    this.search = new Search(this, this.cluster, this.alarms, log, () => {
       this.upgrade.resubmit();
-      this.spare.check();
+      this.spares.check();
     });
-    this.spare = new Spare(this.cluster, this.search, this.alarms);
+    this.spares = new Spares(this.cluster, this.search, this.alarms);
     this.upgrade = new Upgrade(this, this.cluster, this.search);
   }
 
@@ -120,10 +120,11 @@ export class Pool implements Dispatcher, Owner {
     if (!this.upgrade.opened(connection)) {
       this.search.offer(connection);
     }
+    this.spares.check();
   }
 
   decided(connection: Connection, sentAt: number): void {
-    if (connection.inDoubt) {
+    if (connection.inDoubt || !connection.wasCurrent) {
       this.doubts.settle(connection);
       this.search.offer(connection);
     }
@@ -158,12 +159,17 @@ export class Pool implements Dispatcher, Owner {
     }
   }
 
+  keepsSpare(spare: Connection, refusal: Error): boolean {
+    this.spares.check();
+    return this.search.keepsSpare(spare, refusal);
+  }
+
   neededAt(connection: Connection, time: number): number {
     const { current } = this.search;
-    if (connection !== current && connection !== this.spare.connection) {
+    if (connection !== current && !this.spares.kept.includes(connection)) {
       return connection.usedAt(time);
     }
-    // Between two calls, the spare stays for as long as the current connection.
+    // Between two calls, a spare stays for as long as the current connection.
     return this.alarms.keepsAlive || connection.isInUse ? time : (current ?? connection).usedAt(time);
   }
 
@@ -174,7 +180,7 @@ export class Pool implements Dispatcher, Owner {
     this.cluster.connections.delete(connection);
     this.doubts.settle(connection);
     this.search.drop(connection, cause);
-    this.spare.ended(connection, cause);
+    this.spares.ended(connection, cause);
     this.upgrade.ended(connection);
     if (cause && connection.hasAnswered) {
       // The server may have restarted without its locks, or may release those of a connection that closes.
@@ -213,7 +219,6 @@ export class Pool implements Dispatcher, Owner {
       this.closing = clean.then(() => {
         this.closed = true;
         this.alarms.cancel(patience);
-        this.alarms.cancel(this.spare.alarm);
         this.alarms.cancel(this.nesting.alarm);
         this.alarms.letExit();
         for (const connection of this.cluster.connections) {

@@ -247,6 +247,13 @@ export function newProbe(dispatcher: Dispatcher, terms: Terms, deadline: number,
   return new Request(dispatcher, "release", terms, PROBE_TOKEN, deadline, requester);
 }
 
+/** Returns a probe that no caller waits for. */
+export function backgroundProbe(dispatcher: Dispatcher, terms: Terms, late?: () => void): Request {
+  const probe = newProbe(dispatcher, terms, Infinity, { answered: () => undefined, failed: () => undefined, late });
+  probe.background = true;
+  return probe;
+}
+
 /** Empties a set of waiting requests, and returns them. */
 export function take(requests: Set<Request>): Request[] {
   const taken = [...requests];

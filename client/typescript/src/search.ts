@@ -5,9 +5,10 @@ import { type Connection, NoService, Redirect } from "./connection.js";
 import { ProtocolError } from "./errors.js";
 import { jitter, type Pace, pace } from "./limits.js";
 import type { Log } from "./log.js";
-import { type Request, take } from "./request.js";
+import { backgroundProbe, type Dispatcher, type Request, take } from "./request.js";
 import type { Endpoint } from "./servers.js";
-import { ANSWER_TIME, QUIET_SEARCH_TIME } from "./timers.js";
+import { ANSWER_TIME, QUIET_SEARCH_TIME, SECOND_DIAL_TIME } from "./timers.js";
+import type { Terms } from "./wire.js";
 
 /** Separates the dials and lookups of the backlog, so that the process finds a moment in which it can exit. */
 const EXIT_GAP = 50;
@@ -26,6 +27,8 @@ export class Search {
   /** False while there is nothing that `found` would have to forget. */
   private hasBegun = false;
   private waitingSince: number | undefined;
+  /** When the first try was made. */
+  private beganAt: number | undefined;
   /** The first try counts as round 0. */
   private round = 0;
   private callerRounds = 0;
@@ -33,8 +36,8 @@ export class Search {
   private jitter = 1;
   private hasLookedUp = false;
   private readonly tried = new Set<Endpoint>();
-  /** The dial that has its head start, and since when. */
-  private dial: Connection | undefined;
+  /** The connection whose dial or probe has its head start, and since when. */
+  private ahead: Connection | undefined;
   private headStartFrom = 0;
   private currentSince = 0;
   private heardSince = -Infinity;
@@ -44,6 +47,7 @@ export class Search {
 
   /** `onUse` is called when there is a new current connection. */
   constructor(
+    private readonly dispatcher: Dispatcher,
     private readonly cluster: Cluster,
     private readonly alarms: Alarms,
     private readonly log: Log,
@@ -73,6 +77,7 @@ export class Search {
       return;
     }
     this.hasBegun = true;
+    this.beganAt ??= time;
     this.waitingSince ??= time;
     const logAt = this.waitingSince + QUIET_SEARCH_TIME;
     if (time >= logAt && this.alarms.keepsAlive) {
@@ -109,13 +114,21 @@ export class Search {
   /** Makes the next try, or begins the next round. Returns when to go on, which is Infinity if there is a connection. */
   private step(time: number, { pause, headStart, secondDial }: Pace): number {
     const { cluster } = this;
-    const heldUntil = Math.max(cluster.aliasAwaitedUntil, this.dial?.phase === "dialling" ? this.headStartFrom + headStart : 0);
+    const heldUntil = Math.max(cluster.aliasAwaitedUntil, this.ahead?.triedSince === undefined ? 0 : this.headStartFrom + headStart);
     if (time < heldUntil) {
       return heldUntil;
     }
     this.roundBeganAt ??= time;
     const endpoint = this.nextEndpoint();
     const open = endpoint && this.openTo(endpoint);
+    const [request] = this.waiting;
+    if (open && request && !open.wasCurrent && !cluster.endpointsOf(this.named).includes(endpoint)) {
+      this.probe(open, request.terms);
+      this.tried.add(endpoint);
+      this.ahead = open;
+      this.headStartFrom = time;
+      return time;
+    }
     if (open) {
       this.use(open);
       return Infinity;
@@ -131,10 +144,10 @@ export class Search {
       return cluster.lookupsAwaitedUntil;
     }
     if (endpoint) {
-      const underWay = cluster.dialsTo(endpoint).pop();
+      const underWay = cluster.latestTryOf([endpoint]);
       this.tried.add(endpoint);
-      this.dial = underWay && time < underWay.dialledAt + secondDial ? underWay : cluster.dial(endpoint);
-      this.headStartFrom = this.dial?.dialledAt ?? 0;
+      this.ahead = time < (underWay?.triedSince ?? -Infinity) + secondDial ? underWay : cluster.dial(endpoint);
+      this.headStartFrom = this.ahead?.triedSince ?? 0;
       return time;
     }
     const nextRoundAt = this.roundBeganAt + pause * this.jitter;
@@ -160,6 +173,27 @@ export class Search {
     return open && (open.hasAnswered || open.heardAt >= this.heardSince) ? open : undefined;
   }
 
+  /** Asks whether a spare leads to the leader. Like a dial, this probe is never late. */
+  probe(spare: Connection, terms: Terms): void {
+    const probe = backgroundProbe(this.dispatcher, terms);
+    probe.answerTime = Infinity;
+    probe.repeats = false;
+    probe.sendOn(spare);
+  }
+
+  /** Takes note that a spare's probe was refused, and returns whether the spare stays open. */
+  keepsSpare(spare: Connection, refusal: Error): boolean {
+    if (this.current) {
+      return true;
+    }
+    const namesStranger = refusal instanceof Redirect && this.cluster.endpointsOf(refusal.address).length === 0;
+    if (namesStranger && now() >= (this.beganAt ?? Infinity) + SECOND_DIAL_TIME) {
+      return false; // behind a load balancer, only a new dial leads elsewhere
+    }
+    this.drop(spare, refusal);
+    return true;
+  }
+
   /** Passes over a spare on which nothing has arrived since this time, until something does. */
   avoidSilentSince(time: number): void {
     this.heardSince = Math.max(this.heardSince, time);
@@ -176,13 +210,14 @@ export class Search {
 
   private startAnew(): void {
     this.beginRound(0);
-    this.dial = undefined;
+    this.ahead = this.beganAt = undefined;
   }
 
   use(connection: Connection): void {
     this.current = connection;
     this.currentSince = now();
-    this.dial = undefined;
+    connection.wasCurrent = true;
+    this.ahead = undefined;
     this.hasBegun = true;
     this.tried.add(connection.endpoint);
     // Renewals must not queue behind thousands of waiters, or behind the backlog.
@@ -195,7 +230,7 @@ export class Search {
     this.onUse();
   }
 
-  /** Takes a connection that has opened, or is out of doubt. If there is a current one, it is tried when that fails. */
+  /** Takes a connection that has opened, is out of doubt or has answered a probe. If there is a current one, it waits its turn. */
   offer(connection: Connection): void {
     if (this.current) {
       this.tried.delete(connection.endpoint);
@@ -242,9 +277,9 @@ export class Search {
       if (wasTried && this.round === 0) {
         this.beginRound(1);
       }
-      const underWay = this.cluster.endpointsOf(this.named).flatMap((leader) => this.cluster.dialsTo(leader)).pop();
+      const underWay = this.cluster.latestTryOf(this.cluster.endpointsOf(this.named));
       if (underWay) {
-        this.dial = underWay;
+        this.ahead = underWay;
         this.headStartFrom = now();
       }
     } else if (wasTried && this.cluster.endpointsOf(this.named).includes(endpoint)) {

@@ -93,7 +93,7 @@ describe("Kept if it can be", () => {
     await world.pass(60_000);
     held.check();
     assert.equal(world.sent("acquire").filter(({ key }) => key === "taken").length, 1);
-    assert.ok(world.open.length <= 3, `${world.open.length} connections are open`);
+    assert.ok(world.open.length <= 4, `${world.open.length} connections are open`);
   });
 
   test("a connection that has lost is reset for a waiter, but only after its grace", async (t) => {
@@ -179,13 +179,13 @@ describe("Silence is noticed", () => {
     assert.deepEqual([world.links.length, first.closedAt], [1, undefined]);
   });
 
-  for (const name of ["192.0.2.2:5225", "unknown:1"]) {
-    test(`a waiter leaves a vanished leader as soon as ${name} is announced`, async (t) => {
+  for (const name of [undefined, "unknown:1"]) {
+    test(`a waiter leaves a vanished leader as soon as ${name ?? "its successor"} is announced`, async (t) => {
       const scene = await holder(t, 3);
       const { world, leader } = scene;
       await addWaiter(scene);
       leader.state = "vanished";
-      world.elect(world.members[1], name);
+      world.elect(world.links[1].member, name);
       await world.pass(210);
       assert.equal(world.sent("acquire").at(-1).link.number, 1);
     });
@@ -409,15 +409,15 @@ describe("Idle is free", () => {
     world.leader = world.members[1];
     const held = await world.within(100, client.acquire("k"));
     await world.pass(60_000);
-    assert.equal(world.open.length, 2);
+    assert.equal(world.open.length, 3);
     await world.within(10, held.release());
     await world.pass(19_900);
-    assert.equal(world.open.length, 2);
+    assert.equal(world.open.length, 3);
     await world.pass(7000);
     assert.deepEqual([world.open.length, world.clientTimer.isOver], [0, true]);
     await world.within(10, client.acquire("k"));
     assert.equal(world.links.at(-1).member, world.leader);
-    assert.equal(world.links.length, 4);
+    assert.equal(world.links.length, 5);
   });
 
   for (const [end, how] of [["released", (_, held) => held.release()], ["not held", (world) => world.forgotten.add("k")]]) {

@@ -86,7 +86,7 @@ class Link {
     if (member.state === "refusing") {
       return "Eauth_failed\n";
     }
-    if (member !== world.leader) {
+    if (member !== world.leader && !world.isBalanced) {
       return world.leader ? `M${world.leader.address}\n` : "Eno_leader\n";
     }
     if (operation === "acquire") {
@@ -121,6 +121,8 @@ class World {
   forgotten = new Set();
   /** The state in the answer to an inspect, whose numbers are all 0. */
   inspectedState = 0;
+  /** Every address leads to the leader. */
+  isBalanced = false;
   /** No answer leaves before this time. */
   stalledUntil = 0;
   /** The IP addresses of each name. */

@@ -1,0 +1,144 @@
+// A change of leader needs no handshake. All times here are simulated.
+const assert = require("node:assert/strict");
+const { describe, test } = require("node:test");
+const { holder } = require("./simulation.js");
+
+const HOUR = 3_600_000;
+
+/** Like `holder`, but with a spare to each of the two followers. */
+async function holderWithSpares(t) {
+  const scene = await holder(t, 3, { leaseMs: HOUR });
+  await scene.world.pass(21_000);
+  assert.deepEqual([scene.world.links.length, new Set(scene.world.open.map(({ member }) => member)).size], [3, 3]);
+  return { ...scene, spares: scene.world.links.slice(1) };
+}
+
+function loseLeader(world) {
+  world.cut(world.leader, "down");
+  world.leader = undefined;
+}
+
+function operations(link) {
+  return link.requests.map(({ operation }) => operation);
+}
+
+function isOpen({ closedAt }) {
+  return closedAt === undefined;
+}
+
+describe("Which spares are kept", () => {
+  test("each member gets one, and the further one comes late", async (t) => {
+    const { world, spares } = await holderWithSpares(t);
+    const delay = spares[1].dialledAt - spares[0].openedAt;
+    assert.ok(delay >= 5000 && delay <= 20_010, `the further spare came after ${delay} ms`);
+    await world.pass(300_000);
+    assert.deepEqual([world.links.length, world.open.length, spares.map(operations)], [3, 3, [["probe"], []]]);
+  });
+
+  test("a client that is no longer in use dials no further one, and lets the process exit", async (t) => {
+    const { world, held } = await holder(t, 3);
+    await world.within(10, held.release());
+    await world.pass(28_000, () => world.clientTimer.hasRef);
+    assert.deepEqual([world.links.length, world.sent("probe"), world.open, world.clientTimer.isOver], [2, [], [], true]);
+  });
+
+  for (const [lost, least, most] of [[1, 5000, 20_010], [2, 1000, 5010]]) {
+    test(`after the loss of ${lost} of 2, the next comes within ${least} to ${most} ms`, async (t) => {
+      const { world, spares } = await holderWithSpares(t);
+      const lostAt = world.time;
+      spares.slice(0, lost).forEach((spare) => spare.cut());
+      await world.pass(26_000);
+      const delay = world.links[3].dialledAt - lostAt;
+      assert.ok(delay >= least && delay <= most, `it came after ${delay} ms`);
+      assert.equal(world.open.length, 3);
+    });
+  }
+
+  test("a balancer with several addresses gets one", async (t) => {
+    const { world } = await holder(t, 3);
+    world.isBalanced = true;
+    await world.pass(300_000);
+    assert.deepEqual([world.links.length, world.sent("probe").length], [2, 1]);
+  });
+
+  test("an open probe does not keep the process alive or the client from being idle", async (t) => {
+    const { world, held } = await holder(t, 3);
+    world.links[1].member.answerMs = HOUR;
+    await world.pass(21_000);
+    await world.within(10, held.release());
+    await world.pass(28_000, () => world.clientTimer.hasRef);
+    assert.deepEqual([world.sent("probe").length, world.open, world.clientTimer.isOver], [1, [], true]);
+  });
+});
+
+describe("An election", () => {
+  for (const [winner, refusal] of [[0, "no leader"], [1, "no leader"], [0, "a redirect"], [1, "a redirect"]]) {
+    test(`a holder and a caller keep the spares after ${refusal}, and spare ${winner} wins`, async (t) => {
+      const { world, client, held, leader, spares } = await holderWithSpares(t);
+      loseLeader(world);
+      world.leader = refusal === "a redirect" ? leader : undefined;
+      const other = client.acquire("other");
+      await world.pass(4000);
+      assert.deepEqual(new Set(spares.flatMap(operations)), new Set(["probe"]));
+      await world.pass(1000, () => world.requests.at(-1).at < world.time - 1); // until no refusal is on its way
+      world.elect(spares[winner].member);
+      await world.within(10, other);
+      assert.ok(held.remainingMs > HOUR * 0.997);
+      assert.ok(spares.every(isOpen) && world.links.slice(3).every(({ member }) => member === leader));
+    });
+  }
+
+  test("an announced leader gets the requests without a probe", async (t) => {
+    const { world, spares } = await holderWithSpares(t);
+    loseLeader(world);
+    await world.pass(100);
+    world.elect(spares[1].member);
+    await world.pass(10);
+    assert.deepEqual(operations(spares[1]), ["renew"]);
+  });
+
+  test("a probe finds a leader whose address the client does not know", async (t) => {
+    const { world, client, spares } = await holderWithSpares(t);
+    loseLeader(world);
+    world.leader = Object.assign(spares[1].member, { address: "198.51.100.1:1" });
+    await world.within(100, client.acquire("other"));
+    assert.deepEqual(operations(spares[1]), ["probe", "renew", "acquire"]);
+  });
+
+  test("a caller learns that there is no leader", async (t) => {
+    const { world, client } = await holderWithSpares(t);
+    loseLeader(world);
+    await assert.rejects(world.within(6100, client.tryAcquire("other")), /the cluster has no leader/);
+  });
+
+  test("a silent spare is like a slow dial", async (t) => {
+    const { world, client, spares: [, spare] } = await holderWithSpares(t);
+    loseLeader(world);
+    world.leader = spare.member;
+    spare.silent = true;
+    await world.within(4000, client.acquire("other"));
+    const beside = world.links.slice(3).filter(({ member }) => member === spare.member);
+    assert.deepEqual([operations(spare), isOpen(spare), beside.length], [["probe"], true, 1]);
+    assert.ok(beside[0].dialledAt >= spare.requests[0].at + 2000);
+  });
+
+  test("a spare that has carried a request is closed by a refusal", async (t) => {
+    const { world, spares } = await holderWithSpares(t);
+    loseLeader(world);
+    await world.pass(100);
+    spares[1].say(`L${spares[1].member.address}\n`);
+    await world.pass(10);
+    assert.deepEqual([operations(spares[1]), spares.map(isOpen)], [["renew"], [true, false]]);
+  });
+
+  test("spares that keep naming a stranger are dialled anew", async (t) => {
+    const { world, client, spares } = await holderWithSpares(t);
+    loseLeader(world);
+    world.leader = { address: "198.51.100.1:1" };
+    client.acquire("other");
+    await world.pass(1900);
+    assert.deepEqual(spares.map(isOpen), [true, true]);
+    await world.pass(1200);
+    assert.deepEqual(spares.map(isOpen), [false, false]);
+  });
+});

@@ -80,6 +80,10 @@ final class Connection {
     long lateCallSentAt;
     /** Whether a member has announced a leader that may be another machine, and the probe for that is unanswered. */
     boolean deposed;
+    /** Until this is set, the connection is a spare: it has carried nothing but probes. */
+    boolean wasCurrent;
+    /** Whether it has refused a probe as a spare, which shows that it does not lead to the leader. */
+    boolean hasRefusedProbe;
     /** Of the latest request; null before the first. */
     Keys lastKeys;
 
@@ -155,6 +159,16 @@ final class Connection {
     /** Reports whether it may become the current connection. */
     boolean isUsable() {
         return !ended && !retired && !isInDoubt();
+    }
+
+    /** Reports whether it is a spare whose probe is unanswered. It takes no request meanwhile. */
+    boolean isProbed() {
+        return !wasCurrent && probe != null;
+    }
+
+    /** Returns when its unanswered probe was sent. */
+    long probedAt() {
+        return probe.sentAt;
     }
 
     boolean isSilent(long now) {
@@ -244,13 +258,18 @@ final class Connection {
             return;
         }
         if (probe == null) {
-            Request request = Request.probe(keys);
-            request.ended = true; // the router has nothing to do for it
-            probe = new Call(request, this, now, 0, 0);
-            send(probe);
+            sendProbe(keys, now);
         }
         probeLateAt = Math.min(probeLateAt, now + answerTime);
         watchdog.setNoLaterThan(probeLateAt);
+    }
+
+    /** Sends a probe that is never late. None may be under way. */
+    void sendProbe(Keys keys, long now) {
+        Request request = Request.probe(keys);
+        request.ended = true; // the router has nothing to do for it
+        probe = new Call(request, this, now, 0, 0);
+        send(probe);
     }
 
     /** Probes a server whose successor seems to have been announced. */
@@ -352,12 +371,12 @@ final class Connection {
 
     private void receive(Reply reply) throws IOException {
         switch (reply.op()) {
-            case Reply.MOVED -> throw new Redirect(reply.text());
+            case Reply.MOVED -> notLeader(new Redirect(reply.text()));
             case Reply.LEADER -> pool.announced(reply.text(), this, arrivedAt);
             case Reply.ERROR -> {
                 switch (reply.text()) {
                     case "auth_failed" -> throw new AuthenticationException();
-                    case "no_leader" -> throw new NoLeader("the cluster has no leader");
+                    case "no_leader" -> notLeader(new NoLeader("the cluster has no leader"));
                     case "not_active" -> throw new NoLeader("the server is shutting down");
                     default -> throw LockException.protocol("the server reported " + reply.text());
                 }
@@ -367,6 +386,17 @@ final class Connection {
             case Reply.INSPECTED -> deliver(reply, inspections);
             default -> deliver(reply, acquires);
         }
+    }
+
+    /** Such a reply names no request. So only a spare, whose one request is its probe, can be used further. */
+    private void notLeader(IOException refusal) throws IOException {
+        if (!isProbed() || !pool.keepsSpare(this, refusal, arrivedAt)) {
+            throw refusal;
+        }
+        byToken.clear();
+        unanswered = 0;
+        probe = null;
+        hasRefusedProbe = true;
     }
 
     private void deliver(Reply reply, Map<Long, Call> calls) {

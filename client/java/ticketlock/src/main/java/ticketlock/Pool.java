@@ -17,7 +17,7 @@ final class Pool {
     private final Log log;
     private final Credentials credentials;
     private final Directory directory;
-    private final Spare spare;
+    private final Spares spares;
     // Both have the oldest first.
     private final List<Connection> connections = new ArrayList<>();
     private final List<Dial> dials = new ArrayList<>();
@@ -40,7 +40,7 @@ final class Pool {
         loop = router.loop;
         directory = new Directory(addresses, resolver, loop, log);
         search = new Search(this, directory, log);
-        spare = new Spare(this, directory);
+        spares = new Spares(this, directory);
     }
 
     /** Returns the connection that takes new requests, or null. */
@@ -76,8 +76,23 @@ final class Pool {
         current = connection;
         currentSince = now;
         leader = connection.endpoint;
-        spare.leaderPresumed(now);
+        connection.wasCurrent = true;
+        spares.leaderPresumed(now);
         router.routeSoon();
+    }
+
+    /** Asks, for the requests that wait for the search, whether a spare leads to the leader. */
+    void probe(Connection spare, long now) {
+        spare.sendProbe(router.waitingKeys(), now);
+    }
+
+    /** Records that a spare's probe was refused, and reports whether the spare stays open. */
+    boolean keepsSpare(Connection spare, Exception refusal, long now) {
+        if (current == null && refusal instanceof Connection.Redirect redirect && search.needsNewDial(redirect.leader, now)) {
+            return false;
+        }
+        leave(spare, refusal, now);
+        return true;
     }
 
     Dial dial(Endpoint endpoint, long now) {
@@ -154,15 +169,15 @@ final class Pool {
         dials.remove(dial);
     }
 
-    /** Sees to the spare and closes what is idle, and returns when to call it again. Busy is whether there is a lock or a request. */
+    /** Sees to the spares and closes what is idle, and returns when to call it again. Busy is whether there is a lock or a request. */
     long maintain(boolean busy, long now) {
         busyAt = busy ? now : Math.max(busyAt, current == null ? 0 : current.usedAt);
         boolean clientIsIdle = now >= busyAt + Timers.IDLE_TIME;
         // The loop ends when no alarm is set, and a grant has none until its caller has made a lock of it.
         long next = busy ? now + Timers.IDLE_TIME : Long.MAX_VALUE;
-        Connection kept = connections.stream().filter(this::mayBeSpare).findFirst().orElse(null);
+        List<Connection> kept = spares.kept(leader);
         for (Connection connection : connections()) {
-            long idleAt = (connection == current || connection == kept ? busyAt : connection.usedAt) + Timers.IDLE_TIME;
+            long idleAt = (connection == current || kept.contains(connection) ? busyAt : connection.usedAt) + Timers.IDLE_TIME;
             if (now < idleAt) {
                 next = Math.min(next, idleAt);
             } else if (connection.isNeeded()) {
@@ -174,13 +189,9 @@ final class Pool {
         if (clientIsIdle) {
             List.copyOf(dials).forEach(this::cancel);
         } else if (current != null) {
-            next = Math.min(next, spare.keep(leader, now));
+            next = Math.min(next, spares.keep(current, now));
         }
         return next;
-    }
-
-    private boolean mayBeSpare(Connection connection) {
-        return connection.isUsable() && leader != null && connection.endpoint.isAnotherServer(leader);
     }
 
     /** Records that a server has decided a request. */
@@ -206,7 +217,7 @@ final class Pool {
 
     private void found(Connection connection) {
         search.found(connection.endpoint);
-        spare.leaderFound();
+        spares.leaderFound();
     }
 
     /** Records that the grant that a request names no longer keeps its connection open. */
@@ -255,7 +266,7 @@ final class Pool {
                 lastFailure = cause;
                 search.redirected(redirect.leader, now);
             }
-        } else if (wasCurrent && cause != null) {
+        } else if (cause != null && (wasCurrent || current == null && connection.isProbed())) {
             failed(connection.endpoint, cause);
             if (cause instanceof Connection.Silence || cause instanceof Connection.NoLeader || cause instanceof AuthenticationException) {
                 search.avoidLastLeader();
@@ -267,7 +278,7 @@ final class Pool {
     void remove(Connection connection, Exception cause, long now) {
         if (cause instanceof AuthenticationException) {
             secretRefused = true;
-            spare.secretRefused(now);
+            spares.secretRefused(now);
             credentials.refused(connection.secret);
             if (connection != current) {
                 log.trouble("cannot use the lock server " + connection.endpoint.address().text(), cause);

@@ -247,6 +247,11 @@ final class Router implements Loop.Owner {
         }
     }
 
+    /** Returns the keys of a request that waits for a connection. There must be one. */
+    Keys waitingKeys() {
+        return (unsent.isEmpty() ? backlog.unsent : unsent).iterator().next().keys;
+    }
+
     private Pace pace(long now) {
         long until = now + Limits.FOREVER;
         for (Request request : background) {

@@ -15,6 +15,8 @@ import java.util.concurrent.ThreadLocalRandom;
 final class Search {
     private enum Phase { FIRST_TRY, PAUSE, ROUND }
 
+    private static final long NONE = -1;
+
     private final Pool pool;
     private final Directory directory;
     private final Log log;
@@ -31,12 +33,14 @@ final class Search {
     private boolean hadRound;
     private boolean redirected;
     private int callerRounds;
+    /** When the first try was made. */
+    private long beganAt;
     /** When the latest round began, or else the first try. */
     private long roundBeganAt;
     /** How much of the next pause is kept, so that many clients do not come back at once. */
     private double jitter;
-    /** The dial that has a head start, or null. */
-    private Dial dial;
+    /** When the dial or probe of previous began that has a head start, or NONE. */
+    private long aheadSince = NONE;
     private long headStartBeganAt;
     private long warnAt = Long.MAX_VALUE;
     private long arrivedSince;
@@ -89,6 +93,11 @@ final class Search {
         redirected = true;
     }
 
+    /** Reports whether to close a spare that has named this leader. Behind a load balancer, only a new dial leads elsewhere. */
+    boolean needsNewDial(String leader, long now) {
+        return isUnderWay() && now >= beganAt + Timers.SECOND_DIAL_TIME && directory.endpointsOf(leader).isEmpty();
+    }
+
     private void name(String leader, long now) {
         named = leader;
         directory.lookUpLeader(leader, now);
@@ -99,7 +108,7 @@ final class Search {
         hadRound = false;
         redirected = false;
         callerRounds = 0;
-        dial = null;
+        aheadSince = NONE;
     }
 
     /** Makes the tries that are due, and returns when to call it again. */
@@ -130,13 +139,13 @@ final class Search {
         }
         List<Endpoint> leaders = directory.endpointsOf(named);
         for (Endpoint leader : leaders) { // these cost no handshake, so they need not wait for their turn
-            if (connectionTo(leader) != null || pool.dialTo(leader) != null && !mustDial(leader, now, pace)) {
+            if (!mustDial(leader, now, pace)) {
                 tryEndpoint(leader, leaders, false, now);
                 headStartBeganAt = now;
                 return now;
             }
         }
-        if (dial != null && pool.dialTo(dial.endpoint) == dial && now < headStartBeganAt + pace.headStart()) {
+        if (aheadSince != NONE && triedSince(previous) == aheadSince && now < headStartBeganAt + pace.headStart()) {
             return headStartBeganAt + pace.headStart();
         }
         if (phase == Phase.PAUSE) {
@@ -157,12 +166,19 @@ final class Search {
 
     private Connection connectionTo(Endpoint endpoint) {
         Connection open = pool.connectionTo(endpoint);
-        return open != null && (open.hasAnswered() || open.arrivedAt >= arrivedSince) ? open : null;
+        return open != null && !open.isProbed() && (open.hasAnswered() || open.arrivedAt >= arrivedSince) ? open : null;
+    }
+
+    /** Returns when the latest dial of an endpoint, or probe of its spare, began that is still under way, or NONE. */
+    private long triedSince(Endpoint endpoint) {
+        Dial dial = pool.dialTo(endpoint);
+        Connection open = pool.connectionTo(endpoint);
+        return Math.max(dial == null ? NONE : dial.beganAt, open != null && open.isProbed() ? open.probedAt() : NONE);
     }
 
     private boolean mustDial(Endpoint endpoint, long now, Pace pace) {
-        Dial underWay = pool.dialTo(endpoint);
-        return connectionTo(endpoint) == null && (underWay == null || now >= underWay.beganAt + pace.secondDial());
+        long since = triedSince(endpoint);
+        return connectionTo(endpoint) == null && (since == NONE || now >= since + pace.secondDial());
     }
 
     /** Begins a round if the pause is over, and returns when it is. */
@@ -201,6 +217,7 @@ final class Search {
             pool.dial(endpoint, now);
         }
         if (phase == Phase.FIRST_TRY) {
+            beganAt = now;
             beginPause(now);
             phase = Phase.PAUSE;
         }
@@ -210,10 +227,12 @@ final class Search {
         triedInRound.add(endpoint);
         previous = endpoint;
         Connection open = connectionTo(endpoint);
-        if (open != null) {
+        if (open != null && (open.wasCurrent || leaders.contains(endpoint))) {
             pool.use(open, now);
+        } else if (open != null) {
+            pool.probe(open, now);
         }
-        dial = open == null ? pool.dialTo(endpoint) : null;
-        headStartBeganAt = dial == null ? now : dial.beganAt;
+        aheadSince = pool.current() == null ? triedSince(endpoint) : NONE;
+        headStartBeganAt = aheadSince == NONE ? now : aheadSince;
     }
 }

@@ -53,6 +53,7 @@ class DoubtTest extends Scene {
         pass(10 * SECOND);
         a.expect('P');
         passAlive(3 * SECOND, b);
+        b.answer(b.expect('R'), 'N');
         b.answer(b.expect('P'), 'K');
         pass(SECOND);
         b.expectNothing();
@@ -168,7 +169,10 @@ class DoubtTest extends Scene {
     @Test
     void aRefusedSecretFailsCallersButARenewalGoesOnToTheOthers() throws Exception {
         Held held = holdWithSpare(request());
+        setName(a, b, c);
+        pass(SECOND);
         a.send("Eauth_failed\n");
+        b.answer(b.expect('R'), 'N');
         b.expect('P');
         Caller<Held> caller = new Caller<>(request()::acquire);
         b.expect('X');

@@ -93,7 +93,10 @@ class LeaderTimeoutTest extends Scene {
         setName(a, b);
         endsAfter(SECOND, 'R', client::ping).failsWith(UnavailableException.class);
         pass(2 * SECOND);
+        b.awaitConnection();
+        awaitConnections(2);
         Caller<Void> ping = Caller.running(client::ping);
+        b.answer(b.expect('R'), 'N'); // the probe of the spare
         b.answer(b.expect('R'), 'N');
         ping.get();
     }

@@ -160,7 +160,7 @@ abstract class Scene {
 
     /** Takes a lock from a, and lets the client dial b as its spare. */
     Held holdWithSpare(LockRequest request) throws Exception {
-        setName(a, b, c);
+        setName(a, b);
         Held held = hold(request, a);
         pass(100 * MILLISECOND);
         b.awaitConnection();

@@ -54,7 +54,7 @@ class SearchTest extends Scene {
         a.hangUp();
         try (Socket silent = a.stallNextDial()) {
             pass(3 * SECOND);
-            c.expect('P');
+            c.expect('R');
             assertEquals(3, count("dial"));
             assertEquals(0, silent.getInputStream().available());
         }
@@ -113,7 +113,7 @@ class SearchTest extends Scene {
         pass(SECOND - 1);
         assertEquals(2, count("dial"));
         pass(4 * SECOND + 1);
-        c.awaitConnection();
+        b.awaitConnection();
     }
 
     @Test
@@ -123,7 +123,7 @@ class SearchTest extends Scene {
         passAlive(60 * SECOND - 1, a);
         assertEquals(2, count("dial"));
         pass(1);
-        c.awaitConnection();
+        b.another();
     }
 
     @Test

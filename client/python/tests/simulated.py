@@ -139,6 +139,7 @@ class World:
         self.time, self.pause_at, self.turns = 1000.0, math.inf, 0
         self.members = {ip: Member() for ip in (A, B, C)}
         self.leader, self.leader_name = A, None
+        self.is_balanced = False  # every address leads to the leader
         self.stalled_until = 0
         self.hosts, self.lookup_time, self.lookups = {}, 0, []
         self.has_threads = True
@@ -160,7 +161,7 @@ class World:
             self.after(self.stalled_until - self.time, lambda: link.is_open and self.serve(link, op, header, key))
         elif not self.leader:
             link.say(b"Eno_leader\n")
-        elif link.ip != self.leader:
+        elif link.ip != self.leader and not self.is_balanced:
             link.say(b"M%b\n" % self.address_of_leader())
         elif op == "X":
             self.forget(key, header[8:16])

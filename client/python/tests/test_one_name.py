@@ -26,10 +26,10 @@ class OneName(SimulatedCase):
         self.wait(67)
         self.assertTrue(self.world.open_links(C))
 
-    def test_the_name_is_left_alone_while_there_is_a_second_member(self):
+    def test_the_name_is_looked_up_once_a_minute_for_further_members(self):
         self.queue_up()
-        self.wait(600)
-        self.assertEqual(len(self.world.lookups), 1)
+        self.wait(630)
+        self.assertEqual(len(self.world.lookups), 11)
 
     def test_a_lookup_that_hangs_holds_nothing_up(self):
         hold = self.hold()

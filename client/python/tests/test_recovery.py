@@ -68,7 +68,7 @@ class KeptIfItCanBe(SimulatedCase):
             self.ask("other").stop()
             self.wait(1)
         self.assertHeld(hold)
-        self.assertEqual(len(self.world.links), 2)
+        self.assertEqual(len(self.world.links), 3)
 
     def test_a_leader_returns_just_before_the_deadline(self):
         hold = self.hold()
@@ -335,10 +335,11 @@ class NoStampede(SimulatedCase):
         self.assertGreater(first.closed_at, second.dialled_at)
 
     def test_later_spares_wait(self):
+        self.router = self.new_router(f"{A}:1,{B}:1")
         self.hold()
         self.assertAlmostEqual(self.world.links[1].dialled_at - self.world.links[0].dialled_at, 0.1, delta=0.01)
         for refuses_secret, least, most in (False, 1, 5), (True, 60, 62):
-            self.world.members[B].refuses_secret = self.world.members[C].refuses_secret = refuses_secret
+            self.world.members[B].refuses_secret = refuses_secret
             self.world.open_links()[-1].hung_up, began = True, self.world.time
             self.wait(70)
             dials = [began] + [link.dialled_at for link in self.dials_since(began)]
@@ -348,9 +349,11 @@ class NoStampede(SimulatedCase):
 class IdleIsFree(SimulatedCase):
     def test_an_idle_client_has_nothing_and_remembers_the_leader(self):
         self.world.leader = C
-        self.hold().stop()
+        hold = self.hold()
+        self.wait(21)
+        hold.stop()
         self.wait(19)
-        self.assertEqual(len(self.world.open_links()), 2)
+        self.assertEqual(len(self.world.open_links()), 3)
         self.wait(3)
         self.assertEqual((self.world.open_links(), self.keeper.ticking), ([], set()))
         began = self.world.time
@@ -362,10 +365,10 @@ class IdleIsFree(SimulatedCase):
         self.hold("b", blocking=True)
         hold, lane = self.hold(blocking=True), self.world.sent("X")[-1].link
         self.wait(100)
-        self.assertEqual(len(self.world.open_links()), 3)
+        self.assertEqual(len(self.world.open_links()), 4)
         hold.stop()
         self.wait(22)
-        self.assertEqual(len(self.world.open_links()), 2)
+        self.assertEqual(len(self.world.open_links()), 3)
         self.assertFalse(lane.is_open)
 
 

@@ -47,7 +47,7 @@ class FixedLeases(SimulatedCase):
         self.assertTrue(self.world.sent("X")[0].link.is_open)
         self.world.cut()
         self.wait(100)
-        self.assertEqual({frame.op for frame in self.world.frames}, {"X"})
+        self.assertEqual({frame.op for frame in self.world.frames} - {"probe"}, {"X"})
         self.assertEqual((len(self.world.holders), self.world.warnings, self.keeper.ticking), (20, [], set()))
 
     def test_a_dropped_one_is_checked_for_a_callback_but_not_for_an_observer(self):
@@ -223,7 +223,7 @@ class ByToken(SimulatedCase):
                 hold = self.hold()
                 hold.detach()
                 self.wait(100)
-                (acquire,) = self.world.frames
+                (acquire,) = (frame for frame in self.world.frames if frame.op != "probe")
                 self.assertTrue(acquire.link.is_open)
                 token = int.from_bytes(hold.token)
                 if by_release:
@@ -241,7 +241,7 @@ class ByToken(SimulatedCase):
         self.begin(copy._calls.renew_call(self.router, "later", token, 30))
         self.begin(copy._calls.release_call(self.router, "later", token))
         self.wait(100)
-        self.assertEqual([frame.op for frame in self.world.frames], ["X", "P", "R"])
+        self.assertEqual([frame.op for frame in self.world.frames if frame.op != "probe"], ["X", "P", "R"])
         self.assertTrue(self.world.frames[0].link.is_open)
 
     def test_a_redirect_does_not_turn_not_held_into_success(self):

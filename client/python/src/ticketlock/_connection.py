@@ -43,6 +43,7 @@ class Owner(Protocol):
     def on_ready(self, connection: "Connection") -> None: ...
     def on_decided(self, connection: "Connection", request: Request) -> None: ...
     def on_leader(self, connection: "Connection", address: str) -> None: ...
+    def keeps_spare(self, spare: "Connection", why: Disconnected) -> bool: ...
     def on_end(self, connection: "Connection", why: Disconnected, unanswered: list[Request]) -> None: ...
 
 
@@ -58,6 +59,8 @@ class Connection:
         self.ended = False
         # What --release-on-disconnect would end with it: holds, and the tokens of those that were left to the server.
         self.grants: set[object] = set()  # any thread may change it
+        self.was_current = False
+        self.has_refused_probe = False  # as a spare, which shows that it does not lead to the leader
         self.suspected = False  # it is to get a probe
         self.deposed = False  # another leader has been announced since the server last answered
         self.in_doubt = False
@@ -91,6 +94,11 @@ class Connection:
     def is_available(self) -> bool:
         """Whether it could become the current connection."""
         return self.ready and not self.in_doubt and not self.retired
+
+    @property
+    def is_spare(self) -> bool:
+        """Whether it is open and has carried nothing but probes."""
+        return self.is_available and not self.was_current
 
     @property
     def silent_at(self) -> float:
@@ -263,9 +271,17 @@ class Connection:
         if response.op == wire.LEADER:
             self._owner.on_leader(self, text)
         elif response.op == wire.MOVED:
-            raise Disconnected(f"the leader is {text}", redirect=text)
+            self._on_not_leader(Disconnected(f"the leader is {text}", redirect=text))
+        elif response.op == wire.ERROR and text == "no_leader":
+            self._on_not_leader(self._refusal(text))
         elif response.op == wire.ERROR:
             raise self._refusal(text)
+
+    def _on_not_leader(self, why: Disconnected) -> None:
+        """Such a response names no request. So only a spare, whose one request is its probe, can be used further."""
+        if not (self.is_spare and self.probe and self.probe.is_open and self._owner.keeps_spare(self, why)):
+            raise why
+        self.probe.over, self.pending, self.has_refused_probe = True, {}, True
 
     def _refusal(self, reason: str) -> Disconnected:
         if reason != "auth_failed":

@@ -12,8 +12,8 @@ from . import _wire as wire
 from ._addresses import Endpoint
 from ._connection import FULL, Connection, Owner
 from ._stream import Stream
-from ._system import HUNG_UP, READABLE, new_poller, now
-from ._timers import SILENCE_LIMIT
+from ._system import HUNG_UP, READABLE, jitter, new_poller, now
+from ._timers import SILENCE_LIMIT, SPARE_DELAY_MAX, SPARE_DELAY_MIN
 
 MAX_LANES = 16
 PATIENCE_MS = 100  # how long a caller waits for its answer before it hands over
@@ -132,6 +132,10 @@ class Lanes:
     def add(self, endpoint: Endpoint, time: float) -> None:
         if len(self.all) < MAX_LANES and time >= self._next_dial and all(lane.ready for lane in self.all):
             self.all += (Lane(endpoint, self._owner),)
+
+    def on_break(self, time: float) -> None:
+        """The leader may have changed. Like a spare, a new lane then must not compete with a fleet's renewals."""
+        self._next_dial = max(self._next_dial, time + jitter.uniform(SPARE_DELAY_MIN, SPARE_DELAY_MAX))
 
     def forget_retired(self, failed_at: float | None = None) -> None:
         if any(lane.refused for lane in self.all):

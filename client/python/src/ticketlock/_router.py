@@ -67,7 +67,7 @@ class Router:
         self._alarms = Alarms[Request]()
         self._search = Search(self._directory)
         self._doubts = Doubts(self)
-        self._spare = Spare(self._directory)
+        self._spare = Spare(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_spare)
 
     @property
     def lingers(self) -> bool:
@@ -162,9 +162,8 @@ class Router:
         self._doubts.compare()
         self._find_leader()
         self._check_search(time)
-        if endpoint := self._spare.check(self.current, self.connections, time):
-            Connection(endpoint, self)
-        self.tick_by(min(self._alarms.next_due(), self.renewals.next_due(), self._spare.due_at))
+        spare_due_at = self._spare.check(self.current, self.connections, time)
+        self.tick_by(min(self._alarms.next_due(), self.renewals.next_due(), spare_due_at))
 
     def start_over(self) -> None:
         """Build everything anew from the holds and the backlog, after an error that may have struck anywhere."""
@@ -218,6 +217,15 @@ class Router:
                 self._doubts.suspect(other)
         self.tick_by(-math.inf)
 
+    def keeps_spare(self, spare: Connection, why: Disconnected) -> bool:
+        """Take note that a spare's probe was refused, and report whether the spare stays open."""
+        if self._search.is_on and not self.current:
+            if self._search.needs_new_dial(why, now()):
+                return False
+            self._on_failed_try(spare.endpoint, why, [], now())
+        self.tick_by(-math.inf)
+        return True
+
     def on_doubt(self, connection: Connection, time: float) -> None:
         if connection is self.current:
             self.current = None
@@ -248,6 +256,7 @@ class Router:
         if why is not _NOT_NEEDED:
             if connection.proven:  # the server may have restarted, or have released the locks for the disconnect
                 self.broke_at = time
+                self.lanes.on_break(time)
                 for hold in self.active.copy():
                     hold.renew()
             self.tick_by(-math.inf)
@@ -276,18 +285,34 @@ class Router:
         while self._unsent and not self.current:
             waiting = itertools.chain(self._unsent, self._doubts.waiting())
             connections = [each for each in self.connections if not isinstance(each, Lane)]
-            if not (endpoint := self._search.choose(connections, waiting, now())):
+            if not (choice := self._search.choose(connections, waiting, now())):
                 self.tick_by(self._search.due_at)
                 return
-            if opened := [each for each in connections if each.endpoint == endpoint and self._search.may_use(each)]:
-                self._use(opened[-1])
+            opened = [each for each in connections if each.endpoint == choice.endpoint and self._search.may_use(each)]
+            if not opened:
+                Connection(choice.endpoint, self)
+            elif opened[-1].is_spare and not choice.is_leader:
+                self._probe_spare(opened[-1])
             else:
-                Connection(endpoint, self)
+                self._use(opened[-1])
+
+    def _probe_spare(self, spare: Connection) -> None:
+        """Ask whether a spare leads to the leader. Like a dial, this probe is never late."""
+
+        def on_answer(*_: object) -> None:
+            if not self.current:
+                self._use(spare)
+                self._end_search()
+
+        spare.probe = new_probe(self.probe_key, math.inf)
+        spare.probe.on_answer = on_answer
+        spare.send(spare.probe, now())
 
     def _use(self, connection: Connection) -> None:
+        connection.was_current = True
         self.current, self._current_since = connection, now()
         self._send_unsent(connection)
-        self.tick_by(-math.inf)  # for the spare
+        self.tick_by(-math.inf)  # for the spares
 
     def _send_unsent(self, connection: Connection) -> None:
         # Waiters come from several broken connections, and must queue again in the order in which they came.
@@ -361,7 +386,7 @@ class Router:
             connection.close(SILENT)
         elif not connection.ready:
             self.tick_by(connection.silent_at)
-        elif connection not in (self.current, self._spare.connection) and connection.is_idle(time, IDLE_TIME):
+        elif connection not in (self.current, *self._spare.kept) and connection.is_idle(time, IDLE_TIME):
             connection.close(_NOT_NEEDED)
         elif not connection.retired:
             self.tick_by(min(self._doubts.check(connection, time), connection.silent_at))

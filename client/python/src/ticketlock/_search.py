@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from ._addresses import Directory, Endpoint
 from ._connection import SILENT, Connection, Disconnected
@@ -51,6 +52,11 @@ class Pace:
         return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, longest)
 
 
+class Choice(NamedTuple):
+    endpoint: Endpoint
+    is_leader: bool  # a server has just named this machine as the leader
+
+
 class Search:
     """One search. It lasts until a server has worked, or until nobody needs one any more."""
 
@@ -66,11 +72,12 @@ class Search:
         self._left_at: dict[Endpoint, float] = {}  # when each was last tried or given up
         self._heard_since = -math.inf  # a spare is passed over if nothing has arrived on it since then
         self._round = -1  # the first try is round 0
+        self._began_at = math.inf  # of the first try
         self._round_began = -math.inf
         self._tried: set[Endpoint] = set()  # in this round
         self._caller_rounds = 0  # how many have begun since a caller came
         self._share_of_pause = 1.0
-        self._ahead: tuple[Endpoint, float] | None = None  # whose dial has a head start, and since when
+        self._ahead: tuple[Endpoint, float] | None = None  # whose dial or probe has a head start, and since when
         self._warn_at: float | None = None
 
     def join(self, request: Request, time: float) -> None:
@@ -80,11 +87,14 @@ class Search:
         if self._warn_at is None and request.origin in (Origin.CALLER, Origin.RENEWAL):
             self._warn_at = time + QUIET_SEARCH_TIME
 
-    def choose(self, connections: list[Connection], waiting: Iterable[Request], time: float) -> Endpoint | None:
+    def choose(self, connections: list[Connection], waiting: Iterable[Request], time: float) -> Choice | None:
         """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
         self._directory.refresh(LOOKUP_LIFE, self._hint)
         dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
         opened = {each.endpoint for each in connections if self.may_use(each)}
+        for each in connections:  # the probe of a spare counts as a dial
+            if each.is_spare and each.probe and each.probe.is_open and each.endpoint not in opened:
+                dials[each.endpoint] = max(each.probe.sent_at, dials.get(each.endpoint, -math.inf))
         known, named = self._directory.endpoints(), self._directory.endpoints_called(self._hint)
         while known:
             self.due_at = self._directory.awaited_until()
@@ -97,19 +107,29 @@ class Search:
             is_free = endpoint in opened or time >= dials.get(endpoint, -math.inf) + self._pace.second_dial(time)
             if is_free or endpoint in named:
                 self._ahead, self._left_at[endpoint] = (endpoint, time), time
+            is_leader = endpoint in named and endpoint.is_only_machine(named)
             if endpoint in named and len(named) == 1:
                 self._hint, named = None, []
             if is_free:
-                return endpoint
+                return Choice(endpoint, is_leader)
         self.due_at = math.inf  # until a lookup has ended
         return None
 
     def on_announcement(self, address: str, announcer: Endpoint) -> None:
         self._hint, self._announcer = address, announcer
-        self._round, self._caller_rounds, self._ahead = -1, 0, None
+        self._round, self._caller_rounds, self._ahead, self._began_at = -1, 0, None, math.inf
 
     def may_use(self, connection: Connection) -> bool:
+        if connection.is_spare and connection.has_open_probe():
+            return False
         return connection.is_available and (connection.proven or connection.heard_at >= self._heard_since)
+
+    def needs_new_dial(self, why: Disconnected, time: float) -> bool:
+        """Report whether to close a spare after this refusal. Behind a balancer, only a new dial leads elsewhere."""
+        if not why.redirect or time < self._began_at + SECOND_DIAL_TIME:
+            return False
+        named = self._directory.endpoints_called(why.redirect)
+        return not any(each.is_only_machine(named) for each in named)
 
     def on_doubt(self, connection: Connection, time: float) -> None:
         self._left_at[connection.endpoint] = time
@@ -158,6 +178,7 @@ class Search:
     ) -> list[Endpoint]:
         """Return those that may be tried now. If there are none until the next round, set due_at."""
         if self._round < 0:
+            self._began_at = time
             self._begin_round(time)
             if self._announcer and not (named and named[0].is_only_machine(named)):
                 return [self._announcer]

@@ -1,0 +1,165 @@
+"""A change of leader needs no handshake, on a simulated cluster."""
+
+from simulated import A, B, C, SimulatedCase
+
+
+class SparesCase(SimulatedCase):
+    def hold_with_spares(self):
+        hold = self.hold(lease=90)
+        self.wait(21)
+        self.assertEqual(sorted(link.ip for link in self.world.links), [A, B, C])
+        self.spares = {link.ip: link for link in self.world.links[1:]}
+        return hold
+
+    def lose_the_leader(self):
+        self.world.leader = None
+        self.world.kill(A)
+
+    def ops_on(self, link):
+        return [frame.op for frame in self.world.frames if frame.link is link]
+
+
+class WhichAreKept(SparesCase):
+    def test_each_member_gets_one_and_the_further_one_comes_late(self):
+        self.hold_with_spares()
+        _, first, further = self.world.links
+        self.assertTrue(5 <= further.dialled_at - first.dialled_at <= 20.1)
+        self.wait(300)
+        self.assertEqual(self.world.open_links(), self.world.links)
+        self.assertEqual((self.ops_on(first), self.ops_on(further)), (["probe"], []))
+
+    def test_a_short_lived_client_does_not_pay(self):
+        self.ask().stop()
+        self.wait(0.05)
+        self.assertEqual(len(self.world.links), 1)
+        self.wait(4.9)
+        self.assertEqual((len(self.world.links), self.world.sent("probe")), (2, []))
+
+    def test_the_only_spare_is_replaced_soon_and_another_slowly(self):
+        for lost, least, most in ((B,), 5, 20.1), ((B, C), 1, 5.1):
+            self.setUp()
+            self.hold_with_spares()
+            began = self.world.time
+            for ip in lost:
+                self.world.cut(ip)
+            self.wait(26)
+            self.assertTrue(least <= self.dials_since(began)[0].dialled_at - began <= most)
+            self.assertEqual(sorted(link.ip for link in self.world.open_links()), [A, B, C])
+
+    def test_the_former_current_connection_is_not_probed_and_prevents_no_spare(self):
+        self.hold(lease=1000)
+        former, spare = self.world.links
+        self.world.is_balanced, self.world.members[A].answer_time = True, 1  # so the former leader answers, but late
+        self.world.elect(spare.ip)
+        self.wait(0.3)
+        self.assertHeld(self.ask("other", lease=1000))
+        self.world.is_balanced = False
+        self.wait(26)
+        self.assertEqual(sorted(link.ip for link in self.world.open_links()), [A, B, C])
+        self.assertEqual((former.is_open, self.ops_on(former)), (True, ["X", "probe"]))
+
+    def test_a_balancer_with_several_addresses_gets_one_spare(self):
+        self.world.is_balanced = True
+        self.hold()
+        self.wait(300)
+        self.assertEqual((len(self.world.links), len(self.world.sent("probe"))), (2, 1))
+
+    def test_one_address_gets_no_spare_and_no_probe(self):
+        self.router = self.new_router(f"{A}:1")
+        hold = self.hold()
+        self.world.leader = None
+        self.wait(12)
+        self.world.leader = A
+        self.wait(100)
+        self.assertHeld(hold)
+        self.assertEqual((len(self.world.open_links()), self.world.sent("probe")), (1, []))
+
+
+class Election(SparesCase):
+    def test_a_holder_and_a_caller_keep_the_spares_whoever_wins(self):
+        for successor in B, C:
+            for old_leader_is_named in False, True:
+                with self.subTest(successor=successor, old_leader_is_named=old_leader_is_named):
+                    self.setUp()
+                    hold = self.hold_with_spares()
+                    self.lose_the_leader()
+                    self.world.leader = A if old_leader_is_named else None
+                    caller = self.ask("other")
+                    self.wait(4)
+                    for link in self.spares.values():
+                        self.assertEqual(set(self.ops_on(link)), {"probe"})
+                    self.world.elect(successor)
+                    self.wait(0.02)
+                    self.assertHeld(caller)
+                    self.assertGreater(hold.remaining(), 89)
+                    self.assertEqual([link for link in self.world.links if link.ip != A], self.world.open_links())
+                    self.assertEqual(len(self.world.open_links()), 2)
+
+    def test_an_announced_leader_gets_the_requests_without_a_probe(self):
+        self.hold_with_spares()
+        before = self.ops_on(self.spares[C])
+        self.lose_the_leader()
+        self.wait(0.1)
+        self.world.elect(C)
+        self.wait(0.02)
+        self.assertEqual(self.ops_on(self.spares[C]), [*before, "P"])
+
+    def test_a_thread_dials_no_lane_to_the_new_leader_at_first(self):
+        self.hold_with_spares()
+        self.lose_the_leader()
+        self.world.elect(C)
+        self.wait(0.1)
+        for key, lanes, pause in ("a", 0, 5), ("b", 1, 0):
+            self.hold(key, blocking=True)
+            self.assertEqual(len(self.world.open_links(C)), 1 + lanes)
+            self.wait(pause)
+
+    def test_a_probe_finds_a_leader_that_is_not_announced_or_has_an_unknown_name(self):
+        for name in None, "unknown.test:1":
+            self.setUp()
+            self.hold_with_spares()
+            self.lose_the_leader()
+            self.world.leader, self.world.leader_name = C, name
+            caller = self.ask("other")
+            self.wait(0.2)
+            self.assertHeld(caller)
+            self.assertIs(self.world.sent("X")[-1].link, self.spares[C])
+
+    def test_a_caller_learns_that_there_is_no_leader(self):
+        self.hold_with_spares()
+        self.lose_the_leader()
+        caller = self.ask("other", wait=0)
+        self.wait(6)
+        self.assertIn(f"{B}:1: no leader", str(caller.error))
+
+    def test_a_silent_spare_is_like_a_slow_dial(self):
+        self.hold_with_spares()
+        self.lose_the_leader()
+        self.world.leader, self.spares[B].silent = B, True
+        before, began = self.ops_on(self.spares[B]), self.world.time
+        caller = self.ask("other")
+        self.wait(4)
+        self.assertHeld(caller)
+        (beside,) = (link for link in self.dials_since(began) if link.ip == B)
+        self.assertGreaterEqual(beside.dialled_at, began + 2)
+        self.assertEqual((self.ops_on(self.spares[B]), self.spares[B].is_open), ([*before, "probe"], True))
+
+    def test_a_spare_that_has_carried_an_acquire_is_closed_by_a_refusal(self):
+        self.hold_with_spares()
+        self.lose_the_leader()
+        self.ask("other")
+        self.wait(0.5)
+        self.spares[C].say(f"L{C}:1\n".encode())
+        self.wait(0.01)
+        self.assertIn("X", self.ops_on(self.spares[C]))
+        self.assertEqual((self.spares[B].is_open, self.spares[C].is_open), (True, False))
+
+    def test_spares_that_keep_naming_a_stranger_are_dialled_anew(self):
+        self.hold_with_spares()
+        self.world.kill(A)
+        self.world.leader_name = "198.51.100.1:1"
+        self.ask("other")
+        self.wait(1.9)
+        self.assertTrue(all(link.is_open for link in self.spares.values()))
+        self.wait(1.2)
+        self.assertFalse(any(link.is_open for link in self.spares.values()))

@@ -34,9 +34,6 @@ final class Adapter extends Handler {
         Client client = newClient();
         JsonObject ready = event("ready");
         ready.addProperty("version", 3);
-        JsonObject cannot = new JsonObject();
-        cannot.addProperty("all_members", "not written yet");
-        ready.add("cannot", cannot);
         send(ready);
         adapter.serve(client);
     }

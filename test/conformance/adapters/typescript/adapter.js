@@ -6,7 +6,6 @@ const { setImmediate } = require("node:timers/promises");
 const ticketlock = require("../../../../client/typescript");
 
 const CANNOT = {
-  all_members: "not written yet",
   block: "a blocked event loop renews nothing",
   block_log: "a log handler that never returns blocks the event loop",
   know_caller: "only an AsyncLocalStorage could tell tasks apart, and that would slow every promise of the process",

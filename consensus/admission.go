@@ -190,7 +190,7 @@ func (c *Core) rejectReason(h *Hello, theirs MemberList) error {
 			h.Self.Incarnation-seen.Incarnation, processHistoryLen)
 	}
 	if process != seen.Process || h.Self.Promised.Less(seen.Promised) || h.Self.Last < seen.Last {
-		return fmt.Errorf("peer reports %+v but was last seen at %+v: %s, or a second process using it", h.Self, seen, staleCopy)
+		return fmt.Errorf("peer reports %+v but was last seen at %+v: %w, or a second process using it", h.Self, seen, ErrStaleCopy)
 	}
 	return nil
 }

@@ -137,6 +137,7 @@ func (c *Core) forgetOtherStore(n NodeID) {
 	if m.record.hasList() {
 		m.probation.rejected.remove(n)
 	}
+	m.probation.laterGeneration.remove(n)
 	c.election.votes.remove(n)
 	c.election.recovery.voters[n] = voter{}
 	if c.role == RoleLeader {

@@ -40,8 +40,7 @@ func (c *Core) checkCluster(h *Hello, theirs MemberList) error {
 	case !theirs.exists() && h.Stores == [MaxMembers]StoreID{}, !r.hasList() && !r.formed():
 		return nil
 	case theirs.Generation < ours.Generation:
-		// Releases 1.0.0 and 1.1.0 know only the words for a stale copy.
-		return fmt.Errorf("%s, so node %d runs on a %s: to use its machine in this cluster, join with a new data directory", supersededByRecovery, h.Node, staleCopy)
+		return c.earlierGeneration(h, theirs)
 	case theirs.Generation > ours.Generation:
 		return fmt.Errorf("%w, which ticketd recover has made", ErrAnotherCluster)
 	case theirs.exists() && ours.exists() && theirs.Cluster != ours.Cluster,

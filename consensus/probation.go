@@ -1,6 +1,9 @@
 package consensus
 
-import "strings"
+import (
+	"errors"
+	"strings"
+)
 
 // A store that was put back to an older state has forgotten promises and votes. It is not
 // enough that the member who can tell rejects it: it and a member who lags could elect a
@@ -18,9 +21,14 @@ const (
 	staleCopyFirstRelease = "older copy of its store"
 )
 
+// ErrStaleCopy is wrapped by the error of HandleHello for a member that runs on an older state of its store.
+var ErrStaleCopy = errors.New(staleCopy)
+
 type probation struct {
 	accepted votes // the members that have named this process
 	rejected votes // the members that call it stale, and have never named it
+	// laterGeneration are the voters at whose addresses a later generation has rejected it, since they last named it.
+	laterGeneration votes
 	// waiting is set until all have accepted it, or until the time is up.
 	waiting bool
 	until   MonotonicTime // 0: the process can't say hello yet
@@ -34,12 +42,19 @@ type probation struct {
 func (p *probation) acceptedBy(n NodeID) {
 	p.accepted.add(n)
 	p.rejected &^= 1 << n
+	p.laterGeneration.remove(n)
 }
 
 // RejectedBy reports that a member has closed the connection from this one, for the
-// reason that its HandleHello gave.
+// reason that its HandleHello gave. That member was dialled at a listed address, so it is no stray copy.
 func (c *Core) RejectedBy(from NodeID, why string) {
-	c.retireIfTold(why)
+	switch {
+	case strings.Contains(why, removedFromCluster):
+		c.retire(Removed)
+	case strings.Contains(why, supersededByRecovery):
+		c.rejectedByLaterGeneration(from, why)
+		return
+	}
 	p := &c.membership.probation
 	stale := strings.Contains(why, staleCopy) || strings.Contains(why, staleCopyFirstRelease)
 	if stale && c.contacts.set.has(from) && !p.over && !p.accepted.has(from) {

@@ -3,7 +3,6 @@ package consensus
 import (
 	"fmt"
 	"math"
-	"strings"
 )
 
 // Retirement says why a store takes no part in its cluster any more.
@@ -40,6 +39,7 @@ func (r Retirement) String() string {
 const (
 	removedFromCluster   = "has been removed from the cluster"
 	supersededByRecovery = "the cluster has been recovered without this store"
+	provenSuccessor      = "belongs to the successor" // comes with supersededByRecovery
 )
 
 // Retired says whether this store has left its cluster for good, and why. The core stops taking
@@ -56,17 +56,6 @@ func (c *Core) retire(why Retirement) {
 	c.writeMembership()
 	c.download.stop()
 	c.follow(0)
-}
-
-// retireIfTold acts on the reason for which a member has rejected this one. That member was
-// dialled at a listed address, so it is no stray copy.
-func (c *Core) retireIfTold(why string) {
-	switch {
-	case strings.Contains(why, removedFromCluster):
-		c.retire(Removed)
-	case strings.Contains(why, supersededByRecovery):
-		c.retire(Superseded)
-	}
 }
 
 // retireIfRemoved retires this store once a list without it is done (rule 10). A store records

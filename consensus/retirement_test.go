@@ -33,10 +33,20 @@ func soleFounder(id ClusterID, generation uint32) (*Core, *Hello) {
 	return c, &h
 }
 
+// successorOf returns the ID that m's cluster has after some recoveries.
+func successorOf(m *logsim.Member, recoveries byte) ClusterID {
+	record := m.Core.Membership()
+	id := record.ClusterID()
+	for i := range recoveries {
+		id = id.Successor(ClusterID{9, i})
+	}
+	return id
+}
+
 func TestAMemberThatDialsItsClustersSuccessorRetires(t *testing.T) {
 	for name, sim := range map[string]*logsim.Simulation{"without a list": formedCluster(t, 3), "with one": listedCluster(t)} {
-		successor, itsHello := soleFounder(ClusterID{9}, 1)
 		old := sim.Members[1]
+		successor, itsHello := soleFounder(successorOf(old, 1), 1)
 		expectElection(t, old)
 		// A successor from a drill that reaches production must not stop it.
 		if err := old.Core.HandleHello(itsHello); err == nil || !old.Core.Ready() {
@@ -52,6 +62,42 @@ func TestAMemberThatDialsItsClustersSuccessorRetires(t *testing.T) {
 			t.Errorf("%s: it must stop at once, and say so only when that is durable", name)
 		}
 		expectRetired(t, old, Superseded)
+	}
+}
+
+func TestTheSuccessorOfThreeRecoveriesStillRetiresAMember(t *testing.T) {
+	old := listedCluster(t).Members[1]
+	successor, _ := soleFounder(successorOf(old, 3), 3)
+	h, _ := old.Core.Hello()
+	old.Core.RejectedBy(1, successor.HandleHello(&h).Error())
+	expectRetired(t, old, Superseded)
+}
+
+// It may be an old disk from before a new founding, or a successor that release 1.3.0 has made.
+func TestALaterGenerationWithoutProofRetiresOnlyAsAMajority(t *testing.T) {
+	const ofRelease130 = "the cluster has been recovered without this store, so node 2 runs on a stale copy of the store"
+	for _, released := range []bool{false, true} {
+		sim := formedCluster(t, 3)
+		m := sim.Members[1]
+		other, _ := soleFounder(ClusterID{9}, 1)
+		h, _ := m.Core.Hello()
+		why := other.HandleHello(&h).Error()
+		for words := range strings.SplitSeq(ofRelease130, ", so node 2 runs on a ") {
+			if !strings.Contains(why, words) {
+				t.Errorf("released programs would not understand %q", why)
+			}
+		}
+		if released {
+			why = ofRelease130
+		}
+		m.Start()
+		m.Core.RejectedBy(1, why)
+		m.Core.RejectedBy(1, why)
+		if m.Core.RejectedAsStale() != 0 || m.Core.Membership().Retired != NotRetired {
+			t.Fatalf("one disk stops a member with %q", why)
+		}
+		m.Core.RejectedBy(3, why)
+		expectRetired(t, m, Superseded)
 	}
 }
 

@@ -65,6 +65,9 @@ func (c tokenClock) seed() uint64 {
 	return uint64(micros + (tokensPerMicrosecond-1)*max(0, micros-fasterSince.UnixMicro()))
 }
 
+// ClockSeed returns where the wall clock says that tokens start now.
+func ClockSeed() uint64 { return tokenClock{now: time.Now()}.seed() }
+
 // seedForNewStore returns what the first token is above.
 func (c tokenClock) seedForNewStore() (uint64, error) {
 	if c.now.Before(c.built) {

@@ -21,12 +21,26 @@ import (
 // even if the clock is no help.
 const unseenGrants = 1 << 32
 
+// FloorAfter returns what the tokens of a recovered cluster start above, if the survivor knows of none above counter.
+//
+// A clock that has passed counter is believed, and the floor then stays behind its seed. A later founding has
+// only the clock to go by, so tokens that ran ahead of it would be issued again.
+func FloorAfter(counter, clockSeed uint64) uint64 {
+	floor := counter + min(unseenGrants, lock.TokenMax-counter)
+	if clockSeed > counter {
+		return min(floor, clockSeed)
+	}
+	return floor
+}
+
 // Recovery says how a survivor begins a new cluster after the loss of a majority. It keeps no
 // locks: the survivor may lack grants, releases and renewals, so no key is known to be free, and
 // renewing a holder that it remembers could make a second one.
 type Recovery struct {
 	GrantAfter time.Duration
 	TokenFloor uint64
+	// ClockSeed is where the wall clock says that tokens start now.
+	ClockSeed uint64
 	// IgnoreLongestLease goes on although the store knows of a lease that is longer than GrantAfter.
 	IgnoreLongestLease bool
 	// Force does so too, and also if the store may be the wrong one (see checkFitness).
@@ -78,11 +92,12 @@ func (r Recovery) Run(fs vfs.FS, dir string) (next *memberlist.List, already boo
 		return nil, false, err
 	}
 	next = old.Successor(old.addresses())
+	next.ID = old.clusterID.Successor(next.ID)
 	for _, list := range old.lists { // the identity of a store from "init --join" has no generation
 		next.Generation = max(next.Generation, list.Generation+1)
 	}
 	next.GrantAfter = r.GrantAfter
-	next.TokenFloor = max(r.TokenFloor, old.TokenFloor, old.tokenCounter+min(unseenGrants, lock.TokenMax-old.tokenCounter))
+	next.TokenFloor = max(r.TokenFloor, old.TokenFloor, FloorAfter(old.tokenCounter, r.ClockSeed))
 	if r.DryRun {
 		return next, false, nil
 	}

@@ -16,6 +16,7 @@ type survivor struct {
 	unreadable error // why the survey is empty
 	latest     consensus.MemberList
 	retired    consensus.Retirement
+	clusterID  consensus.ClusterID // zero: not known
 }
 
 // examine makes do with the identity of a store that is damaged.
@@ -30,6 +31,7 @@ func examine(store *storage.Stopped) (s *survivor, err error) {
 	} else if err != nil {
 		return nil, err
 	}
+	s.clusterID = s.ID
 	if s.rules == 0 { // a waiting period that has not begun is still owed in full
 		s.longestLease = Lease{Length: s.GrantAfter}
 		s.longestInUse = s.longestLease
@@ -39,6 +41,7 @@ func examine(store *storage.Stopped) (s *survivor, err error) {
 	}
 	record, err := memberlist.DecodeRecord(s.record)
 	s.retired, s.lists = record.Retired, append(s.lists, record.Newest)
+	s.clusterID = record.ClusterID()
 	return s, err
 }
 

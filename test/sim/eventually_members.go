@@ -40,6 +40,7 @@ func eventuallyChanged(sim *Simulation) *Failure {
 		switch {
 		case h.node.Retired() == consensus.Superseded:
 			sim.checks.stats.Superseded++
+		case h.clusterID() != sim.predecessor: // it can't tell the successor from an old disk
 		case h.node.Retired() == consensus.NotRetired && slices.ContainsFunc(sim.members(), h.dials):
 			return Recovery.failure("%v dials a member of the cluster that has succeeded its own, but never retires", h)
 		}

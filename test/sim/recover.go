@@ -36,11 +36,20 @@ func (p *procedure) recoverOn(survivor *host) {
 	sim.checks.newLog()
 	h.becomeClusterOfOne()
 	h.first.Generation = survivor.first.Generation + 1
+	h.first.Cluster = survivor.clusterID().Successor(h.first.Cluster)
+	sim.predecessor = survivor.clusterID()
 	h.grantAfter, h.tokenFloor = lock.Time(Time(sim.params.Client.LeaseMax)*second), sim.checks.tokens.last
 	sim.founders, sim.params.UpgradeDelay = []*host{h}, 0
 	sim.checks.stats.Recovered++
 	sim.trace.line(sim.now, h.name, "recover", "a cluster of one takes the place of %s, and grants nothing for %d s", survivor.name, sim.params.Client.LeaseMax)
 	p.after(p.r.around(100*millisecond), h.restart)
+}
+
+// clusterID returns the ID that the store of h has for its cluster. Members that have missed the replacement
+// of a store without a list have another.
+func (h *host) clusterID() consensus.ClusterID {
+	r, _ := h.disk.image.record()
+	return r.ClusterID()
 }
 
 // needsOthers reports whether h has been a member, and is no majority by itself. An old member

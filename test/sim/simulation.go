@@ -28,8 +28,9 @@ type Simulation struct {
 	trace      trace
 	narrator   narrator
 
-	founders      []*host // of the cluster or, after a recovery, of its successor
-	formerMembers []*host // of the cluster before the last recovery, which come back
+	founders      []*host             // of the cluster or, after a recovery, of its successor
+	predecessor   consensus.ClusterID // that the last recovery has named
+	formerMembers []*host             // of the cluster before the last recovery, which come back
 	operator      operator
 	numbersUsed   [consensus.MaxMembers + 1]int // how many machines have had each
 	addressesMade int

@@ -23,6 +23,8 @@ type member struct {
 	// rejected is the last store that was rejected under this member's id: a new
 	// store waits like that for Replace.
 	rejected consensus.StoreID
+	// stale says that store has been rejected as a stale copy, and has not been admitted since.
+	stale bool
 	// caughtUpUntil is how long a learner counts as caught up. Under load it is so only now
 	// and then, and two learners might otherwise never be so at the same moment.
 	caughtUpUntil consensus.MonotonicTime
@@ -46,7 +48,7 @@ func (n *Node) readMembers() {
 			m = *known
 		}
 		if m.store != contact.Store && m.store != (consensus.StoreID{}) {
-			m.watchdog.up, m.caughtUpUntil = false, 0 // they were those of the store before
+			m.watchdog.up, m.caughtUpUntil, m.stale = false, 0, false // they were those of the store before
 		}
 		listed, ok := n.list.Member(contact.Node)
 		m.store, m.addresses, m.listed = contact.Store, contact.Addresses, ok && listed.Store == contact.Store
@@ -90,11 +92,12 @@ func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
 		if h.Store != m.store {
 			m.rejected = h.Store
 		}
+		m.stale = m.stale || errors.Is(err, consensus.ErrStaleCopy)
 	case n.core.Admitted(h): // otherwise it may be a copy, whose program must not decide an upgrade
 		if m.process != h.Self.Process {
 			n.upgrade.due = 0 // a member that keeps restarting has not proved its program
 		}
-		m.process, m.program = h.Self.Process, program
+		m.process, m.program, m.stale = h.Self.Process, program, false
 	}
 	return err
 }
@@ -136,6 +139,15 @@ func (n *Node) PeerDisconnected(from consensus.NodeID) {
 func (n *Node) Up(id consensus.NodeID) bool {
 	m := n.member(id)
 	return m != nil && m.watchdog.up
+}
+
+// HasStaleStore reports whether a member, which may be this one, takes no part because it runs on an older state of its store.
+func (n *Node) HasStaleStore(id consensus.NodeID) bool {
+	if id == n.cfg.Consensus.Node {
+		return n.core.RejectedAsStale() != 0
+	}
+	m := n.member(id)
+	return m != nil && m.stale && !m.watchdog.up // a copy may run beside a member that answers
 }
 
 // awaitedAnswer returns what to wait for before a member that is not up may be taken for down, if anything.

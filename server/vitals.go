@@ -33,7 +33,7 @@ func (s *Server) describe(status *api.Status) {
 }
 
 // sharedSettings are those in which the members of a cluster should agree, by flag. It leaves out
-// what depends on the machine, and what is meant for one member or one start.
+// what depends on the machine, and what is meant for one member.
 func (c *Config) sharedSettings() map[string]string {
 	k, waitZero := &c.Credentials, "try"
 	if c.WaitZeroBlocks {
@@ -44,6 +44,7 @@ func (c *Config) sharedSettings() map[string]string {
 		api.LimitKeys: fmt.Sprint(c.MaxKeys), api.LimitWaiters: fmt.Sprint(c.MaxWaiters), api.LimitWaitersPerKey: fmt.Sprint(c.MaxWaitersPerKey),
 		api.LimitHTTPWaiters: fmt.Sprint(c.MaxHTTPWaiters), api.LimitWatchers: fmt.Sprint(c.MaxWatchers),
 		"max-inflight": fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), api.NotSet),
+		api.SettingGrantAfter: c.GrantAfter.String(), api.SettingTokenFloor: fmt.Sprint(c.TokenFloor),
 	}
 	for flag, set := range map[string]bool{
 		"release-on-disconnect": c.ReleaseOnDisconnect, "allow-plain-http": c.AllowPlainHTTP, "secrets-dir": c.TLSOnly,

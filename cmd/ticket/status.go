@@ -176,7 +176,7 @@ func (s *serverStatus) verdict() (textStyle, string) {
 	case s.splitBrain != nil:
 		return red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
 	case s.GrantsInS > 0:
-		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that the leases from before the recovery can end"
+		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that any leases of an earlier cluster or store can end"
 	case s.Cluster != "" && cluster.Summary() != "":
 		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
 	case full != "" && s.Cluster != "": // raising the limit takes a rolling restart

@@ -132,6 +132,12 @@ func TestAnOlderCopyOfAStoreIsRefused(t *testing.T) {
 		c.awaitLog(n, "stale copy of the store")
 		c.wait("it is refused", func() bool { return !strings.Contains(c.metrics(n), `refusals_total{by="other_node"} 0`) })
 		c.member(n).awaitPage("/readyz", http.StatusServiceUnavailable, "rejects this store as a stale copy")
+		for _, asked := range []int{n, other} {
+			c.wait("the store is blamed, and not the port", func() bool {
+				findings := fmt.Sprint(c.status(asked).Findings)
+				return strings.Contains(findings, "stale_store") && !strings.Contains(findings, fmt.Sprintf("Node %d does not answer", n))
+			})
+		}
 		c.must(c.Kill(n))
 	}
 	c.must(c.Start(n))

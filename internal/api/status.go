@@ -57,7 +57,7 @@ type Status struct {
 	Members []Member `json:"members"`
 	// Change is nil unless this node knows that the members are being changed.
 	Change *Change `json:"change"`
-	// GrantsInS is what is left of the waiting period after a recovery, in which nothing is granted.
+	// GrantsInS is what is left of the waiting period of a new store, in which nothing is granted.
 	GrantsInS float64 `json:"grants_in_s"`
 	// MaxLeaseS is this node's --max-lease, or 0 if it has none.
 	MaxLeaseS float64 `json:"max_lease_s"`
@@ -128,6 +128,8 @@ type Member struct {
 	Fallback string `json:"fallback"`
 	// DialError says why this node's last attempt to connect to it has failed. Empty: it has not.
 	DialError string `json:"dial_error"`
+	// StaleStore says that this node has rejected it, or another member this node, for running on an older state of its store.
+	StaleStore bool `json:"stale_store"`
 	// RoundTripS is how long its answers have taken lately. It is 0 unless this node has led, or tried to.
 	RoundTripS float64 `json:"round_trip_s"`
 	// QuorumRoundTripS is the shortest recent round trip between it and a quorum, and CPUWaitS how long it

@@ -79,6 +79,12 @@ type Certificate struct {
 	ValidFrom time.Time `json:"valid_from,omitzero"`
 }
 
+// The keys in Status.Settings of the flags that count when a cluster is founded.
+const (
+	SettingGrantAfter = "grant-after"
+	SettingTokenFloor = "token-floor"
+)
+
 // The values in Status.Settings of a flag that is a switch or names a file.
 const (
 	Set    = "set"

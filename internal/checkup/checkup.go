@@ -20,6 +20,7 @@ import (
 const (
 	NotReady        = "not_ready"
 	TwoClusters     = "two_clusters"
+	StaleStore      = "stale_store"
 	WaitingPeriod   = "waiting_period"
 	HealthUnknown   = "health_unknown"
 	PeerAddress     = "peer_address"
@@ -42,7 +43,8 @@ const (
 // Examine returns the findings in the statuses of some members of one cluster, worst first. The
 // cluster's health is judged by the first status, and the others add what only they know.
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
-	found := slices.Concat(health(views), addresses(views), roundTrips(views), slowLeader(views), settings(views), maxLeases(views), certificates(now, views))
+	found := slices.Concat(health(views), staleStores(views), addresses(views), roundTrips(views), slowLeader(views),
+		settings(views), maxLeases(views), certificates(now, views))
 	for _, s := range views {
 		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {

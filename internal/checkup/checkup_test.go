@@ -97,6 +97,10 @@ func TestWhereEachCheckBegins(t *testing.T) {
 		"a member that is cut off blames nobody": {func(v views) {
 			v[2].Ready, v[2].NotReady, v[2].Members[0].Up, v[2].Members[0].DialError = false, "no leader", false, "no route"
 		}, "critical not_ready: Node 3 is not ready: no leader."},
+		"a stale store is no wrong address": {func(v views) { v[0].Members[2].Up, v[0].Members[2].StaleStore = false, true },
+			"critical stale_store: The store is a stale copy on node 3,"},
+		"--grant-after": {func(v views) { v[0].Settings["grant-after"], v[1].Settings["grant-after"] = "1s", "1h" },
+			"warning settings_differ: The members differ in --grant-after: 1s on node 1; 1h on node 2. If all stores are lost"},
 		"the waiting period": {func(v views) { v[0].GrantsInS = 9 }, "warning waiting_period: No lock is granted yet."},
 		"redirects":          {func(v views) { v[1].Redirected = []api.Redirected{{Host: "h"}} }, "note redirects: "},
 	} {
@@ -105,6 +109,18 @@ func TestWhereEachCheckBegins(t *testing.T) {
 		if got := summary(Examine(now, v...)); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: want %q, got\n%s", name, c.want, got)
 		}
+	}
+}
+
+func TestAStaleMajorityIsNotTakenForAProblemOfTheNetwork(t *testing.T) {
+	s := healthy()[0]
+	s.Ready, s.NotReady = false, "no leader"
+	for i := 1; i <= 2; i++ {
+		s.Members[i].Up, s.Members[i].StaleStore = false, true
+	}
+	got := summary(Examine(now, s))
+	if !strings.Contains(got, "stale copy on nodes 2 and 3") || !strings.Contains(got, "ticketd recover") || strings.Contains(got, "answer") {
+		t.Error(got)
 	}
 }
 

@@ -56,10 +56,17 @@ func settings(views []*api.Status) (found []api.Finding) {
 	for _, flag := range slices.Sorted(maps.Keys(byFlag)) {
 		if text, nodes := difference(byFlag[flag]); text != "" {
 			found = append(found, finding(SettingsDiffer, api.Warning, nodes, fmt.Sprintf("the members differ in --%s: %s", flag, text),
-				"What clients see then depends on which member leads or is asked. Give all the same value, and restart one at a time"))
+				effectOfDifference(flag)+". Give all the same value, and restart one at a time"))
 		}
 	}
 	return found
+}
+
+func effectOfDifference(flag string) string {
+	if flag == api.SettingGrantAfter || flag == api.SettingTokenFloor {
+		return "If all stores are lost, the new cluster takes the highest value, but only if a machine that has it is among the founders"
+	}
+	return "What clients see then depends on which member leads or is asked"
 }
 
 // Rights compares the rights files of the members that have one, by node.

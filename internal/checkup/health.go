@@ -68,10 +68,38 @@ func known(node int) []int {
 	return []int{node}
 }
 
+// staleNodes returns the members that any of the views knows to run on an older state of their store.
+func staleNodes(views ...*api.Status) (nodes []int) {
+	for _, m := range views[0].Members {
+		if slices.ContainsFunc(views, func(s *api.Status) bool { return s.Member(m.Node).StaleStore }) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
+
+// staleStores warns against the obvious remedy: a stale copy passes unnoticed while the member that rejects it restarts.
+func staleStores(views []*api.Status) []api.Finding {
+	stale := staleNodes(views...)
+	if stale == nil {
+		return nil
+	}
+	advice := `If it is a second process on a copy, stop it. Otherwise stop that member, and read "Replace a machine" in the manual`
+	voters := api.Voters(views[0].Members)
+	sound := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return slices.Contains(stale, m.Node) })
+	if 2*len(sound) <= len(voters) {
+		advice = `Stop the stale members first. Unless you can put their latest disks back, run "ticketd recover" on a member that is not stale, ` +
+			`as "Recover from the loss of a majority" in the manual says`
+	}
+	return []api.Finding{finding(StaleStore, api.Critical, stale,
+		fmt.Sprintf("the store is a stale copy on %s, as after a disk was reverted to a snapshot", api.NameNodes(stale)),
+		"Restart no member: a stale copy can then pass for current, and a token be issued twice. "+advice)}
+}
+
 // addresses finds the members that others do not reach at their listed peer address.
 func addresses(views []*api.Status) (found []api.Finding) {
 	for _, m := range views[0].Members {
-		if m.Condition == api.ConditionDiskHung || m.Condition == api.ConditionStoreLost {
+		if m.Condition == api.ConditionDiskHung || m.Condition == api.ConditionStoreLost || slices.Contains(staleNodes(views...), m.Node) {
 			continue // that is why it does not answer
 		}
 		if f, unanswered := address(views, &m); unanswered {

@@ -50,8 +50,8 @@ func tableFull(s *api.Status) *api.Problem {
 }
 
 func waitingPeriod(s *api.Status) *api.Problem {
-	return &api.Problem{Title: "Waiting period", What: "No lock is granted yet", Meaning: "after a recovery, the leases from before must end first. " +
-		"Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
+	return &api.Problem{Title: "Waiting period", What: "No lock is granted yet", Meaning: "the store is new, " +
+		"so any leases of an earlier cluster or store must end first. Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
 }
 
 // outage calls the node that gave s by the name self.
@@ -63,6 +63,9 @@ func outage(s *api.Status, self string) *api.Problem {
 	case s.ClaimedBy != nil: // a finding has the details
 		p.Title, p.What = "Two clusters", self+" is not ready (another cluster of this name has dialled it)"
 		p.Meaning = "it grants nothing, or a key could have a holder in each cluster; held locks stay held."
+	case staleNodes(s) != nil: // likewise
+		p.Title, p.What = "Stale store", self+" is not ready (the store is a stale copy on "+api.NameNodes(staleNodes(s))+")"
+		p.Meaning = "nobody gets a lock through it. Restart no member, or a token could be issued twice."
 	case s.Mode == "single":
 		p.Meaning = "nobody gets a lock until it is."
 	case missing > 0 && s.Role != "learner": // a learner needs all the others

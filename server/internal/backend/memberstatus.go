@@ -25,6 +25,7 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 		one := api.Member{Node: int(m.Node), Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, Fallback: seen.link.Fallback, WaitingFor: seen.waitingFor,
 			TLS: m.TLS, Store: showID(m.Store), DialError: seen.link.DialError, RoundTripS: seen.link.RoundTrip.Seconds(),
 			QuorumRoundTripS: time.Duration(seen.pace.QuorumRoundTrip).Seconds(), CPUWaitS: time.Duration(seen.pace.CPUWait).Seconds()}
+		one.StaleStore = seen.stale
 		switch {
 		case m.Node == b.cfg.Member.Self:
 			one.Role, one.Up, one.Lag = self.Role, self.Ready, &lag
@@ -86,7 +87,7 @@ func describeHealth(m *api.Member, h *node.MemberHealth) {
 
 // memberView is what the node and the loop know of a member, beyond node.Status.
 type memberView struct {
-	up         bool
+	up, stale  bool
 	link       transport.Link
 	pace       node.Pace
 	waitingFor string // of a learner
@@ -96,7 +97,7 @@ type memberView struct {
 func viewMembers(n *node.Node, links []transport.Link) (views [consensus.MaxMembers]memberView) {
 	for i := range views {
 		id := consensus.NodeID(i + 1)
-		views[i] = memberView{up: n.Up(id), pace: n.Pace(id), waitingFor: n.Learner(id)}
+		views[i] = memberView{up: n.Up(id), stale: n.HasStaleStore(id), pace: n.Pace(id), waitingFor: n.Learner(id)}
 	}
 	for i, link := range links {
 		views[i].link = link

@@ -109,6 +109,12 @@ func (n *Node) leaderStart(slot consensus.Slot) []byte {
 	return lock.AppendSettings(nil, s)
 }
 
+// RaiseSafeguards gives this node's first entries at least that waiting period and token seed.
+func (n *Node) RaiseSafeguards(waitingPeriod lock.Time, tokenFloor uint64) {
+	s := &n.cfg.Settings
+	s.GrantAfter, s.TokenSeed = max(s.GrantAfter, waitingPeriod), max(s.TokenSeed, tokenFloor)
+}
+
 // Upgrade asks for the newest rules without delay. Rules shows when they are
 // active. The error says why nothing will be proposed.
 func (n *Node) Upgrade() error {

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,27 +31,34 @@ const (
 	joinTimeout = 5 * time.Second
 	// listenTime is longer than a member's longest pause between two dials.
 	listenTime = 4 * time.Second
+	// neighboursTimeout is the most by which neighbours that do not answer delay a founding.
+	neighboursTimeout = 4 * time.Second
 )
+
+// ReasonListening is the one reason to wait that every applicant may have, and that passes by itself.
+const ReasonListening = "listening for members that may know this machine"
 
 // applicant is a machine that has no store yet, and tries to become a member.
 type applicant struct {
-	cfg    *Config
-	plan   *bootstrap.Plan
-	port   *transport.ApplicantPort
-	opened time.Time // the port
-	joins  int       // attempts so far
+	cfg             *Config
+	plan            *bootstrap.Plan
+	clientAddresses func() []string
+	port            *transport.ApplicantPort
+	opened          time.Time // the port
+	joins           int       // attempts so far
 }
 
 // Apply founds or joins a cluster, as package bootstrap decides, and returns nil once cfg.DataDir has
 // a store. It tries until ctx ends, and calls waiting after each attempt that has failed. Meanwhile
-// only the peer port and the HTTP ports are open, and nothing is granted.
-func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, waiting func(reason string)) error {
+// only the peer port and the HTTP ports are open, and nothing is granted. clientAddresses returns
+// those in the secrets directory, and is called before each attempt to found.
+func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, clientAddresses func() []string, waiting func(reason string)) error {
 	probes, err := ServeProbes(cfg)
 	if err != nil {
 		return err
 	}
 	defer probes.Close()
-	a := applicant{cfg: &cfg, plan: plan}
+	a := applicant{cfg: &cfg, plan: plan, clientAddresses: clientAddresses}
 	if err := a.open(); err != nil {
 		return err
 	}
@@ -57,6 +66,9 @@ func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, waiting func(r
 
 	for cfg.LacksStore() { // a disk that is mounted late brings its store along
 		reason, err := a.attempt(ctx)
+		if errors.Is(err, storage.ErrExists) { // it has been mounted during the attempt
+			return nil
+		}
 		if reason == "" {
 			return err
 		}
@@ -137,11 +149,16 @@ func (a *applicant) open() error {
 // attempt creates the store, or says what it waits for. An error is one that waiting cannot mend.
 func (a *applicant) attempt(ctx context.Context) (reason string, err error) {
 	switch d := a.plan.Decide(a.survey(ctx), a.port.Diallers()); {
-	case d.Wait != "":
+	case d.Wait != "" && !d.AwaitsDial:
 		return d.Wait, nil
 	case time.Since(a.opened) < listenTime && (d.Join == nil || !d.Join.InPlace): // these decisions rest on not being dialled
-		return "listening for members that may know this machine", nil
+		return ReasonListening, nil
+	case d.Wait != "":
+		return d.Wait, nil
 	case d.Found != nil:
+		if reason := a.plan.CheckNeighbours(a.askNeighbours(ctx)); reason != "" || ctx.Err() != nil {
+			return reason, ctx.Err()
+		}
 		return "", a.found(d.Found)
 	default:
 		return a.join(ctx, d)
@@ -171,7 +188,30 @@ func (a *applicant) ask(ctx context.Context, m bootstrap.Machine) bootstrap.Repo
 	if err != nil {
 		return bootstrap.Report{Machine: m, Err: err}
 	}
+	return reportOf(m, member)
+}
+
+func reportOf(m bootstrap.Machine, member transport.Joined) bootstrap.Report {
 	return bootstrap.Report{Machine: m, Cluster: member.Cluster, Hash: member.Config, List: member.List, Store: member.Store, Forming: member.Forming}
+}
+
+// askNeighbours returns the reports of those that have a store, and answer in time. The others may be gone for good.
+func (a *applicant) askNeighbours(ctx context.Context) []bootstrap.Report {
+	ctx, cancel := context.WithTimeout(ctx, neighboursTimeout)
+	defer cancel()
+	neighbours := a.plan.Neighbours(a.clientAddresses())
+	reports := make([][]bootstrap.Report, len(neighbours))
+	var asking sync.WaitGroup
+	for i, address := range neighbours {
+		asking.Go(func() {
+			for _, member := range transport.DescribeAll(ctx, a.cfg.Credentials.JoinConfig(address)) {
+				own, _ := member.List.Member(member.Self)
+				reports[i] = append(reports[i], reportOf(bootstrap.Machine{Name: cmp.Or(own.Peer, address)}, member))
+			}
+		})
+	}
+	asking.Wait()
+	return slices.Concat(reports...)
 }
 
 func (a *applicant) found(founders *memberlist.List) error {
@@ -184,8 +224,23 @@ func (a *applicant) found(founders *memberlist.List) error {
 	return founders.CreateStore(c.FS, c.DataDir)
 }
 
+// rehearse makes sure that the disk can take a store. A process that joined and then failed would be
+// restarted with a new store ID, and change the members again each time.
+func (a *applicant) rehearse() error {
+	dir, err := storage.Reserve(a.cfg.DataDir, a.cfg.storeOptions())
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Rehearse(), dir.Close())
+}
+
 // join asks another member each time, because one may be cut off from the leader.
 func (a *applicant) join(ctx context.Context, d bootstrap.Decision) (reason string, err error) {
+	if a.joins == 0 {
+		if err := a.rehearse(); err != nil {
+			return "", err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	a.joins++

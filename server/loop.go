@@ -8,13 +8,12 @@ import (
 	"ticketing/lock"
 	"ticketing/loop"
 	"ticketing/loop/transport"
-	"ticketing/node"
 	"ticketing/proto/peer"
 	"ticketing/proto/wire3"
 )
 
 // loopConfig configures the event loops and the ports for clients and members.
-func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queue, recordClaim func(node.Claim)) loop.Config {
+func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queue, members *transport.Config) loop.Config {
 	cfg := loop.Config{
 		Sequencer:   r.node,
 		WriteOnLoop: c.Member == nil,
@@ -22,7 +21,7 @@ func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queu
 		ListenTLS:   c.Addresses.TLS,
 		Handshakes:  queue,
 		Wire3:       c.wire3Config(),
-		Transport:   c.transportConfig(recordClaim),
+		Transport:   members,
 		Auth:        loopAuth(c.Credentials.Clients),
 		Proxies:     c.TrustedProxies,
 		MaxConns:    c.MaxConns,
@@ -61,8 +60,8 @@ func (c *Config) wire3Config() *loop.Wire3 {
 }
 
 // transportConfig is how the members reach each other; nil for a standalone server.
-func (c *Config) transportConfig(recordClaim func(node.Claim)) *transport.Config {
-	m := c.Member
+func (s *Server) transportConfig() *transport.Config {
+	c, m := &s.cfg, s.cfg.Member
 	if m == nil {
 		return nil
 	}
@@ -79,6 +78,8 @@ func (c *Config) transportConfig(recordClaim func(node.Claim)) *transport.Config
 
 		ElectionTimeout: c.ElectionTimeout,
 		Audit:           c.Log,
-		RecordClaim:     recordClaim,
+		RecordClaim:     s.recordClaim,
+		Safeguards:      c.safeguards(),
+		AdoptSafeguards: s.adoptSafeguards,
 	}
 }

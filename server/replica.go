@@ -11,6 +11,7 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/node"
+	"ticketing/proto/peer"
 	"ticketing/server/internal/backend"
 	"ticketing/storage"
 )
@@ -35,6 +36,9 @@ const snapshotPause = 25 * time.Millisecond
 type replica struct {
 	node  *node.Node
 	store *storage.Store // nil with Config.Memory
+
+	logIsNew bool            // at the start
+	adopted  peer.Safeguards // from other founders
 
 	health     *backend.StoreHealth // nil with Config.Memory
 	stopProbes context.CancelFunc
@@ -63,6 +67,7 @@ func openReplica(c *Config) (*replica, error) {
 		probing, r.stopProbes = context.WithCancel(context.Background())
 		go r.health.Probe(probing)
 	}
+	r.logIsNew = isEmpty(recovered)
 	cfg, err := c.nodeConfig(recovered, chunks)
 	cfg.StoreCondition = r.health.Condition
 	cfg.CPUWait = func() consensus.MonotonicTime { return consensus.MonotonicTime(r.cpu.wait.Load()) }

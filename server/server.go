@@ -93,7 +93,10 @@ func (s *Server) open(set *metrics.Set) (err error) {
 	if err := s.restoreClaim(); err != nil {
 		return err
 	}
-	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set, queue, s.recordClaim))
+	if err := s.restoreSafeguards(); err != nil {
+		return err
+	}
+	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set, queue, s.transportConfig()))
 	return portError(err)
 }
 

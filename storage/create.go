@@ -98,17 +98,32 @@ func Reserve(dir string, opt Options) (*Reserved, error) {
 // Create writes all files, then commits the store by renaming its identity file.
 func (r *Reserved) Create(id Identity) error {
 	id.check()
-	id, fsys := id.complete(), r.opt.FS
+	id = id.complete()
+	if err := r.begin(id); err != nil {
+		return err
+	}
+	return buildAndCommit(r.dir, r.opt, id, r.lock, unfinishedFile)
+}
+
+// begin marks the directory durably as that of an unfinished store.
+func (r *Reserved) begin(id Identity) error {
+	fsys := r.opt.FS
 	if err := clearUnfinished(r.dir, fsys); err != nil {
 		return err
 	}
 	if err := writeTextFile(fsys, fsys.PathJoin(r.dir, unfinishedFile), identityText(id)); err != nil {
 		return err
 	}
-	if err := syncDir(fsys, r.dir); err != nil {
+	return syncDir(fsys, r.dir)
+}
+
+// Rehearse is Create without its last step, so it fails where that would, as on a full disk. It leaves an unfinished store.
+func (r *Reserved) Rehearse() error {
+	id := Identity{Mode: ModeSingle}.complete()
+	if err := r.begin(id); err != nil {
 		return err
 	}
-	return buildAndCommit(r.dir, r.opt, id, r.lock, unfinishedFile)
+	return build(r.dir, r.opt, id, r.lock)
 }
 
 // Close lets others use the directory.
@@ -137,16 +152,20 @@ func foreignError(dir string, names []string) error {
 
 // buildAndCommit writes the files of an empty store, and then renames draft, which has its identity.
 func buildAndCommit(dir string, opt Options, id Identity, lock *pebble.Lock, draft string) error {
+	if err := build(dir, opt, id, lock); err != nil {
+		return err
+	}
+	return rename(opt.FS, dir, draft, identityFile)
+}
+
+func build(dir string, opt Options, id Identity, lock *pebble.Lock) error {
 	if err := untilFatal(opt, func(opt Options) error { return buildEngine(dir, opt, id, lock) }); err != nil {
 		return err
 	}
 	if err := writeTextFile(opt.FS, opt.FS.PathJoin(dir, watermarkFile), watermarkText(watermark{batch: 1})); err != nil {
 		return err
 	}
-	if err := syncDir(opt.FS, dir); err != nil {
-		return err
-	}
-	return rename(opt.FS, dir, draft, identityFile)
+	return syncDir(opt.FS, dir)
 }
 
 // makeDir creates dir and syncs all its parents, which an interrupted attempt may have

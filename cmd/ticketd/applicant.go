@@ -13,6 +13,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/bootstrap"
+	"ticketing/internal/clientenv"
 	"ticketing/internal/memberaddr"
 	"ticketing/internal/sleep"
 	"ticketing/server"
@@ -73,12 +74,21 @@ func (f *serveFlags) awaitStore(cfg server.Config) error {
 		}
 		check := loopbackCheck{realNetwork(), cfg.Own, others, cfg.Addresses, func() bool { return false }, cfg.Log.Logger}
 		jobs.Go(func() { check.run(ctx) })
-		err = server.Apply(ctx, cfg, plan, status.set)
+		err = server.Apply(ctx, cfg, plan, func() []string { return f.clientAddresses(cfg.Log.Logger) }, status.set)
 	}
 	if ctx.Err() != nil {
 		return context.Canceled
 	}
 	return err
+}
+
+// clientAddresses returns those in --secrets-dir. A server needs no such file, so a faulty one does not stop it.
+func (f *serveFlags) clientAddresses(log *slog.Logger) []string {
+	dir, err := clientenv.ReadFolder("--secrets-dir", f.SecretsDir)
+	if err != nil {
+		log.Warn("could not check whether these secrets belong to a running cluster", "error", err)
+	}
+	return dir.Addrs
 }
 
 // awaitPlan waits until this machine has one of the listed addresses, and puts that into cfg. It makes the
@@ -185,7 +195,11 @@ func (s *waitStatus) set(reason string) {
 	s.reason = reason
 	if age := time.Since(s.loggedAt); age >= reasonReminder || age >= reasonInterval && reason != s.logged {
 		s.logged, s.loggedAt = reason, time.Now()
-		s.log.Warn("waiting to become a member", "reason", reason)
+		level := slog.LevelWarn
+		if reason == server.ReasonListening {
+			level = slog.LevelInfo
+		}
+		s.log.Log(context.Background(), level, "waiting to become a member", "reason", reason)
 	}
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	"time"
 
 	lockclient "ticketing/client"
-	"ticketing/internal/api"
 	"ticketing/internal/bootstrap"
 	"ticketing/test/cluster"
 	"ticketing/test/require"
@@ -124,9 +122,8 @@ func (r *rack) awaitVoters() {
 	r.t.Helper()
 	for i := range r.listed {
 		r.until(fmt.Sprint("the vote of machine ", i), func() bool {
-			var status api.Status
-			_, body := r.get(i, "/status")
-			return json.Unmarshal([]byte(body), &status) == nil && status.Ready && status.Role != "learner" && len(status.Members) == r.listed
+			status := r.status(i)
+			return status.Ready && status.Role != "learner" && len(status.Members) == r.listed
 		})
 	}
 }

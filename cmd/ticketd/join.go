@@ -95,6 +95,9 @@ func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, e
 // is interrupted in between, the list has a learner that never starts, and the next join from the
 // same address takes its place.
 func (f *joinFlags) join(out *output, via transport.JoinConfig, dir *storage.Reserved) error {
+	if err := dir.Rehearse(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 	defer cancel()
 	progress := func(waitingFor string) { fmt.Fprintf(out.stderr, "waiting for %s\n", waitingFor) }

@@ -45,6 +45,9 @@ type Decision struct {
 	Join  *peer.JoinRequest // send this request
 	Wait  string            // the reason, worded for the operator
 
+	// AwaitsDial goes with Wait, if a member's next dial may end it.
+	AwaitsDial bool
+
 	// These go with Join.
 	Via  []string             // the peer addresses of the members that have answered
 	List consensus.MemberList // the newest of their lists
@@ -103,10 +106,9 @@ func (p *Plan) decideFounding(reports []Report, diallers []peer.Dialler) Decisio
 	if obstacles != nil {
 		return Decision{Wait: strings.Join(obstacles, "; ")}
 	}
-	for _, d := range diallers { // an outdated list may name none of the members that are left
-		if !slices.ContainsFunc(reports, func(r Report) bool { return r.Store == d.Store }) {
-			return wait("a member of a cluster named %s dials this machine, and is not in --members: if this lasts, add it there, or stop it", p.Cluster)
-		}
+	if hosts := unlistedDiallers(reports, diallers); hosts != nil { // an outdated list may name none of the members that are left
+		return wait("a member of a cluster named %s dials this machine, and is not in --members. It dials from %s: if this lasts, add it to --members. "+
+			"Stop it only to give up that cluster and its locks, because these machines then found a new one", p.Cluster, strings.Join(hosts, " and "))
 	}
 	if i := slices.IndexFunc(reports, Report.knowsStores); i >= 0 {
 		return wait("the founding cannot finish, because %s expects a store that this machine has lost: %s", reports[i].Peer, RepairFounding)
@@ -116,6 +118,17 @@ func (p *Plan) decideFounding(reports []Report, diallers []peer.Dialler) Decisio
 		return wait("--members: %v", err)
 	}
 	return Decision{Found: founders}
+}
+
+// unlistedDiallers returns the hosts of the diallers that are none of the machines that were asked, in order.
+func unlistedDiallers(reports []Report, diallers []peer.Dialler) (hosts []string) {
+	for _, d := range diallers {
+		if !slices.ContainsFunc(reports, func(r Report) bool { return r.Store == d.Store }) {
+			hosts = append(hosts, d.Host)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
 }
 
 // obstacle says why no cluster may be founded with this machine, if there is a reason.
@@ -149,8 +162,10 @@ func (p *Plan) decideJoining(list consensus.MemberList, reports []Report, dialle
 		}
 	case old.Store == p.Store: // an earlier attempt has got this far
 	case !dialledAs(old): // a clone with this machine's settings would otherwise evict the real member during a reboot
-		return wait("the cluster lists %s as node %d, but no member has dialled this process there: "+
+		d := wait("the cluster lists %s as node %d, but no member has dialled this process there: "+
 			"if this lasts, check that the address leads to this machine", old.Peer, old.Node)
+		d.AwaitsDial = true
+		return d
 	default:
 		request.Replaces, request.InPlace = old.Node, true
 	}

@@ -93,7 +93,7 @@ func TestDecisions(t *testing.T) {
 		added    = func(r *Report) { r.List.Members[0].Store, r.List.Members[0].Voter = consensus.StoreID{99}, false }
 		fromB    = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'b'}, To: 1}}
 		misled   = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'b'}, To: 3}}
-		stranger = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'x'}, To: 1}}
+		stranger = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'x'}, To: 1, Host: "192.0.2.9"}}
 		nobody   []peer.Dialler
 	)
 	check := func(members string, diallers []peer.Dialler, want string, reports ...Report) {
@@ -120,7 +120,7 @@ func TestDecisions(t *testing.T) {
 	check(abc, nobody, RepairFounder, empty(abc), ahead("a,c,d"))
 	check(abc, nobody, "c:5226 has --cluster test", empty(abc), member("c", renamed))
 	check("a,b", nobody, "three or five", empty("a,b"))
-	check(abc, stranger, "is not in --members", ahead(abc), empty(abc))
+	check(abc, stranger, "is not in --members. It dials from 192.0.2.9:", ahead(abc), empty(abc))
 	check("a", nobody, "three or five")
 	const mixed = "a b c:1,c:2,wire3=c:3"
 	check(mixed, nobody, "for all members or for none", empty(mixed), empty(mixed))

@@ -10,7 +10,11 @@ import (
 	"ticketing/test/mutation/active"
 )
 
-func TestMutantFoundingsAreCaught(t *testing.T) {
+func TestMutantFoundingsAreCaught(t *testing.T) { catchMutants(t, run) }
+
+func TestMutantHistoriesAreCaught(t *testing.T) { catchMutants(t, runHistory) }
+
+func catchMutants(t *testing.T, run func(seed uint64, repairs map[string]int) *world) {
 	defer func() { active.Bug = "" }()
 	bugs := slices.DeleteFunc(mutation.Bugs(), func(b mutation.Bug) bool { return b.Check != t.Name() })
 	if len(bugs) == 0 {

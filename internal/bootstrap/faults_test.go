@@ -2,7 +2,6 @@ package bootstrap
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -34,24 +33,33 @@ func TestRandomFaultsEndInServiceOrADocumentedRepair(t *testing.T) {
 
 // run counts the repairs that were needed in repairs.
 func run(seed uint64, repairs map[string]int) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), now: second, cut: map[[2]*host]bool{}}
-	all, _ := ParseMachines(pick(w, []string{"a,b,c", "a,b,c,d,e"}))
-	for _, m := range all {
-		w.hosts = append(w.hosts, &host{Machine: m, list: all})
-	}
-	level := severity(seed % uint64(severities))
+	w := newWorld(seed)
+	all, level := w.hosts[0].list, severity(seed%uint64(severities))
+	w.client.absent = true // wiped machines need --grant-after, and edited lists can make two clusters
 	w.pace = pick(w, []float64{0.5, 0.8, 1})
 	for range 10 + w.rng.IntN(40) {
 		w.inject(level)
-		for range w.rng.IntN(pick(w, []int{3, 20, 20, 150})) { // a founding takes some 20 ticks
-			w.step()
-		}
+		w.passSomeTime()
 	}
+	w.endFaults()
+	w.editLists(all, w.hosts)
+	w.repairUntilWhole(level, repairs)
+	return w
+}
 
+func (w *world) passSomeTime() {
+	for range w.rng.IntN(pick(w, []int{3, 20, 20, 150})) { // a founding takes some 20 ticks
+		w.step()
+	}
+}
+
+func (w *world) endFaults() {
 	w.note("the faults end")
 	w.pace = 1
 	clear(w.cut)
-	w.editLists(all, w.hosts)
+}
+
+func (w *world) repairUntilWhole(level severity, repairs map[string]int) {
 	for repaired := 0; w.err == nil && !w.settles(); repaired++ {
 		repair := w.repair()
 		w.note("repair: %s", repair)
@@ -59,7 +67,6 @@ func run(seed uint64, repairs map[string]int) *world {
 			w.fail("the machines do not become one cluster")
 		}
 	}
-	return w
 }
 
 func (w *world) inject(level severity) {
@@ -116,7 +123,7 @@ func (w *world) where(is func(*host) bool) (hosts []*host) {
 // checkFounder fails if a machine on the list has had a formed store for as long as a has been asking.
 func (w *world) checkFounder(a *applicant) {
 	for _, m := range a.plan.Machines {
-		if s := w.at(m.Peer).store; s != nil && s.formedAt != 0 && s.formedAt < a.began {
+		if s := w.at(m.Peer).store; s != nil && s.formedAt != 0 && s.formedAt < a.began && !s.leftBehind {
 			w.fail("%s begins a founding although %s has a formed store", a.plan.Own.Name, m.Name)
 		}
 	}
@@ -130,8 +137,8 @@ func (w *world) checkRecord(s *store) {
 	if s.record.State != consensus.MemberUnformed || s.record.Stores[0] != (consensus.StoreID{}) {
 		s.formedAt = cmp.Or(s.formedAt, w.now)
 	}
-	if s.record.Retired == consensus.Removed {
-		w.fail("%s was evicted although it has its store", s.host.Name)
+	if s.record.Retired != consensus.NotRetired && !s.leftBehind {
+		w.fail("%s is %v although it has kept its store", s.host.Name, s.record.Retired)
 	}
 	if before != consensus.MemberUnformed || s.record.State != consensus.MemberVoter {
 		return
@@ -161,25 +168,33 @@ func (w *world) isWhole() bool {
 	}) == nil
 }
 
-// settles starts all machines, and gives them time to become whole.
-func (w *world) settles() bool {
+func (w *world) startAll() {
 	for _, h := range w.hosts {
 		w.start(h)
 	}
+}
+
+// settles starts all machines, and gives them time to become whole.
+func (w *world) settles() bool {
+	w.startAll()
 	for end := w.now + 30*second; w.now < end; w.step() {
 		if w.isWhole() {
 			return true
 		}
 	}
+	w.noteStates()
+	return false
+}
+
+func (w *world) noteStates() {
 	for _, h := range w.hosts {
 		if h.applicant != nil {
 			w.note("%s waits: %s", h.Name, h.applicant.reason)
-		} else {
+		} else if h.member != nil {
 			w.note("%s is node %d, %v, with the leader %d and the list of slot %d",
 				h.Name, h.store.Self, h.store.record.State, h.member.out.Leader, h.member.List().Slot)
 		}
 	}
-	return false
 }
 
 func (w *world) anySays(text string) bool {
@@ -189,7 +204,7 @@ func (w *world) anySays(text string) bool {
 // repair does what the messages and the manual tell an operator to do. It returns "" if none of that applies.
 func (w *world) repair() string {
 	leaders, forming := w.where((*host).leads), w.where((*host).isForming)
-	survivors := w.where(func(h *host) bool { return h.store != nil && !h.isForming() })
+	survivors := w.where(func(h *host) bool { return h.member != nil && !h.isForming() })
 	var name string
 	var wiped []*host
 	switch {
@@ -202,6 +217,9 @@ func (w *world) repair() string {
 		if wiped == nil {
 			return ""
 		}
+	case len(survivors) == 1 && survivors[0].member.Status().Claim != nil:
+		name = "restart the sole voter that another cluster has dialled"
+		survivors[0].crash()
 	case w.anySays(RepairFounding) || w.anySays(RepairFounder) || len(forming) == len(w.hosts):
 		if survivors != nil {
 			w.fail("a machine advises to found again although %s is a member", survivors[0].Name)
@@ -209,7 +227,7 @@ func (w *world) repair() string {
 		name, wiped = "found again", forming
 	case survivors != nil && w.hasLostMajority(survivors[0]):
 		name, wiped = "recover", w.where(func(h *host) bool { return h != survivors[0] })
-		w.create(survivors[0], survivors[0].store.Successor(survivors[0].Addresses))
+		w.recover(survivors[0].store)
 	}
 	for _, h := range wiped {
 		h.wipe()

@@ -13,13 +13,14 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/node"
+	"ticketing/node/edge"
 	"ticketing/proto/peer"
 	"ticketing/storage/storagetest"
 )
 
 // This file simulates machines that run "serve --members": the real Plan while they have no store, and
 // the real node afterwards. Each question, dial, message and sync is a step of its own, so a fault can
-// come between any two. faults_test.go has the faults and the checks.
+// come between any two. faults_test.go and history_test.go have the faults and the checks.
 
 const (
 	second = consensus.MonotonicTime(time.Second)
@@ -35,12 +36,20 @@ type world struct {
 	stores []*store
 	trace  []string
 	err    error // the first violation
+
+	client      client
+	clockBehind time.Duration // the wall clock of all machines
 }
 
 type host struct {
 	Machine
 	list  Machines // its --members, which a start reads
 	store *store
+
+	grantAfter    time.Duration
+	hasTokenFloor bool
+	hasOldDisk    bool // store has come back
+
 	// At most one of these is set.
 	applicant *applicant
 	member    *member
@@ -52,6 +61,10 @@ type store struct {
 	disk     *storagetest.Model
 	record   consensus.MembershipRecord // as it is on disk
 	formedAt consensus.MonotonicTime    // since when it knows the other stores; 0: not yet
+
+	adopted      peer.Safeguards // from other founders
+	tokenCounter uint64
+	leftBehind   bool // it has been out of its machine, so its cluster may have gone on without it
 }
 
 type applicant struct {
@@ -66,6 +79,7 @@ type applicant struct {
 
 type member struct {
 	*node.Node
+	frontend
 	out      node.Output
 	unsynced []consensus.Write
 	links    [consensus.MaxMembers + 1]*link // by the number that was dialled
@@ -76,6 +90,15 @@ type link struct {
 	to    *member
 	hello *consensus.Hello // the last that has arrived
 	queue []any            // hellos and messages
+}
+
+func newWorld(seed uint64) *world {
+	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), now: second, cut: map[[2]*host]bool{}}
+	all, _ := ParseMachines(pick(w, []string{"a,b,c", "a,b,c,d,e"}))
+	for _, m := range all {
+		w.hosts = append(w.hosts, &host{Machine: m, list: all})
+	}
+	return w
 }
 
 func (w *world) note(format string, args ...any) {
@@ -105,7 +128,10 @@ func (h *host) crash() { h.applicant, h.member = nil, nil }
 
 func (h *host) wipe() {
 	h.crash()
-	h.store = nil
+	if h.store != nil {
+		h.store.leftBehind = true
+	}
+	h.store, h.hasOldDisk = nil, false
 }
 
 // start leaves a running process alone.
@@ -122,14 +148,14 @@ func (w *world) start(h *host) {
 	recovered, chunks := s.read()
 	n, err := node.New(node.Config{
 		Consensus: consensus.Config{Node: s.Self, List: s.First(), Store: s.Store, Heartbeat: second / 10, ElectionTimeout: second / 2, Seed: w.rng.Uint64()},
-		Settings:  lock.Settings{Version: lock.Version, MaxKeys: 1, MaxWaiters: 1, MaxWaitersPerKey: 1, TokenSeed: 1},
+		Settings:  w.settings(h),
 
 		MaxInflight: 1, PingInterval: second / 2,
 	}, recovered, chunks, w.now)
 	if err != nil {
 		panic(err)
 	}
-	h.member = &member{Node: n}
+	h.member = &member{Node: n, frontend: frontend{edge: edge.New(n.AddEdge())}}
 }
 
 func (s *store) read() (r consensus.Recovered, chunks [][]byte) {
@@ -236,7 +262,14 @@ func (w *world) join(h *host) {
 // serve does for a member what package loop does.
 func (w *world) serve(h *host) {
 	m := h.member
+	if m.Retired() != consensus.NotRetired {
+		h.crash()
+		return
+	}
+	w.sendAcquire(m)
 	m.EndRound(w.now, &m.out)
+	w.receiveAnswers(h)
+	h.store.tokenCounter = max(h.store.tokenCounter, lock.TokenMax-m.TokensLeft())
 	m.unsynced = append(m.unsynced, m.out.Writes...)
 	for _, r := range m.out.Reads {
 		m.ChunkRead(r, h.store.disk.Chunks[r.Gen][r.Index])
@@ -284,6 +317,10 @@ func (w *world) dial(from *host) {
 		case h.applicant != nil:
 			h.applicant.dials[peer.Dialler{Node: own.Self, Store: own.Store, To: contact.Node}] = w.now
 		case h.member != nil && h.store.Self == contact.Node && h.store.Hash() == own.Hash():
+			if m.Forming() {
+				own.adopted = own.adopted.Max(w.flags(h))
+				m.RaiseSafeguards(lock.Time(own.adopted.WaitingPeriod), own.adopted.TokenFloor)
+			}
 			m.links[contact.Node] = &link{host: h, to: h.member}
 			m.PeerConnected(contact.Node, node.Dialled{Address: contact.Peer})
 			m.sendHello(m.links[contact.Node])

@@ -54,11 +54,12 @@ func (p *ApplicantPort) serve(ctx context.Context, nc net.Conn) {
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	_ = nc.SetDeadline(time.Now().Add(p.handshake))
 	_, dialler, err := serverHandshake(nc, p.cfg, peer.ApplicantHandshake)
+	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
 	switch {
 	case err != nil && ctx.Err() == nil:
-		host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
 		p.warnings.warn(rejectedConnection, err, slog.String("from", host))
 	case dialler != nil:
+		dialler.Host = host
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.lastDial[*dialler] = time.Now()

@@ -21,7 +21,7 @@ var (
 
 // maintainConnection keeps a member connected until its route ends.
 func (t *Transport) maintainConnection(m *member, r *route, again backOff) {
-	level := slog.LevelInfo
+	level, closedBefore := slog.LevelInfo, false
 	for {
 		began := time.Now()
 		r.clearReconnect()
@@ -38,7 +38,11 @@ func (t *Transport) maintainConnection(m *member, r *route, again backOff) {
 			r.dialError.Store(err.Error())
 		}
 		t.metrics.countRejection(err)
-		t.warnings.warn("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", r.address))
+		// A port that has just closed ends one handshake as wrong settings for TLS end them all.
+		if !socket.IsClosed(err) || closedBefore || len(r.choices) > 1 {
+			t.warnings.warn("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", r.address))
+		}
+		closedBefore = socket.IsClosed(err)
 		if errors.Is(err, errSilent) {
 			again.last = 0 // the watchdog has waited already
 		}
@@ -113,6 +117,9 @@ func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 	conn, who, err := t.clientHandshake(w, t.cfg.Self(), r)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = fmt.Errorf("%w (no handshake within %v; on a slow link, raise --election-timeout above that)", err, t.limits.Handshake)
+	}
+	if err == nil {
+		err = t.askFounder(r, nc, who)
 	}
 	if !stop() || err != nil {
 		return err

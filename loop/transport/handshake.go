@@ -12,11 +12,7 @@ import (
 
 // clientHandshake authenticates a dialled connection. conn is nc, or TLS on top of it.
 func (t *Transport) clientHandshake(nc net.Conn, self peer.Identity, r *route) (conn net.Conn, who peer.Member, err error) {
-	var cfg *tls.Config
-	if t.cfg.TLS != nil {
-		cfg = t.cfg.TLS()
-	}
-	conn, err = authenticate(nc, cfg, r.address, func(c net.Conn) (err error) {
+	conn, err = authenticate(nc, t.cfg.tlsConfig(), r.address, func(c net.Conn) (err error) {
 		who, err = peer.ClientHandshake(c, self, r.to)
 		return err
 	})
@@ -34,6 +30,9 @@ func authenticate(nc net.Conn, cfg *tls.Config, address string, handshake func(n
 	secure := tls.Client(nc, cfg)
 	if err = secure.Handshake(); err == nil {
 		err = handshake(secure)
+	}
+	if socket.IsClosed(err) { // an acceptor without TLS can't tell this side why
+		return secure, fmt.Errorf("peer closed the connection during the TLS handshake (set --peer-tls-cert on all members or on none); see its log: %w", err)
 	}
 	return secure, explainTLSError(err)
 }
@@ -62,8 +61,6 @@ func explainTLSError(err error) error {
 		return &peer.RejectedError{Why: fmt.Sprintf("peer certificate failed verification against --peer-tls-ca: %v", unfit.Err)}
 	case socket.Alert(err) != nil:
 		return &peer.RejectedError{Why: fmt.Sprintf("our certificate was not accepted (%v); see the peer's log", socket.Alert(err)), ByRemote: true}
-	case socket.IsClosed(err):
-		return fmt.Errorf("peer closed the connection during the TLS handshake (set --peer-tls-cert on all members or on none); see its log: %w", err)
 	}
 	return err
 }

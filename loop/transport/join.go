@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"ticketing/consensus"
 	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
+	"ticketing/loop/internal/socket"
 	"ticketing/proto/peer"
 )
 
@@ -38,8 +40,10 @@ type Joined struct {
 	List    consensus.MemberList
 
 	// These describe the member that has answered.
-	Store   consensus.StoreID
-	Forming bool // see peer.Answer
+	Self       consensus.NodeID
+	Store      consensus.StoreID
+	Forming    bool // see peer.Answer
+	Safeguards peer.Safeguards
 }
 
 // Describe asks the member at cfg.Address for its list, or any one if that is a name for several. It tries once.
@@ -50,6 +54,31 @@ func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
 		return Joined{}, err
 	}
 	defer v.close()
+	a, err := v.ask(nil)
+	return v.describe(a), err
+}
+
+// DescribeAll is Describe for each IP address behind cfg.Address. It leaves out those at which no member answers.
+func DescribeAll(ctx context.Context, cfg JoinConfig) []Joined {
+	endpoints, _ := dial.Resolve(ctx, net.DefaultResolver.LookupHost, cfg.Address)
+	slices.Sort(endpoints)
+	members := make([]Joined, len(endpoints))
+	var asking sync.WaitGroup
+	for i, endpoint := range endpoints {
+		asking.Go(func() { members[i], _ = describeEndpoint(ctx, &cfg, cfg.Address, endpoint) })
+	}
+	asking.Wait()
+	return slices.DeleteFunc(members, func(m Joined) bool { return len(m.List.Members) == 0 })
+}
+
+// describeEndpoint is Describe for one of the IP addresses behind address.
+func describeEndpoint(ctx context.Context, cfg *JoinConfig, address, endpoint string) (Joined, error) {
+	v, err := visitEndpoint(ctx, cfg, address, endpoint)
+	if err != nil {
+		return Joined{}, err
+	}
+	defer v.socket.Close()
+	defer context.AfterFunc(ctx, func() { _ = v.socket.Close() })()
 	a, err := v.ask(nil)
 	return v.describe(a), err
 }
@@ -201,8 +230,17 @@ func visit(ctx context.Context, cfg *JoinConfig, address, last string) (*visitin
 	return v, nil
 }
 
-// visitEndpoint uses ctx only until it returns.
+// visitEndpoint uses ctx only until it returns. A port that has just closed ends the handshake as wrong
+// settings for TLS do, so it takes a second try to tell the two apart.
 func visitEndpoint(ctx context.Context, cfg *JoinConfig, address, endpoint string) (*visiting, error) {
+	v, err := tryEndpoint(ctx, cfg, address, endpoint)
+	if socket.IsClosed(err) && ctx.Err() == nil {
+		return tryEndpoint(ctx, cfg, address, endpoint)
+	}
+	return v, err
+}
+
+func tryEndpoint(ctx context.Context, cfg *JoinConfig, address, endpoint string) (*visiting, error) {
 	nc, err := dialTCP(ctx, endpoint, visitTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
@@ -233,5 +271,8 @@ func (v *visiting) ask(r *peer.JoinRequest) (peer.Answer, error) {
 }
 
 func (v *visiting) describe(a peer.Answer) Joined {
-	return Joined{Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List, Store: v.host.Store, Forming: a.Forming}
+	return Joined{
+		Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List,
+		Self: v.host.Node, Store: v.host.Store, Forming: a.Forming, Safeguards: a.Safeguards,
+	}
 }

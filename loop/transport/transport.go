@@ -48,6 +48,18 @@ type Config struct {
 	// RecordClaim makes a claim durable that has withdrawn this node. It is called at most once, inside
 	// a round, so that nobody learns of the claim before a restart would.
 	RecordClaim func(node.Claim)
+	// Safeguards are what this member tells a founder that asks.
+	Safeguards peer.Safeguards
+	// AdoptSafeguards, if set, takes those of another founder. It is called inside a round.
+	AdoptSafeguards func(from consensus.NodeID, theirs peer.Safeguards)
+}
+
+// tlsConfig returns nil if members do not use TLS.
+func (c *Config) tlsConfig() *tls.Config {
+	if c.TLS == nil {
+		return nil
+	}
+	return c.TLS()
 }
 
 // Sequencer is the part of node.Node that a Transport calls.

@@ -81,6 +81,7 @@ func (t *Transport) askReplica(r *peer.JoinRequest, step joinStep) (a peer.Answe
 // answer runs on the driving goroutine. accepted says that this node leads, and has not refused r.
 func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, accepted bool) {
 	a.List, a.Forming = t.driver.Sequencer.List(), t.driver.Sequencer.Forming()
+	a.Safeguards = t.cfg.Safeguards
 	if r == nil {
 		return a, false
 	}

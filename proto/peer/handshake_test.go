@@ -99,9 +99,9 @@ func TestOnlyARejectedMemberWithTheNameAndTheSecretIsANamesake(t *testing.T) {
 		noSecrets bool
 		want      *Dialler
 	}{
-		"another first list": {dialler: func(id *Identity) { id.Config[0]++ }, to: 2, want: &Dialler{1, consensus.StoreID{1}, 2}},
-		"another number":     {dialler: func(*Identity) {}, to: 3, want: &Dialler{1, consensus.StoreID{1}, 3}},
-		"the same number":    {dialler: func(id *Identity) { id.Node = 2 }, to: 3, want: &Dialler{2, consensus.StoreID{1}, 3}},
+		"another first list": {dialler: func(id *Identity) { id.Config[0]++ }, to: 2, want: &Dialler{Node: 1, Store: consensus.StoreID{1}, To: 2}},
+		"another number":     {dialler: func(*Identity) {}, to: 3, want: &Dialler{Node: 1, Store: consensus.StoreID{1}, To: 3}},
+		"the same number":    {dialler: func(id *Identity) { id.Node = 2 }, to: 3, want: &Dialler{Node: 2, Store: consensus.StoreID{1}, To: 3}},
 		"another name":       {dialler: func(id *Identity) { id.Cluster = "red" }, to: 2},
 		"another secret":     {dialler: func(id *Identity) { id.Secrets = secrets("two") }, to: 3},
 		"no secret":          {dialler: func(id *Identity) { id.Secrets = nil }, to: 3, noSecrets: true},

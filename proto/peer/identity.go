@@ -49,6 +49,7 @@ type Dialler struct {
 	Node  consensus.NodeID
 	Store consensus.StoreID
 	To    consensus.NodeID
+	Host  string // from which it has dialled; the handshake leaves that to its caller
 }
 
 // Error returns the reason.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"time"
 
 	"ticketing/consensus"
 )
@@ -24,11 +25,13 @@ type JoinRequest struct {
 	InPlace   bool             // only if that member has the same peer address; release 1.2.0 ignores it
 }
 
-// Answer is what a member tells a visitor. All fields but List and Forming answer a JoinRequest.
+// Answer is what a member tells a visitor. All fields but the first three answer a JoinRequest.
 type Answer struct {
 	List consensus.MemberList // in force at that member
 	// Forming says that the member is a founder that has never had a vote.
 	Forming bool
+	// Safeguards are the member's own settings. Release 1.3.0 and earlier ones leave them zero.
+	Safeguards Safeguards
 	// Node is the number of the new member once it is in the list, and 0 until then.
 	Node consensus.NodeID
 	// WaitingFor says why it is not in the list yet.
@@ -61,6 +64,9 @@ type (
 		Leader     string           `json:"leader"`
 		Refusal    string           `json:"refusal"`
 		Forming    bool             `json:"forming,omitempty"`
+
+		WaitingPeriodNanos int64  `json:"waiting_period_ns,omitempty"`
+		TokenFloor         uint64 `json:"token_floor,omitempty"`
 	}
 )
 
@@ -79,7 +85,10 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 		return Answer{}, err
 	}
 	list, err := consensus.DecodeMemberList(a.List)
-	return Answer{List: list, Forming: a.Forming, Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal}, err
+	return Answer{
+		List: list, Forming: a.Forming, Safeguards: Safeguards{time.Duration(a.WaitingPeriodNanos), a.TokenFloor},
+		Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal,
+	}, err
 }
 
 // ReadQuestion returns what was passed to Ask. The error is io.EOF if the visitor has left.
@@ -95,7 +104,10 @@ func ReadQuestion(c io.Reader) (*JoinRequest, error) {
 
 // WriteAnswer answers the question that was read last.
 func WriteAnswer(c io.Writer, a Answer) error {
-	return writeJSON(c, wireAnswer{consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal, a.Forming})
+	return writeJSON(c, wireAnswer{
+		consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal, a.Forming,
+		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor,
+	})
 }
 
 func writeJSON(c io.Writer, v any) error {

@@ -44,7 +44,7 @@ func roundOf(table *Table) func() {
 		batch = AppendReleaseSet(batch, 1, 1, token+1, set)
 		table.Apply(table.now+1_000_000_000, batch, &sink)
 		for table.Keys() > 0 {
-			batch, _, _ = table.AppendExpires(batch[:0], table.now, false, 10)
+			batch, _, _ = table.AppendExpires(batch[:0], table.now, false, 10, ExpiresBytes)
 			table.Apply(table.now+1_000_000_000, batch, &sink)
 		}
 		token = table.LastToken()
@@ -63,11 +63,11 @@ func roundOf(table *Table) func() {
 		table.Apply(table.now+1_000_000_000, batch, &sink)
 		batch = AppendDisconnect(AppendDisconnect(batch[:0], 4), 9)
 		table.Apply(table.now+2_000_000_000, batch, &sink)
-		batch, _, _ = table.AppendExpires(batch[:0], table.now, false, 10)
+		batch, _, _ = table.AppendExpires(batch[:0], table.now, false, 10, ExpiresBytes)
 		table.Apply(table.now, batch, &sink)
 		table.Apply(table.now+30_000_000_000, nil, &sink)
 		for table.Keys() > 0 {
-			batch, _, _ = table.AppendExpires(batch[:0], table.now, false, 10)
+			batch, _, _ = table.AppendExpires(batch[:0], table.now, false, 10, ExpiresBytes)
 			table.Apply(table.now+10_000_000_000, batch, &sink)
 		}
 	}

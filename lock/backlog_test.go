@@ -69,7 +69,7 @@ func TestExpiresStopOnceTheyFillTheirBytes(t *testing.T) {
 		b = AppendAcquire(b, 1, 1, 0, 1, fmt.Appendf(nil, "%0*d", width, i))
 	}
 	table.Apply(0, b, &discard{})
-	if batch, n, _ := table.AppendExpires(nil, second, false, fit+1); n != fit || len(batch) != ExpiresBytes {
+	if batch, n, _ := table.AppendExpires(nil, second, false, fit+1, ExpiresBytes); n != fit || len(batch) != ExpiresBytes {
 		t.Errorf("%d Expires of %d bytes, want %d of %d", n, len(batch), fit, ExpiresBytes)
 	}
 }

@@ -64,7 +64,7 @@ func TestAnAcquireAtTheKeyCapPassesEachWantedGrantOnce(t *testing.T) {
 		t.Errorf("the answer is %s, and the next acquire would pass grant %d again", got, table.grants.deadlines.First())
 	}
 	at, _ := table.NextExpiry(false)
-	if _, count, _ := table.AppendExpires(nil, 2*second, false, 2*n); count != n || at != second {
+	if _, count, _ := table.AppendExpires(nil, 2*second, false, 2*n, ExpiresBytes); count != n || at != second {
 		t.Errorf("the leader finds %d expired grants, the first from %d", count, at)
 	}
 	if got := try(6 * second); got != "A" || len(table.grants.aside) != 0 {

@@ -32,8 +32,8 @@ func (t *Table) NextExpiry(onlyWaited bool) (Time, bool) {
 // AppendExpires appends to b an Expire for up to max grants that are expired at now, and
 // returns how many, and how many of those are done. Those that somebody waits for come first,
 // so that a mass expiry does not delay them; with onlyWaited there are no others. It also stops
-// at ExpiresBytes, and does not change the table.
-func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out []byte, n, done int) {
+// at maxBytes, which it exceeds by less than one Expire. It does not change the table.
+func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max, maxBytes int) (out []byte, n, done int) {
 	if first, ok := t.NextExpiry(onlyWaited); !ok || first > now {
 		return b, 0, 0 // as in nearly every round
 	}
@@ -60,7 +60,7 @@ func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out
 			return len(due.ids) < max
 		})
 	}
-	end := len(b) + ExpiresBytes
+	end := len(b) + maxBytes
 	for _, id := range due.ids {
 		if g := t.grants.At(id); len(b) < end {
 			b = AppendExpire(b, g.token(), t.keys.Bytes(g.firstKey))

@@ -57,7 +57,7 @@ func TestExpiresAreBoundedInNumberAndWaitedOnesComeFirst(t *testing.T) {
 	table.Apply(0, appendSharers(appendSharers(batch, "e", 1, 1, 1), "d", 2, 1, 1), &discard{})
 	for onlyWaited, all := range map[bool]string{false: "deabc", true: "de"} {
 		for most := range 7 {
-			expires, n, _ := table.AppendExpires(nil, 9*second, onlyWaited, most)
+			expires, n, _ := table.AppendExpires(nil, 9*second, onlyWaited, most, ExpiresBytes)
 			commands, _ := Decode(expires)
 			var got string
 			for _, c := range commands {

@@ -39,7 +39,7 @@ const (
 	RemovalsPerEntry = 4096 // from rules 4 on: other waiters and grants that go although no command names them
 )
 
-// ExpiresBytes is where AppendExpires stops. It exceeds that by less than one Expire.
+// ExpiresBytes is the most that a leader asks of AppendExpires for one entry.
 const ExpiresBytes = 640 << 10
 
 // CountMax is how many keys, and how many waiters, a table can hold, whatever the caps.

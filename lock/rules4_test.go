@@ -34,7 +34,7 @@ func TestADoneGrantCountsAsReleasedAtItsDeadline(t *testing.T) {
 	var watched []EndReason
 	table.Watch("k", func(c Change) { watched = append(watched, c.Ended) })
 	table.Apply(0, AppendReleaseLater(AppendAcquire(nil, 1, 1, 0, 60, key), 1, 1, 2000, key), &discard{})
-	batch, n, done := table.AppendExpires(nil, 9*second, false, 10)
+	batch, n, done := table.AppendExpires(nil, 9*second, false, 10, ExpiresBytes)
 	table.Apply(9*second, batch, &discard{})
 	var ends []End
 	table.History("k", func(e *End) bool {

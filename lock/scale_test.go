@@ -26,7 +26,7 @@ func TestAMillionDeadlinesAtOnce(t *testing.T) {
 		other := table.LastToken()
 		var last uint64
 		for left := n; left > 0; {
-			batch, count, _ := table.AppendExpires(nil, now, false, slice)
+			batch, count, _ := table.AppendExpires(nil, now, false, slice, ExpiresBytes)
 			if count != min(left, slice) {
 				t.Fatalf("%d expires of %d left", count, left)
 			}
@@ -155,7 +155,7 @@ func TestANoteOfItsOwnCostsLittleAndIsFreed(t *testing.T) {
 		t.Errorf("a note of 20 bytes takes %.1f, want at most 45", noted-plain)
 	}
 	for table.Keys() > 0 {
-		batch, _, _ := table.AppendExpires(nil, second, false, 1000)
+		batch, _, _ := table.AppendExpires(nil, second, false, 1000, ExpiresBytes)
 		table.Apply(second, batch, &discard{})
 	}
 	if left := heapInUse() - before; left > 4<<20 || table.notes.texts.Len() > 0 {
@@ -176,7 +176,7 @@ func TestTableFreesItsMemoryAfterABurst(t *testing.T) {
 		table.Apply(never-1, nil, &discard{})
 	}
 	for table.Keys() > 0 {
-		batch, _, _ := table.AppendExpires(nil, never-1, false, 1000)
+		batch, _, _ := table.AppendExpires(nil, never-1, false, 1000, ExpiresBytes)
 		table.Apply(never-1, batch, &discard{})
 	}
 	left := heapInUse() - before

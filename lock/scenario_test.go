@@ -132,10 +132,10 @@ func (p *player) step(lines []string) {
 		}
 		p.table.Apply(Time(at), batch, p)
 	case "due":
-		batch, _, _ := p.table.AppendExpires(nil, p.table.now, args.flag("waited"), int(args.number("max")))
+		batch, _, _ := p.table.AppendExpires(nil, p.table.now, args.flag("waited"), int(args.number("max")), ExpiresBytes)
 		p.show(batch)
 	case "sweep":
-		batch, n, _ := p.table.AppendExpires(nil, p.table.now, args.flag("waited"), int(args.number("max")))
+		batch, n, _ := p.table.AppendExpires(nil, p.table.now, args.flag("waited"), int(args.number("max")), ExpiresBytes)
 		p.say("%d proposed", n)
 		p.table.Apply(p.table.now, batch, p)
 	case "next":

@@ -161,7 +161,7 @@ func TestKeySetsLeaveNoRecordsBehind(t *testing.T) {
 				t.Fatalf("%d wait, and nobody holds", w.table.Waiters())
 			}
 			w.table.Apply(max(at, w.table.now), nil, &ignored)
-			b, _, _ := w.table.AppendExpires(nil, w.table.now, false, 1+w.IntN(4))
+			b, _, _ := w.table.AppendExpires(nil, w.table.now, false, 1+w.IntN(4), ExpiresBytes)
 			w.table.Apply(w.table.now, b, &ignored)
 		}
 		w.table.Apply(w.table.now+GracePeriod, nil, &ignored)

@@ -78,7 +78,7 @@ func TestInAMassExpiryKeysWithWaitersComeFirst(t *testing.T) {
 		contended = append(contended, h.Key)
 		return true
 	})
-	batch, _, _ := table.AppendExpires(nil, 11*second, false, 1)
+	batch, _, _ := table.AppendExpires(nil, 11*second, false, 1, ExpiresBytes)
 	table.Apply(11*second, batch, &discard{})
 	if h, _ := table.Find("k"); h.Owner != 2 || !slices.Equal(contended, []string{"k"}) {
 		t.Errorf("%q were contended, and after the first Expire the holder is %+v", contended, h)

@@ -216,7 +216,7 @@ func (w *walk) command(b []byte, now Time) []byte {
 		token, key := w.held()
 		return AppendExpire(b, token, key)
 	}
-	b, _, _ = w.table.AppendExpires(b, now, w.IntN(2) == 0, w.IntN(4))
+	b, _, _ = w.table.AppendExpires(b, now, w.IntN(2) == 0, w.IntN(4), ExpiresBytes)
 	return b
 }
 
@@ -303,7 +303,7 @@ func view(table *Table) []string {
 	})
 	for _, onlyWaited := range []bool{false, true} {
 		at, ok := table.NextExpiry(onlyWaited)
-		batch, n, _ := table.AppendExpires(nil, table.now, onlyWaited, CountMax)
+		batch, n, _ := table.AppendExpires(nil, table.now, onlyWaited, CountMax, ExpiresBytes)
 		lines = append(lines, fmt.Sprint(at, ok, batch, n))
 	}
 	table.History("", func(e *End) bool {

@@ -19,17 +19,17 @@ func (n *Node) logTime() lock.Time { return lock.Time(n.core.LogTime(n.now)) }
 // collectExpires fills n.expiry.commands with the due Expires that fit into an entry, and
 // returns how many. A standalone server leaves keys without waiters to the next sweep or
 // acquire. A draining node leaves all to the next leader, or it might never finish.
-func (n *Node) collectExpires() (count int) {
+func (n *Node) collectExpires(overloaded bool) (count int) {
 	n.expiry.commands = n.expiry.commands[:0]
 	if n.drain.begun() || !n.expiry.throttle.may(n.now) {
 		return 0
 	}
 	now := n.logTime()
 	onlyWaited := n.cfg.Settings.TakeOverExpired && !n.sweepIsDue()
-	size := n.expiry.throttle.sliceSize()
+	size, bytes := n.expiry.throttle.sliceSize(), n.expiry.throttle.sliceBytes(overloaded)
 	var done int
-	n.expiry.commands, count, done = n.table.AppendExpires(n.expiry.commands, now, onlyWaited, size)
-	full := count == size || len(n.expiry.commands) >= lock.ExpiresBytes
+	n.expiry.commands, count, done = n.table.AppendExpires(n.expiry.commands, now, onlyWaited, size, bytes)
+	full := count == size || len(n.expiry.commands) >= bytes
 	n.expiry.throttle.collected(full)
 	n.stats.Expires += uint64(count - done) // a done grant was released
 	if n.cfg.Settings.TakeOverExpired && !onlyWaited && !full {

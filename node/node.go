@@ -101,10 +101,10 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
-		quotas:  quotas{ledgers: map[string]*ledger{}, numbers: map[uint64]int{}, keys: map[string]int{}},
+		quotas:  quotas{ledgers: map[string]*ledger{}, keys: map[string]int{}},
 		queues:  newQueues(),
 		window:  newWindow(&cfg),
-		expiry:  expiry{lastEntry: now, lastSweep: now},
+		expiry:  expiry{lastEntry: now, lastSweep: now, throttle: newExpiryThrottle(&cfg)},
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},
 	}

@@ -15,8 +15,8 @@ import (
 //
 // A command may therefore pass an earlier one. It never passes these:
 //
-//   - A request with the same token on its connection, because clients match answers by that order. It joins the
-//     queue of that request. A release instead takes the earlier renewals into its own queue. See queues.demote.
+//   - A request with the same token on its connection, because clients match answers by that order. So all such
+//     requests are in one queue. See queues.add.
 //   - The Identify of its caller, because the table checks the name. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
 
@@ -56,12 +56,18 @@ func (n *Node) servesQueues() bool {
 func (n *Node) mayFillEntry() bool { return n.servesQueues() && n.queues.root.hasRuns() && n.hasRoom() }
 
 // fillEntry fills the next entry from the queues. Refused acquires fill no entry, so it also limits how much it looks
-// at: one round for millions of them would delay the heartbeats.
-func (n *Node) fillEntry() {
+// at: one round for millions of them would delay the heartbeats. It returns the bytes that the renewals' share got.
+func (n *Node) fillEntry() (renewalBytes int) {
 	q := n.queues
+	if n.expiry.throttle.holdsCommands() {
+		q.pause(&q.others)
+	}
 	for before := q.bytes; n.mayFillEntry() && n.pending.queuedBytes() < n.window.fullEntry() && before-q.bytes < entryBytes; {
 		r := q.root.next()
 		size := len(r.commands)
+		if r.queue.isForRenewals() {
+			renewalBytes += size
+		}
 		if r.Renewals && n.cfg.Settings.ReleaseOnDisconnect && !r.conn.closed {
 			n.disconnectFirst(r.commands)
 		}
@@ -69,9 +75,11 @@ func (n *Node) fillEntry() {
 		q.served(r, size-len(r.commands))
 	}
 	q.tombstones.age()
+	return renewalBytes
 }
 
-// placeRun is place for the commands of a run. It answers the void tries instead of logging them.
+// placeRun gives the commands of a run their place in the log. Acquires that have been withdrawn or retried since
+// they were queued time out instead.
 func (n *Node) placeRun(r *run, commands []byte) (rest []byte) {
 	if t := &n.queues.tombstones; t.len() > 0 {
 		commands = n.filter.Delete(commands, func(s *lock.Sent) bool {
@@ -105,8 +113,8 @@ func (n *Node) disconnectFirst(commands []byte) {
 	}
 }
 
-// takeRun is queues.take. If r was the last run of its connection, it also logs the disconnect or the newest Identify,
-// and passes on the connection's mark.
+// takeRun passes the commands of r to use, as queues.take does. If r was the last run of its connection, it then does
+// what has waited behind the runs: it logs the disconnect or the newest Identify, and records the mark (see edges.go).
 func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
 	if !n.queues.take(r, func(commands []byte) []byte { return use(r, commands) }) {
 		return
@@ -130,7 +138,7 @@ func (n *Node) takeAll(c *connQueues, use func(*run, []byte) (rest []byte)) {
 }
 
 // boundMemory drops the requests of the connection that has the most, until the queues fit. Its client finds it
-// closed, and repeats them. A connection that needs only one turn is spared: it has no more here than in its read buffer.
+// closed, and repeats them. A connection with at most one run's worth is spared, since its read buffer is as large.
 func (n *Node) boundMemory() {
 	for n.queues.memory() > cmp.Or(n.cfg.QueueBytesMax, pendingBytesMax) {
 		heaviest := &connQueues{bytes: exchange.BatchBytes}

@@ -25,13 +25,13 @@ type connQueues struct {
 	bytes   int
 	logged  string // the connection's last Identify in the log
 	latest  string // the last Identify that the edge has sent for it
-	indexed bool   // queues.tokens counts its requests, because it may have more than one queue
-	marked  bool   // its mark waits behind its runs
+	indexed bool   // its requests are in queues.tokens. That is needed once it has renewals or several tenants
+	marked  bool   // the edge is to be told when its runs are decided
 	closed  bool   // its disconnect waits behind its runs
 }
 
-// run is what a queue gives up in one turn: whole commands with the same Origin. A run that is emptied out of
-// turn is removed from connQueues.runs at once, but stays in its queue until its turn comes.
+// run is the commands that are taken from a queue in one turn. They have one connection and caller. A run that is
+// taken before its turn is removed from connQueues.runs at once, but stays in its queue until its turn comes.
 type run struct {
 	exchange.Batch
 	commands   []byte
@@ -65,7 +65,8 @@ func (q *queues) memory() int {
 	return q.bytes + (q.tombstones.runs[0]+q.tombstones.runs[1])*runBytes + (q.tombstones.len()+len(q.tokens))*mapEntryBytes
 }
 
-// add copies the commands of b to their queues. goesFirst selects the renewals that get a queue of their own.
+// add copies the commands of b to their queues. goesFirst selects the renewals for the renewals' share. A command
+// whose token is queued for its connection already joins the same queue.
 func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Sent) bool) {
 	commands, identifies := bytes.CutPrefix(commands, []byte(b.Identify))
 	c := q.conns[b.Conn]
@@ -93,7 +94,7 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 			queue = q.queue(b.Name, r.Token, b.Conn)
 		} else if queue == nil {
 			queue = q.queue(b.Name, 0, b.Conn)
-		} else if !r.Renews() && queue.parent.parent != &q.others {
+		} else if !r.Renews() && queue.isForRenewals() {
 			queue = q.demote(queue, q.queue(b.Name, 0, b.Conn))
 		}
 		q.push(queue, c, b, command)

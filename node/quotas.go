@@ -12,8 +12,9 @@ import (
 // A quota is no rule of the log: members may have different rights files, and older releases know none. So the leader
 // answers "busy" just before an acquire would get its place in the log, and the table never hears of it.
 //
-// The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. Those may
-// exceed a tenant's room by overshootKeys, and its further commands wait. The retry of an accepted acquire is never refused.
+// The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. So it
+// accepts at most overshootKeys more of those than the quota has room for, and then the tenant's commands wait until
+// an entry is applied. The retry of an accepted acquire is never refused.
 
 // Quotas are those of all tenants at one time. They must not change.
 type Quotas map[string]quota.Quota
@@ -25,7 +26,6 @@ type QuotaRefusals struct{ Keys, Waiters, Connections uint64 }
 type quotas struct {
 	ledgers   map[string]*ledger
 	unapplied []acceptedAcquire // in the order of the log
-	numbers   map[uint64]int    // how many of those have each request number
 	keys      map[string]int    // how many of those have each key
 }
 
@@ -35,7 +35,6 @@ type ledger struct {
 }
 
 type acceptedAcquire struct {
-	number uint64
 	keys   []string
 	ledger *ledger
 	end    uint64 // the value of pending.added just after the acquire was added
@@ -83,13 +82,15 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 		switch {
 		case !r.Acquires:
 			n.pending.addRun(command, b.Inspects)
-		case refusals != nil && !n.isRetry(r):
+		case refusals != nil && r.Try > 0 && l.unappliedKeys > 0 && qs.wanted(r):
+			return rest // r may repeat an acquire that the table has yet to see
+		case refusals != nil && !n.table.Repeats(r):
 			*refusals++
 			n.answerUnlogged(r, lock.Busy)
 		case l.unappliedKeys+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
 			return rest
-		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && n.mayAddWaiter(r):
-			return rest // the overshoot is used up, and the table will soon know whether r would wait
+		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && n.table.MayWait(r) && qs.wanted(r):
+			return rest // r might become a waiter beyond the overshoot, and the table will soon know
 		default:
 			n.pending.add(command)
 			qs.accept(r, l, n.pending.added)
@@ -97,16 +98,6 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 		rest = rest[len(command):]
 	}
 	return nil
-}
-
-// isRetry reports whether an earlier try of r is in the table, or on its way there. A try above 0 is no proof of that.
-func (n *Node) isRetry(r *lock.Sent) bool {
-	return r.Try > 0 && n.quotas.numbers[r.Number] > 0 || n.table.Repeats(r)
-}
-
-// mayAddWaiter reports whether an acquire that is not applied yet could make r a new waiter.
-func (n *Node) mayAddWaiter(r *lock.Sent) bool {
-	return n.table.MayWait(r) && n.quotas.wanted(r) && !n.isRetry(r)
 }
 
 // wanted reports whether r has a key in common with an acquire that is not applied yet.
@@ -121,7 +112,7 @@ func (qs *quotas) wanted(r *lock.Sent) bool {
 
 // accept counts r as unapplied until the commands up to the offset end are settled.
 func (qs *quotas) accept(r *lock.Sent, l *ledger, end uint64) {
-	a := acceptedAcquire{r.Number, make([]string, r.Keys), l, end}
+	a := acceptedAcquire{make([]string, r.Keys), l, end}
 	for i := range a.keys {
 		a.keys[i] = string(r.Key(i))
 	}
@@ -138,15 +129,10 @@ func (qs *quotas) forget(settled uint64) {
 
 func (qs *quotas) count(a *acceptedAcquire, step int) {
 	a.ledger.unappliedKeys += step * len(a.keys)
-	addCount(qs.numbers, a.number, step)
 	for _, key := range a.keys {
-		addCount(qs.keys, key, step)
-	}
-}
-
-func addCount[K comparable](counts map[K]int, key K, step int) {
-	counts[key] += step
-	if counts[key] == 0 {
-		delete(counts, key)
+		qs.keys[key] += step
+		if qs.keys[key] == 0 {
+			delete(qs.keys, key)
+		}
 	}
 }

@@ -38,8 +38,8 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 // synced, commands gather until they fill an entry, or half of the window. They would wait
 // for the disks anyway, and each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
-	return n.core.Ready() && (!n.core.Syncing() || n.entryIsFull()) &&
-		!n.expiry.throttle.holdsCommands() && !n.listening()
+	return n.core.Ready() && (!n.core.Syncing() || n.entryIsFull()) && !n.listening() &&
+		(!n.expiry.throttle.holdsCommands() || n.queues.renewals.hasRuns())
 }
 
 // entryIsFull reports whether so many commands wait that it is no use gathering more.
@@ -53,10 +53,14 @@ func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
 	}
-	if !n.queues.empty() {
-		n.fillEntry()
+	overloaded, renewalBytes := !n.queues.empty(), 0
+	if overloaded {
+		renewalBytes = n.fillEntry()
 	}
-	expires := n.collectExpires()
+	expires := n.collectExpires(overloaded)
+	if overloaded {
+		n.queues.others.charge(len(n.expiry.commands))
+	}
 	n.findRoutineRenewals()
 	if at, ok := n.commandsDue(); (!ok || at > n.now) && expires == 0 && !n.timeIsDue() {
 		return
@@ -68,7 +72,7 @@ func (n *Node) propose() {
 		n.lead.inspects = append(n.lead.inspects, inspects{slot, waiting})
 	}
 	n.expiry.lastEntry = n.now
-	n.expiry.throttle.proposed(slot, n.now, commandBytes, expires)
+	n.expiry.throttle.proposed(slot, n.now, max(0, commandBytes-renewalBytes), expires)
 }
 
 // take carries the core's work over to out and applies what was chosen.

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+
 	"ticketing/consensus"
 	"ticketing/lock"
 )
@@ -15,18 +17,37 @@ import (
 //
 // Beyond that share, a backlog is freed in slices that double in size, and in at most half
 // of the time, so that what clients ask gets through.
+//
+// Under overload, Expires must not take the half of the log that belongs to renewals. So a slice
+// is then hardly larger than the other commands since the last one, its bytes are charged to the
+// share of those commands, and only they wait for it.
 type expiryThrottle struct {
+	entry int // the bytes of a full entry
+
 	slot  consensus.Slot          // of the last entry that carried Expires; 0: it is applied
 	began consensus.MonotonicTime // when that was proposed
 	next  consensus.MonotonicTime // after a full slice, when the pause before the next one ends
 
 	fullSlices   int // how many in a row had no room for all that was due
-	commandBytes int // proposed since the last slice was collected
+	commandBytes int // proposed since the last slice was collected, without those from the renewals' share
+}
+
+func newExpiryThrottle(cfg *Config) expiryThrottle {
+	return expiryThrottle{entry: cmp.Or(cfg.EntryBytes, entryBytes)}
 }
 
 // sliceSize is how many Expires the next slice may have.
 func (p *expiryThrottle) sliceSize() int {
 	return expiresPerEntry<<min(p.fullSlices, expiresDoublings) + p.commandBytes/lock.AcquireMinBytes
+}
+
+// sliceBytes is how many bytes the next slice may have.
+func (p *expiryThrottle) sliceBytes(overloaded bool) int {
+	most := lock.ExpiresBytes * p.entry / entryBytes
+	if overloaded {
+		return min(most, p.entry/4+p.commandBytes)
+	}
+	return most
 }
 
 // collected notes a new slice, which may be empty. It is full if it may have left some that are due.
@@ -64,12 +85,12 @@ func (p *expiryThrottle) underWay() bool { return p.slot != 0 }
 
 // outpaced reports whether there is a backlog, and further commands might make more grants
 // than the next slice can end.
-func (p *expiryThrottle) outpaced() bool { return p.fullSlices > 0 && p.commandBytes >= entryBytes }
+func (p *expiryThrottle) outpaced() bool { return p.fullSlices > 0 && p.commandBytes >= p.entry }
 
 // may reports whether Expires may be proposed now.
 func (p *expiryThrottle) may(now consensus.MonotonicTime) bool {
 	return !p.underWay() && (now >= p.next || p.outpaced())
 }
 
-// holdsCommands reports whether commands must wait for the slice that is under way.
+// holdsCommands reports whether commands other than queued renewals must wait for the slice that is under way.
 func (p *expiryThrottle) holdsCommands() bool { return p.underWay() && p.outpaced() }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestSlicesDoubleWhileTheyAreFullAndHaveRoomForWhatCommandsAdd(t *testing.T) {
-	var p expiryThrottle
+	p := expiryThrottle{entry: entryBytes}
 	for _, want := range []int{1, 2, 4, 8, 16, 16} {
 		p.proposed(1, 0, 2*lock.AcquireMinBytes, 0)
 		p.proposed(2, 0, lock.AcquireMinBytes, 0)
@@ -27,7 +27,7 @@ func TestWhenTheNextSliceMayBeProposed(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		for _, took := range []consensus.MonotonicTime{5, 2 * expireRestMax} {
 			for _, commandBytes := range []int{entryBytes - 1, entryBytes} {
-				var p expiryThrottle
+				p := expiryThrottle{entry: entryBytes}
 				p.collected(full)
 				p.proposed(7, began, commandBytes, 1)
 				p.applied(6, began+1)

@@ -5,9 +5,11 @@ import (
 	"ticketing/node/exchange"
 )
 
-// tombstones make queued tries void. An acquire that is overtaken by its own withdrawal, or by its retry and the
-// release of that, would hold a key for nobody. A tombstone must outlast the runs that were queued when it was made.
-// So there are two generations of both, and the older tombstones go with the last of the older runs.
+// tombstones record the acquires that were withdrawn or retried while commands were queued. An earlier try of such an
+// acquire may still be queued. It is void, because it would hold a key for nobody.
+//
+// A tombstone must outlast the runs that were queued when it was made. So tombstones and runs belong to an older or a
+// newer generation, and the older tombstones are dropped when no older run is left.
 type tombstones struct {
 	generation uint64
 	runs       [2]int                      // how many are queued, by generation modulo 2

@@ -2,6 +2,7 @@ package node
 
 import (
 	"container/heap"
+	"slices"
 
 	"ticketing/lock"
 )
@@ -15,7 +16,7 @@ import (
 type turns struct {
 	root, renewals, others share
 	shares                 map[shareID]*share // all other shares; each exists only while it has runs
-	paused                 []*share           // tenants that wait for an entry to be applied
+	paused                 []*share           // those that wait for an entry to be applied
 }
 
 // share is a node of that tree. It uses fair queueing: a child is due when it would have finished its next run if all
@@ -58,6 +59,9 @@ func (t *turns) queue(tenant string, token uint64, conn lock.Conn) *share {
 
 func (s *share) hasRuns() bool { return len(s.runs) > 0 || len(s.children) > 0 }
 
+// isForRenewals reports whether the queue s belongs to a grant.
+func (s *share) isForRenewals() bool { return s.parent.number != 0 }
+
 // next returns the run whose turn it is within s, which must have one.
 func (s *share) next() *run {
 	for len(s.runs) == 0 {
@@ -66,7 +70,7 @@ func (s *share) next() *run {
 	return s.runs[0]
 }
 
-// join lets s, which has runs, and the shares above it wait for their turns.
+// join adds s, which must have runs, to the children of its parent, and does the same for the shares above it.
 func (s *share) join() {
 	for ; s.parent != nil && !s.listed && !s.paused; s = s.parent {
 		s.listed, s.used, s.due = true, s.parent.clock, s.parent.clock+uint64(len(s.next().commands))
@@ -74,8 +78,8 @@ func (s *share) join() {
 	}
 }
 
-// served ends the turn of r, from which so many bytes were taken. Commands that are left in r wait for a quota, so
-// their tenant is paused.
+// served ends the turn of r, and charges the bytes that were taken from it to each share above it. If commands are
+// left in r, they wait for a quota, and their tenant is paused.
 func (t *turns) served(r *run, bytes int) {
 	if s := r.queue; len(r.commands) == 0 {
 		s.runs[0], s.runs = nil, s.runs[1:]
@@ -100,7 +104,23 @@ func (t *turns) served(r *run, bytes int) {
 	}
 }
 
-// resume lets the paused tenants take turns again.
+// charge delays the next turn of s, as if it had been served so many bytes.
+func (s *share) charge(bytes int) {
+	if s.listed {
+		s.used, s.due = s.used+uint64(bytes), s.due+uint64(bytes)
+		heap.Init(&s.parent.children)
+	}
+}
+
+// pause takes s out of the turns until the next entry is applied.
+func (t *turns) pause(s *share) {
+	if s.listed {
+		heap.Remove(&s.parent.children, slices.Index(s.parent.children, s))
+		s.listed, s.paused, t.paused = false, true, append(t.paused, s)
+	}
+}
+
+// resume lets the paused shares take turns again.
 func (t *turns) resume() {
 	for _, s := range t.paused {
 		s.paused = false

@@ -133,7 +133,7 @@ func (f *fake) tick() {
 		case <-ticker.C:
 			f.mu.Lock()
 			now := f.now()
-			batch, _, _ := f.table.AppendExpires(nil, now, false, 1000)
+			batch, _, _ := f.table.AppendExpires(nil, now, false, 1000, lock.ExpiresBytes)
 			f.table.Apply(now, batch, f)
 			f.mu.Unlock()
 		case <-f.quit:

@@ -256,7 +256,7 @@ func (b *table) view(p probe) view {
 	b.checkObservers()
 	b.checkFewExpires(lock.Time(p.now))
 	before := []byte("what was there")
-	after, n, done := t.AppendExpires(before, lock.Time(p.now), p.onlyWaited, p.limit)
+	after, n, done := t.AppendExpires(before, lock.Time(p.now), p.onlyWaited, p.limit, lock.ExpiresBytes)
 	expires, whole := bytes.CutPrefix(after, before)
 	v.Expires, v.DoneExpires = decode(expires), done
 	if !whole || n != len(v.Expires) {
@@ -280,8 +280,8 @@ func (b *table) checkObservers() {
 
 // checkFewExpires checks that a small limit is spent on distinct waited grants.
 func (b *table) checkFewExpires(now lock.Time) {
-	all, n, _ := b.t.AppendExpires(nil, now, true, b.t.Keys())
-	some, _, _ := b.t.AppendExpires(nil, now, false, n/2)
+	all, n, _ := b.t.AppendExpires(nil, now, true, b.t.Keys(), lock.ExpiresBytes)
+	some, _, _ := b.t.AppendExpires(nil, now, false, n/2, lock.ExpiresBytes)
 	chosen := map[uint64]bool{}
 	for _, c := range decode(some) {
 		chosen[c.Token] = true

@@ -115,11 +115,11 @@ func (h *holder) checkLeases() {
 	}
 }
 
-// addJob adds workers that acquire keys as fast as they can. Some jobs let one key in ten expire. More would
-// distort the run, because slices of Expires are not scaled down with the entries. A single worker may use the
-// connection of a holder.
+// addJob adds workers that acquire keys as fast as they can. They release them, or let them all expire, either one
+// after the other or many at the same moment. A single worker may use the connection of a holder.
 func (r *loadRun) addJob() {
-	name, http, prefix, releases := r.drawName(), r.rand.chance(0.2), r.drawPrefix(), r.rand.chance(0.8)
+	name, http, prefix, releases := r.drawName(), r.rand.chance(0.2), r.drawPrefix(), r.rand.chance(0.6)
+	lease, together := oneOf(r.rand, []Time{1, 10, 20})*r.commitTime()+50*millisecond, r.rand.chance(0.5)
 	workers := oneOf(r.rand, []int{1, 1, 10, 100, 400})
 	depth := max(1, oneOf(r.rand, []int{1, 8, 24})*loadEntryBytes/len(prefix)/workers)
 	r.trace.line(r.now, "--", "start", "a job of %s, with %d workers and %d requests of each in flight", name, workers, depth)
@@ -134,10 +134,12 @@ func (r *loadRun) addJob() {
 			switch key := fmt.Sprint(prefix, r.numbers); {
 			case q != nil && q.ok && q.lease == longLease:
 				c.release(q.keys, q.token, next)
-			case releases || r.numbers%10 != 0:
+			case releases:
 				c.acquire(key, longLease, next)
+			case together:
+				c.acquire(key, lease-r.now%lease+50*millisecond, next)
 			default:
-				c.acquire(key, promisedCommits*r.commitTime()+50*millisecond, next)
+				c.acquire(key, lease, next)
 			}
 		}
 		r.starts = append(r.starts, func() {

@@ -21,17 +21,19 @@ type negotiator func(nc net.Conn, addr string, secret []byte, wantsReserve bool)
 // once; it reports failure with an E frame. Handshake is limited only by the
 // deadlines of nc, and does not close nc on failure.
 func Handshake(nc net.Conn, secret []byte) error {
-	_, err := answerChallenge(nc, secret, true)
+	_, err := answerChallenge(nc, secret, false)
 	return err
 }
 
-// answerChallenge also returns the challenge. Unless wantsReserve is set, it declines the reserve that a full
-// server keeps for holders. An acquire would get no answer there, and its caller would not learn why.
+// answerChallenge also returns the challenge. With wantsReserve, it asks a full server for the reserve that it
+// keeps for holders.
 func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Challenge, error) {
-	line := make([]byte, 0, proto.LineMaxBytes+1)
+	line, asked := make([]byte, 0, proto.LineMaxBytes+1), false
 	for {
 		n, err := nc.Read(line[len(line):cap(line)])
-		if err != nil {
+		if err != nil && asked {
+			return nil, errServerFull
+		} else if err != nil {
 			return nil, fmt.Errorf("handshake: %w", err)
 		}
 		line = line[:len(line)+n]
@@ -42,6 +44,10 @@ func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Chal
 			return nil, fmt.Errorf("%w: unexpected server greeting %q", ErrProtocol, line)
 		case taken == 0:
 			continue
+		case string(ch.Rejected) == string(proto.TooManyConnections) && wantsReserve && !asked:
+			line, asked = line[:0], true
+			_, _ = nc.Write(proto.AppendKeepAlive(nil)) // a server without a reserve has closed, which the next read shows
+			continue
 		case ch.Rejected != nil:
 			return nil, fmt.Errorf("connection rejected: %s", ch.Rejected)
 		case taken != len(line) && line[taken] == proto.ReplyError:
@@ -51,7 +57,7 @@ func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Chal
 			return nil, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}
 		response := append(proto.Digest(secret, ch.Nonce), '\n')
-		if ch.Full() && !wantsReserve {
+		if ch.Full() && wantsReserve {
 			response = proto.AppendKeepAlive(response)
 		}
 		if _, err = nc.Write(response); err == nil && ch.Full() {
@@ -61,11 +67,13 @@ func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Chal
 	}
 }
 
+var errServerFull = fmt.Errorf("connection rejected: %s", proto.TooManyConnections)
+
 // awaitAdmission reads the keep-alive with which a full server lets a client in.
 func awaitAdmission(nc net.Conn) error {
 	b := make([]byte, 1)
 	if _, _ = io.ReadFull(nc, b); b[0] != '\n' { // whatever else happens, the server was full
-		return fmt.Errorf("connection rejected: %s", proto.TooManyConnections)
+		return errServerFull
 	}
 	return nil
 }
@@ -140,7 +148,8 @@ func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, 
 		}
 		nc = secure
 	}
-	codec, err := p.negotiate(nc, e.server.addr, secret, p.holders.Load() > 0 || p.client.alarms.watchesLocks())
+	wantsReserve := p.current.Load() == nil && (p.holders.Load() > 0 || p.client.alarms.watchesLocks())
+	codec, err := p.negotiate(nc, e.server.addr, secret, wantsReserve)
 	if errors.Is(err, ErrAuth) && p.client.keyring.refuse(secret) { // only wire 3 refuses this early
 		err = errAnotherSecret
 	}

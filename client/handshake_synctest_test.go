@@ -89,8 +89,8 @@ func TestAFullServerThatClosesAfterTheDigestHasRejectedTheClient(t *testing.T) {
 			near, far := pipe()
 			env.running.Go(func() {
 				far.Write([]byte("sha256 aB3dEf_g.f\n"))
-				io.ReadFull(far, make([]byte, proto.DigestBytes+1))
-				time.Sleep(time.Millisecond) // time to send a request
+				io.ReadFull(far, make([]byte, proto.DigestBytes+2)) // a release also asks for the reserve
+				time.Sleep(time.Millisecond)                        // time to send a request
 				far.Close()
 			})
 			return near, nil
@@ -102,18 +102,17 @@ func TestAFullServerThatClosesAfterTheDigestHasRejectedTheClient(t *testing.T) {
 	})
 }
 
-// In the reserve an acquire gets no answer. Its caller would take that for a held key, or for an unknown outcome.
-func TestOnlyACallForAHeldLockAcceptsTheReserveOfAFullServer(t *testing.T) {
+func TestOnlyACallForAHeldLockAsksForTheReserveOfAFullServer(t *testing.T) {
 	for name, try := range map[string]struct {
-		call     func(context.Context, *Client) error
-		declines bool
+		call func(context.Context, *Client) error
+		asks bool
 	}{
-		"dial":                  {func(ctx context.Context, c *Client) error { return c.main.reach(ctx) }, true},
-		"ping":                  {func(ctx context.Context, c *Client) error { return c.Ping(ctx) }, true},
-		"acquire":               {func(ctx context.Context, c *Client) error { _, err := c.Acquire(ctx, "k"); return err }, true},
-		"renew":                 {func(ctx context.Context, c *Client) error { return c.Keep(ctx, "k", 7, time.Minute) }, false},
-		"release":               {func(ctx context.Context, c *Client) error { return c.Release(ctx, "k", 7) }, false},
-		"dial for ticket renew": {func(ctx context.Context, c *Client) error { return c.main.reach(caller.AsHolder(ctx)) }, false},
+		"dial":                  {func(ctx context.Context, c *Client) error { return c.main.reach(ctx) }, false},
+		"ping":                  {func(ctx context.Context, c *Client) error { return c.Ping(ctx) }, false},
+		"acquire":               {func(ctx context.Context, c *Client) error { _, err := c.Acquire(ctx, "k"); return err }, false},
+		"renew":                 {func(ctx context.Context, c *Client) error { return c.Keep(ctx, "k", 7, time.Minute) }, true},
+		"release":               {func(ctx context.Context, c *Client) error { return c.Release(ctx, "k", 7) }, true},
+		"dial for ticket renew": {func(ctx context.Context, c *Client) error { return c.main.reach(caller.AsHolder(ctx)) }, true},
 	} {
 		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 			env.client.dialer = func(context.Context, string) (net.Conn, error) {
@@ -122,7 +121,7 @@ func TestOnlyACallForAHeldLockAcceptsTheReserveOfAFullServer(t *testing.T) {
 					defer far.Close()
 					far.Write([]byte("sha256 aB3dEf_g.f\n"))
 					b := make([]byte, 100)
-					if n, _ := far.Read(b); n > 0 && strings.HasSuffix(string(b[:n]), "\n\n") != try.declines {
+					if n, _ := far.Read(b); n > 0 && strings.HasSuffix(string(b[:n]), "\n\n") != try.asks {
 						t.Errorf("%s: the client sent %q", name, b[:n])
 					}
 				})

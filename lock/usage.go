@@ -99,12 +99,6 @@ func (t *Table) UsageOf(name string) Usage {
 	return Usage{}
 }
 
-// MayHold reports whether u holds a key, or may hold one that was granted before rules 3 and so has no user.
-func (t *Table) MayHold(u User) bool {
-	own, unknown := t.profiles.accounts.byUser[u], t.profiles.accounts.byUser[User{}]
-	return own != nil && own.Holds > 0 || unknown != nil && unknown.Holds > 0
-}
-
 // UsageByName calls f for each name that holds or waits, in no order.
 func (t *Table) UsageByName(f func(name string, u Usage)) {
 	//tidy:unordered only for display

@@ -2,7 +2,6 @@ package loop
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"log/slog"
 	"net"
@@ -69,31 +68,33 @@ func (s *Server) takeSlot() (why proto.Reason) {
 // unknownName stands for the name of a client that has not authenticated. No secret has it.
 const unknownName = "(unknown)"
 
-// hasChance reports whether a client for which takeSlot has failed might get in all the same. Any other is
-// rejected before its challenge, which makes every client back off.
-func (s *Server) hasChance(nc net.Conn, p *protocol, why proto.Reason) bool {
-	var u lock.User // a proxy names the host later
+// addPending adds a client of a full server to the pending connections. why is the result of takeSlot. It returns nil
+// if the server is not full, if the client cannot get in, or if too many connections are pending.
+func (s *Server) addPending(nc net.Conn, p *protocol, why proto.Reason, close func()) *pendingConn {
+	if why != proto.TooManyConnections {
+		return nil
+	}
+	u := lock.UserOf("", nc.RemoteAddr().String())
+	host := u.Host
 	if s.cfg.Rights != nil {
 		u.Name = unknownName
 	}
-	if !s.cfg.Proxies.HasPeer(nc) {
-		u.Host = hostOf(nc.RemoteAddr().String())
+	if s.cfg.Proxies.HasPeer(nc) {
+		u.Host = "" // the proxy names the host later
 	}
-	r, known := &s.gate.registry, u.Name != unknownName && u.Host != ""
-	return why == proto.TooManyConnections &&
-		(r.HasChance(u, false) || p.hasRenewals && r.HasChance(u, true) && (!known || s.mayHoldLock(u)))
+	mayEvict := s.gate.registry.HasChance(u)
+	if !mayEvict && (!p.hasRenewals || s.gate.registry.Reserve == 0) {
+		return nil
+	}
+	pending := s.gate.pending.add(host, false, close)
+	if pending != nil {
+		pending.mustAsk = !mayEvict
+	}
+	return pending
 }
 
 // hostOf must name a host as the table does, or "ticket top" would show its connections and its keys in two rows.
 func hostOf(address string) string { return lock.UserOf("", address).Host }
-
-// mayHoldLock asks the table about the clients of a host. It gives them the benefit of the doubt if the round is late.
-func (s *Server) mayHoldLock(u lock.User) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), lookUpTimeout)
-	defer cancel()
-	holds := false
-	return s.DoSlice(ctx, func() { holds = s.cfg.Sequencer.MayHoldLock(u) }) != nil || holds
-}
 
 // turnedAway reports a client that is rejected before its challenge.
 func (s *Server) turnedAway(nc net.Conn, why proto.Reason) {
@@ -103,7 +104,7 @@ func (s *Server) turnedAway(nc net.Conn, why proto.Reason) {
 	}
 }
 
-// release gives up a client's place among the pending connections, or its slot if it is not pending.
+// release removes a client from the pending connections, or frees its slot if it is not pending.
 func (g *gate) release(pending *pendingConn, metrics *loopMetrics) {
 	if pending == nil {
 		g.conns.release()
@@ -130,11 +131,8 @@ func (s *Server) admitPlain(nc net.Conn, p *protocol) {
 
 // screen returns a connection that has a slot or is pending. Or it rejects the client, and returns nil.
 func (s *Server) screen(nc net.Conn, p *protocol) *conn {
-	var pending *pendingConn
 	why := s.takeSlot()
-	if why != "" && s.hasChance(nc, p, why) {
-		pending = s.gate.pending.add(hostOf(nc.RemoteAddr().String()), false, nil)
-	}
+	pending := s.addPending(nc, p, why, nil)
 	if why != "" && pending == nil {
 		s.turnedAway(nc, why)
 		reject(nc, p, why)

@@ -2,15 +2,13 @@ package loop
 
 import (
 	"ticketing/consensus"
-	"ticketing/lock"
 	"ticketing/loop/internal/admission"
 )
 
 // How a client gets into a full server
 //
-// Package admission has the rules, and this file carries them out. A newcomer that has no chance is rejected
-// before the challenge. Any other is pending while it authenticates. Then it looks for a slot in three
-// steps, and no goroutine waits for another:
+// Package admission has the rules, and this file carries them out. A newcomer is pending while it authenticates.
+// Then it looks for a slot in three steps, and no goroutine waits for another:
 //
 //  1. findSlot chooses a victim in a round of the sequencer, because only the table knows of bound locks.
 //  2. evict runs on the victim's loop, and closes the victim. If that is no longer idle, step 1 is repeated.
@@ -18,8 +16,11 @@ import (
 //
 // A refused connection is closed without a frame, because released clients give up after an error that they do not
 // know, and come back at once after one that they know. So the challenge says that the server is full, and a
-// keep-alive tells the client that it may send requests. A client that has nothing to renew can decline the reserve,
-// with a keep-alive of its own behind the digest, and is then refused at once.
+// keep-alive tells the client that it may send requests.
+//
+// A client asks for the reserve with a keep-alive behind its digest. Released clients never ask, because their calls
+// would fail with other errors there than at a refusal. A newcomer that cannot evict anybody gets a rejection in
+// place of the challenge. If it answers that with a keep-alive, the challenge follows after all.
 //
 // Two kinds of open connections are on trial, since they may have come to renew a lock: those in the reserve, and
 // those beyond their name's quota. Each is reviewed every trialTime, and is closed if it is idle.
@@ -36,7 +37,7 @@ func (f *frontend) markIdle(c *conn, now consensus.MonotonicTime) {
 	c.entry.IdleAt.Store(uint64(max(now, c.edge.LeaseEnd())))
 	if c.overQuota {
 		f.checkQuota(c)
-	} else if c.reserve != nil && f.hasLease(c) {
+	} else if c.inReserve() && f.hasLease(c) {
 		f.findSlot(c)
 	}
 }
@@ -73,15 +74,17 @@ func (f *frontend) findSlot(c *conn) {
 		return
 	}
 	c.searching = true
-	n, table := admission.Newcomer{Conn: &c.entry, HasRenewed: f.hasLease(c)}, f.driver.sequencer
+	n := admission.Newcomer{Conn: &c.entry, AsksForReserve: c.asksForReserve, HasLease: f.hasLease(c)}
+	hasBoundLock := func(v *admission.Conn) bool { return f.driver.sequencer.HasBoundLock(connOf(v).id) }
+	isPending := c.phase == phaseQueued
 	f.driver.calls.addSlice(func() {
-		n.MayHold = c.mayUseReserve && table.MayHoldLock(lock.UserOf(c.account.Name, c.client.Address))
-		v, inReserve := f.gate.registry.Place(n, f.clock(), func(v *admission.Conn) bool { return table.HasBoundLock(connOf(v).id) })
-		if v.Conn == nil {
-			f.call(func() { f.endSearch(c, false, inReserve) })
-		} else {
+		v, inReserve := f.gate.registry.Place(n, f.clock(), hasBoundLock)
+		if v.Conn != nil {
 			connOf(v.Conn).frontend.call(func() { f.evict(v, n) })
+			return
 		}
+		mayStay := inReserve && (isPending || hasBoundLock(n.Conn))
+		f.call(func() { f.endSearch(c, f.takeSlot() == "", mayStay) })
 	})
 	f.driver.request()
 }
@@ -91,46 +94,38 @@ func connOf(entry *admission.Conn) *conn { return entry.Context.(*conn) }
 // evict is step 2. It runs on the victim's loop, and f is the newcomer's frontend. The newcomer inherits the
 // victim's count in gate.conns, so that nobody can slip in between.
 func (f *frontend) evict(v admission.Victim, n admission.Newcomer) {
-	victim := connOf(v.Conn)
+	victim, newcomer := connOf(v.Conn), connOf(n.Conn)
 	victim.checkIdleAt()
-	switch e := f.gate.registry.Evict(v, n); {
-	case n.Conn == nil && e != nil: // the victim is one too many beyond its quota, and nobody takes its place
-		victim.link.close()
-	case n.Conn == nil:
-	case e == nil:
+	if !f.gate.registry.Evict(v, n) {
 		f.call(func() {
-			connOf(n.Conn).searching = false
-			f.findSlot(connOf(n.Conn))
+			newcomer.searching = false
+			f.findSlot(newcomer)
 		})
-	default:
-		f.admissions.evicted(e, v, connOf(n.Conn))
-		inherits := victim.hasSlot
-		victim.hasSlot = false
-		victim.link.close()
-		f.call(func() { f.endSearch(connOf(n.Conn), inherits, e.InReserve) })
+		return
 	}
+	f.admissions.evicted(v, newcomer)
+	victim.hasSlot = false
+	victim.link.close()
+	f.call(func() { f.endSearch(newcomer, true, false) })
 }
 
-// endSearch is step 3. inherits says that c has got the slot of a victim. If c is open already, it is in the
-// reserve. Should it get no slot, it is closed if it is idle, and stays in the reserve otherwise.
-func (f *frontend) endSearch(c *conn, inherits, inReserve bool) {
+// endSearch is step 3. hasSlot says that a slot has been taken for c, and mayStay that it may be in the reserve even
+// if it has no lease and no unanswered request.
+func (f *frontend) endSearch(c *conn, hasSlot, mayStay bool) {
 	if c.phase == phaseClosed {
-		if inherits {
+		if hasSlot {
 			f.gate.conns.release()
 		}
 		return
 	}
-	c.searching, c.hasSlot = false, inherits || f.takeSlot() == ""
+	c.searching, c.hasSlot = false, hasSlot
 	wasQueued := c.phase == phaseQueued
-	if wasQueued && (c.hasSlot || inReserve) {
+	if wasQueued && (hasSlot || mayStay) {
 		f.openClient(c)
-	} else if !c.hasSlot && (wasQueued || c.checkIdleAt() <= f.clock()) {
+	} else if !hasSlot && !mayStay && (wasQueued || c.checkIdleAt() <= f.clock()) {
 		f.refuse(c)
 	}
 	f.occupySlot(c)
-	if c.phase == phaseOpen && c.reserve != nil && (c.hasSlot || f.hasLease(c)) {
-		f.allowAcquires(c)
-	}
 	if c.phase == phaseOpen && wasQueued {
 		f.read(c) // the requests that have arrived meanwhile
 	}
@@ -144,24 +139,19 @@ func (f *frontend) refuse(c *conn) {
 
 // openClient opens a connection that has authenticated, and has a slot or is in the reserve.
 func (f *frontend) openClient(c *conn) {
-	welcome, codec := c.protocol.welcome, c.handshake.codec()
+	welcome := c.protocol.welcome
 	if c.pending != nil {
 		if welcome == nil {
 			welcome = c.protocol.keepAlive
 		}
 		f.gate.pending.remove(c.pending)
 		c.pending = nil
-		if c.hasSlot {
-			f.metrics.connsTotal.Inc()
-		} else {
-			c.reserve = &reserveCodec{Codec: codec}
-			codec = c.reserve
-		}
+		f.metrics.connsTotal.Inc()
 	}
 	if !f.write(c, welcome) {
 		return
 	}
-	f.openConn(c, codec, c.client)
+	f.openConn(c, c.handshake.codec(), c.client)
 	c.id = c.edge.ID()
 	f.markIdle(c, f.clock())
 	if !c.hasSlot {
@@ -178,7 +168,13 @@ func (f *frontend) occupySlot(c *conn) {
 	f.enter(c, phaseOpen, trialTime)
 	f.admissions.overQuota(c)
 	if v := f.gate.registry.Excess(&c.entry, f.clock()); v.Conn != nil {
-		connOf(v.Conn).frontend.call(func() { f.evict(v, admission.Newcomer{}) })
+		victim := connOf(v.Conn)
+		victim.frontend.call(func() {
+			victim.checkIdleAt()
+			if f.gate.registry.Evict(v, admission.Newcomer{}) {
+				victim.link.close()
+			}
+		})
 	}
 }
 
@@ -188,7 +184,10 @@ func (f *frontend) checkQuota(c *conn) {
 	c.edge.Surplus = c.overQuota
 }
 
-func (c *conn) onTrial() bool { return c.overQuota || !c.hasSlot && !c.protocol.gateway }
+// inReserve is only meaningful for an open connection.
+func (c *conn) inReserve() bool { return !c.hasSlot && !c.protocol.gateway }
+
+func (c *conn) onTrial() bool { return c.overQuota || c.inReserve() }
 
 // review is called at the deadline of an open connection that is on trial. One in the reserve looks for a slot
 // again. One beyond its quota is closed once it has been idle for trialTime.

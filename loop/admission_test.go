@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"bytes"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"ticketing/internal/proxied"
-	"ticketing/lock"
 	"ticketing/node/edge"
 	"ticketing/proto"
 	"ticketing/test/require"
@@ -335,12 +333,13 @@ func TestAHolderIsEvictedOnlyOnceItsLeaseHasEnded(t *testing.T) {
 	renewing := s.arrive("a", 1, proto.AppendKeep(nil, 1, 30, []byte("k"))...)
 	renewing.next()
 	s.pass(t, s.clock, time.Second)
-	s.holders("a", 1, 5)
+	s.holders("a", 1, 2)
+	s.holders("c", 3, 3)
 	s.wantRefused("b", 2)
 	s.pass(t, s.clock, fakeLeaseSeconds*time.Second-time.Second)
 	s.holder("b", 2, "k")
 	wantClosed(renewing)
-	s.wantRefused("c", 2)
+	s.wantRefused("b", 2)
 }
 
 func TestALeakCostsALargerTeamNoLock(t *testing.T) {
@@ -358,19 +357,18 @@ func TestALeakCostsALargerTeamNoLock(t *testing.T) {
 	}
 }
 
-// mayHold makes the table say that the name holds a lock on a host.
-func (s *site) mayHold(name string, host int) {
-	s.fake.mu.Lock()
-	defer s.fake.mu.Unlock()
-	s.fake.holders = append(s.fake.holders, lock.User{Name: name, Host: fmt.Sprint("192.0.2.", host)})
+// askForReserve is arrive for a client that says it holds a lock.
+func (s *site) askForReserve(secret string, host int, requests ...byte) *client {
+	s.t.Helper()
+	return s.arrive(secret, host, append(proto.AppendKeepAlive(nil), requests...)...)
 }
 
-// inReserve returns a connection that has sent an acquire, and has had a probe answered in place of it.
-func (s *site) inReserve(secret string, host int, key string) *client {
+// inReserve returns a connection that has asked for the reserve, and has had a probe answered.
+func (s *site) inReserve(secret string, host int) *client {
 	s.t.Helper()
-	c := s.arrive(secret, host, proto.AppendRelease(acquire(1, key), 1, []byte("probe"))...)
-	if got, err := c.Next(); got.Op != 'R' || slices.Contains(s.fake.keys(), key) {
-		s.t.Fatalf("got %v, %v, and the sequencer has seen %q", got, err, s.fake.keys())
+	c := s.askForReserve(secret, host, proto.AppendRelease(nil, 1, []byte("probe"))...)
+	if got, err := c.Next(); got.Op != 'R' {
+		s.t.Fatalf("got %v, %v", got, err)
 	}
 	return c
 }
@@ -378,9 +376,8 @@ func (s *site) inReserve(secret string, host int, key string) *client {
 func renewInReserve(c *client) {
 	c.t.Helper()
 	c.write(proto.AppendKeep(nil, 7, 30, []byte("k")))
-	kept, _ := c.Next()
-	if granted, _ := c.Next(); kept.Op != 'K' || granted.Op != 'A' {
-		c.t.Fatalf("got %v and %v", kept, granted)
+	if kept, err := c.Next(); kept.Op != 'K' {
+		c.t.Fatalf("got %v, %v", kept, err)
 	}
 }
 
@@ -390,8 +387,7 @@ func TestAConnectionThatRenewsInTheReserveTakesAnIdleSlot(t *testing.T) {
 		s.port = port
 		leaked := s.leak("a", 1, 4)
 		s.wantRefused("a", 1)
-		s.mayHold("a", 1)
-		renewInReserve(s.inReserve("a", 1, "next"))
+		renewInReserve(s.inReserve("a", 1))
 		wantClosed(leaked[0])
 		s.want("a 1: 4")
 		s.wantMetrics(map[string]string{"ticketd_connections": "4", "ticketd_connections_total": "5", tooManyConnections: "1"})
@@ -404,41 +400,27 @@ func TestAConnectionStaysInTheReserveOnlyWhileItsLeaseRuns(t *testing.T) {
 		s.arrive("a", 1, acquire(1, "wait")...)
 	}
 	require.Eventually(t, "all wait", func() bool { return len(s.fake.keys()) == 4 })
-	s.mayHold("b", 2)
-	holder, other := s.inReserve("b", 2, "next"), s.inReserve("b", 2, "never")
+	holder, other := s.inReserve("b", 2), s.inReserve("b", 2)
 	renewInReserve(holder)
 	s.pass(t, s.clock, trialTime)
-	if got := other.rest(); got != "" || slices.Contains(s.fake.keys(), "never") {
-		t.Errorf("the connection that did not renew receives %q, and the sequencer has seen %q", got, s.fake.keys())
+	if got := other.rest(); got != "" {
+		t.Errorf("the connection that did not renew receives %q", got)
 	}
-	s.wantMetrics(map[string]string{"ticketd_connections": "4", tooManyConnections: "1", `ticketd_connections_refused_total{name="b"}`: "1"})
+	s.wantMetrics(map[string]string{"ticketd_connections": "4", `ticketd_connections_refused_total{name="b"}`: "1"})
 	holder.acquire(2, "still-open")
 	s.pass(t, s.clock, fakeLeaseSeconds*time.Second)
 	wantClosed(holder)
 }
 
-func TestOneHostCannotFillTheReserve(t *testing.T) {
+func TestTheReserveIsBounded(t *testing.T) {
 	s := startSite(t, 4)
 	s.holders("a", 1, 4)
-	s.mayHold("a", 1)
-	s.mayHold("a", 2)
-	oldest := s.inReserve("a", 1, "never")
-	s.pass(t, s.clock, time.Millisecond)
-	for range reserveMax - 1 {
-		s.inReserve("a", 1, "never")
+	for range reserveMax {
+		s.inReserve("a", 1)
 	}
-	s.wantRefused("a", 1)
-	renewInReserve(s.inReserve("a", 2, "next"))
-	wantClosed(oldest)
-}
-
-func TestAFloodOfAcquiresInTheReserveIsCutOffWithoutAFrame(t *testing.T) {
-	s := startSite(t, 4)
-	s.holders("a", 1, 4)
-	s.mayHold("a", 1)
-	c, frame := s.inReserve("a", 1, "never"), acquire(2, "never")
-	_, _ = c.Write(bytes.Repeat(frame, 2*queuedBytesMax/len(frame))) // it may be cut off
-	s.wantMetrics(map[string]string{tooManyConnections: "1", "ticketd_bad_frames_total": "0"})
+	if s.served(s.askForReserve("a", 1, acquire(1, "k")...)) {
+		t.Error("one more was served")
+	}
 }
 
 func TestAClientThatEndsTLSWhileItWaitsForASlotLeavesItFree(t *testing.T) {
@@ -462,9 +444,7 @@ func TestAClientThatEndsTLSWhileItWaitsForASlotLeavesItFree(t *testing.T) {
 func TestAConnectionThatIsEndingLooksForNoSlot(t *testing.T) {
 	s := startSite(t, 4)
 	s.leak("a", 1, 4)
-	s.mayHold("a", 1)
-	c := s.arrive("a", 1, proto.AppendRelease(nil, 1, []byte("probe"))...)
-	c.next()
+	c := s.inReserve("a", 1)
 	s.driver.halt()
 	c.write(append(proto.AppendKeep(nil, 7, 30, []byte("k")), "malformed\n"...))
 	require.Eventually(t, "the bad frame is read", func() bool { return s.metric("ticketd_bad_frames_total") == "1" })
@@ -474,48 +454,58 @@ func TestAConnectionThatIsEndingLooksForNoSlot(t *testing.T) {
 	s.round(t)
 	s.visit(t, func(*frontend) {})
 	c.Close()
-	s.wantMetrics(map[string]string{tooManyConnections: "1", "ticketd_connections": "4"})
+	s.wantMetrics(map[string]string{"ticketd_connections": "4"})
 	s.want("a 1: 4")
 }
 
-func TestAClientThatDeclinesTheReserveIsRefusedAtOnce(t *testing.T) {
-	for _, port := range []listenerKind{plainListener, tlsListener} {
+// Released clients never ask. In the reserve, their calls would fail with other errors than at a refusal.
+func TestAClientThatDoesNotAskForTheReserveIsRefusedAtOnce(t *testing.T) {
+	for port := range listenerKinds {
 		s := startSite(t, 4)
 		s.port = port
-		s.leak("a", 1, 4)
-		s.mayHold("a", 1)
-		if got, err := s.arrive("a", 1, proto.AppendKeepAlive(nil)...).In.ReadByte(); err == nil {
-			t.Errorf("it got the byte %q", got)
-		}
-		if !s.served(s.arrive("b", 2, append(proto.AppendKeepAlive(nil), acquire(1, "k")...)...)) {
-			t.Error("it did not get the slot that it may take")
-		}
+		s.holders("a", 1, 4)
+		s.wantRefused("a", 1)
 	}
 }
 
-func TestWire3HasNoRenewalsAndSoNoReserve(t *testing.T) {
-	s := startSite(t, 4)
-	s.port = wire3Listener
-	s.holders("a", 1, 4)
-	s.mayHold("a", 1)
-	s.wantRefused("a", 1)
+// Release 1.3.0 evicted a holder for such a client, so a released client must still get in.
+func TestAClientThatHoldersCrowdOutIsServedInHalfOfTheReserve(t *testing.T) {
+	for port := range listenerKinds {
+		s := startSite(t, 4)
+		s.port = port
+		s.holders("a", 1, 4)
+		s.holders("b", 2, reserveMax/2)
+		s.wantRefused("c", 3)
+		s.want("a 1: 4")
+		s.port = plainListener
+		renewInReserve(s.inReserve("c", 3))
+	}
 }
 
-func TestWithoutNamesOnlyAHostWithALockIsChallengedForTheReserve(t *testing.T) {
-	ts := start(t, func(cfg *Config) { cfg.MaxConns = 4 })
+func TestARejectedClientGetsAChallengeOnlyIfItAsksForTheReserve(t *testing.T) {
+	clock := newTestClock()
+	ts := start(t, func(cfg *Config) {
+		withClock(clock)(cfg)
+		cfg.MaxConns = 4
+	})
 	for range 4 {
 		ts.connect(t).acquire(1, "k")
 	}
-	require.Eventually(t, "a rejection", func() bool { // a late round would lead to a challenge
-		line, _ := ts.dial(t).In.ReadString('\n')
-		return line == "too_many_connections\n"
-	})
-	ts.fake.mu.Lock()
-	ts.fake.holders = []lock.User{{Host: "127.0.0.1"}}
-	ts.fake.mu.Unlock()
-	c := ts.dial(t)
-	c.write(append(answer("", c.nonce()), acquire(1, "next")...))
-	renewInReserve(c)
+	holder, silent, other := ts.dial(t), ts.dial(t), ts.dial(t)
+	for _, c := range []*client{holder, silent, other} {
+		if line, _ := c.In.ReadString('\n'); line != "too_many_connections\n" {
+			t.Fatalf("the greeting is %q", line)
+		}
+	}
+	holder.write(proto.AppendKeepAlive(nil))
+	holder.write(proto.AppendKeepAlive(answer("", holder.nonce())))
+	renewInReserve(holder)
+	other.write(acquire(1, "never"))
+	got := other.rest()
+	ts.pass(t, clock, trialTime)
+	if got += silent.rest(); got != "" {
+		t.Errorf("the rejection is followed by %q", got)
+	}
 }
 
 // Without a rights file, the connections of a replaced secret go on renewing their locks.

@@ -34,18 +34,17 @@ func (a *admissionLog) sometimes(message, name string, f func()) {
 
 func shownName(name string) string { return cmp.Or(name, "(none)") }
 
-func (a *admissionLog) evicted(e *admission.Eviction, v admission.Victim, newcomer *conn) {
-	switch victim := connOf(v.Conn); {
-	case e.InReserve:
-		a.refusedName(victim)
-	case !e.Unwanted: // otherwise it has been reported for its quota or its secret
-		a.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_evicted_total{name=%q}", e.Name)).Inc()
-		a.sometimes(logEvicted, e.Name, func() {
-			a.log.Warn(logEvicted, "name", shownName(e.Name), "client", victim.link.remote(), "revoked", e.Revoked,
-				"name_connections", v.NameConns, "host_connections", v.HostConns,
-				"for_name", shownName(newcomer.account.Name), "for_host", hostOf(newcomer.client.Address))
-		})
+func (a *admissionLog) evicted(v admission.Victim, newcomer *conn) {
+	if v.Unwanted {
+		return // it has been reported for its quota or its secret
 	}
+	name := v.Account.Name
+	a.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_evicted_total{name=%q}", name)).Inc()
+	a.sometimes(logEvicted, name, func() {
+		a.log.Warn(logEvicted, "name", shownName(name), "client", connOf(v.Conn).link.remote(), "revoked", v.Account.Revoked,
+			"name_connections", v.NameConns, "host_connections", v.HostConns,
+			"for_name", shownName(newcomer.account.Name), "for_host", hostOf(newcomer.client.Address))
+	})
 }
 
 // refusedName reports a client that has authenticated.

@@ -26,7 +26,6 @@ type Sequencer interface {
 	Persisted(seq uint64)
 	Drain()
 	HasBoundLock(lock.Conn) bool
-	MayHoldLock(lock.User) bool
 	EndRound(now consensus.MonotonicTime, out *node.Output)
 	transport.Sequencer
 }

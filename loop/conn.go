@@ -18,10 +18,10 @@ import (
 // that loop touches it. The loop's frontend handles the socket, and the loop's edge translates
 // between the client's frames and the sequencer, which decides requests.
 //
-//	phaseChallenged ─┬─▶ phaseQueued ─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
-//	                 └─▶ phaseAuthFailed ────────────────────────────┘   (any phase may be skipped)
+//	phaseRejected ─▶ phaseChallenged ─┬─▶ phaseQueued ─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
+//	                                  └─▶ phaseAuthFailed ────────────────────────────┘   (any phase may be skipped)
 //
-// A trusted proxy may send a PROXY header first, which is read in phaseChallenged, or on a TLS
+// A trusted proxy may send a PROXY header first, which is read in the first two phases, or on a TLS
 // port before the TLS handshake. The challenge does not wait for it, since it may never come.
 //
 // The frontend sends a challenge, which the client must answer with proof of its secret. A
@@ -49,8 +49,10 @@ import (
 type phase uint8
 
 const (
+	// phaseRejected: the client has been told that the server is full, and may ask for the reserve. At the deadline it is closed.
+	phaseRejected phase = iota
 	// phaseChallenged: the client has yet to authenticate. At the deadline it is sent away.
-	phaseChallenged phase = iota
+	phaseChallenged
 	// phaseQueued: a pending connection has authenticated, and waits for a slot. At the deadline it is refused.
 	phaseQueued
 	// phaseOpen: requests are read. At the deadline a keep-alive may be due.
@@ -80,9 +82,9 @@ type conn struct {
 	requested bool // its first request has been read
 	// mayNameClient is set while a trusted proxy may still begin the stream with a PROXY header.
 	mayNameClient bool
-	// mayUseReserve is set if its protocol has renewals, and its client has not declined the reserve.
-	mayUseReserve bool
-	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
+	// asksForReserve is set if the client has said that it holds a lock.
+	asksForReserve bool
+	lastSent       consensus.MonotonicTime // the next keep-alive is counted from here
 
 	// Other goroutines use these three to choose a victim. id is set before entry.IdleAt first changes, and stays 0
 	// if the connection is never opened.
@@ -90,12 +92,11 @@ type conn struct {
 	frontend *frontend
 	id       lock.Conn
 
-	hasSlot   bool          // it is counted in gate.conns
-	pending   *pendingConn  // nil unless it is pending
-	reserve   *reserveCodec // nil unless it is in the reserve, and its acquires are kept back
-	searching bool          // it is between findSlot and endSearch
-	overQuota bool          // it is beyond its name's quota
-	busy      bool          // it has sent a request, and has not been sent all its answers since
+	hasSlot   bool         // it is counted in gate.conns
+	pending   *pendingConn // nil unless it is pending
+	searching bool         // it is between findSlot and endSearch
+	overQuota bool         // it is beyond its name's quota
+	busy      bool         // it has sent a request, and has not been sent all its answers since
 
 	// queuedBytes is the length of edge.Output when a full socket last kept it from being
 	// written, and 0 after a write. It leaves out the newest answers, so that one large burst
@@ -122,15 +123,14 @@ func newConn(p *protocol, secure *socket.TLS) *conn {
 // connection may be closed when it returns.
 func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	f.fetchBetweenTurns() // so that requests are admitted by the latest news of who leads
-	if c.phase == phaseChallenged {
+	if c.phase <= phaseChallenged {
 		used = f.handleFirstBytes(c, b)
 	}
-	if c.phase == phaseQueued && len(b)-used > queuedBytesMax ||
-		c.phase == phaseOpen && c.reserve != nil && len(c.reserve.keptBack) > queuedBytesMax {
+	if c.phase == phaseQueued && len(b)-used > queuedBytesMax {
 		f.refuse(c)
 	}
 	switch c.phase {
-	case phaseChallenged, phaseQueued:
+	case phaseRejected, phaseChallenged, phaseQueued:
 	case phaseOpen:
 		if c.overQuota {
 			f.checkQuota(c)
@@ -214,7 +214,7 @@ func (f *frontend) expire() {
 			f.finish(c, c.protocol.authFailed)
 		case phaseMalformed:
 			f.finish(c, c.protocol.malformed)
-		case phaseClosing, phaseClosed:
+		case phaseRejected, phaseClosing, phaseClosed:
 			c.link.close()
 		}
 	}

@@ -27,10 +27,9 @@ type fakeSequencer struct {
 	seq                      uint64
 
 	// Tests set these.
-	lost    error
-	stuck   bool // never Idle
-	holders []lock.User
-	wake    consensus.MonotonicTime
+	lost  error
+	stuck bool // never Idle
+	wake  consensus.MonotonicTime
 
 	// Tests look at these.
 	token      uint64
@@ -128,10 +127,6 @@ func (f *fakeSequencer) answer(c lock.Command, v lock.Result) {
 
 func (f *fakeSequencer) HasBoundLock(c lock.Conn) bool {
 	return look(f, func() bool { return slices.Contains(f.bound, c) })
-}
-
-func (f *fakeSequencer) MayHoldLock(u lock.User) bool {
-	return look(f, func() bool { return slices.Contains(f.holders, u) })
 }
 
 func (f *fakeSequencer) Drain() {

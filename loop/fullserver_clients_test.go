@@ -58,7 +58,7 @@ func (h *simHolder) breakConnection() {
 
 func (h *simHolder) act() {
 	if (h.redials || h.token == 0) && h.redial(h.main, h.waitsForAdmission) {
-		h.cameToFullServer = h.token != 0 && h.isFull()
+		h.main.wantsReserve, h.cameToFullServer = h.token != 0, h.token != 0 && h.isFull()
 	}
 	if h.token == 0 {
 		h.redial(h.lane, h.waitsForAdmission)
@@ -134,7 +134,7 @@ func (w *fullServer) addLeak(firstHost byte) {
 	kind, name, hosts := leakKind(w.rand.IntN(int(leakKinds))), w.drawName("a", "leak"), 1+w.rand.IntN(4)
 	count, redials, start := w.cfg.MaxConns+w.rand.IntN(10), w.rand.IntN(2) == 0, w.upTo(2*time.Second)
 	switch w.rand.IntN(16) {
-	case 0: // a storm that overruns the reserve
+	case 0: // a storm that could overrun the reserve
 		count, kind, redials = count+3*reserveMax, leakHeld, true
 	case 1, 2, 3:
 		firstHost = 1 // among the holders

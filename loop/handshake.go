@@ -7,6 +7,7 @@ import (
 	"ticketing/internal/proxied"
 	"ticketing/loop/internal/admission"
 	"ticketing/node/edge"
+	"ticketing/proto"
 )
 
 // Account is what a client's secret stands for.
@@ -32,8 +33,7 @@ func (a *Auth) secrets() [][]byte {
 	return a.Secrets()
 }
 
-// connOpened sends a new connection its challenge. The connection may be closed when it
-// returns.
+// connOpened greets a new connection. The connection may be closed when it returns.
 func (f *frontend) connOpened(c *conn) {
 	if c.pending == nil {
 		f.metrics.connsTotal.Inc()
@@ -42,6 +42,16 @@ func (f *frontend) connOpened(c *conn) {
 		return
 	}
 	c.frontend = f
+	if c.pending == nil || !c.pending.mustAsk {
+		f.challenge(c)
+		return
+	}
+	f.admissions.refused(unknownName, c.link.remote())
+	f.enter(c, phaseRejected, trialTime)
+	f.write(c, c.protocol.rejected(proto.TooManyConnections))
+}
+
+func (f *frontend) challenge(c *conn) {
 	f.fetchBetweenTurns() // the challenge depends on which rules are active
 	c.handshake = c.protocol.newHandshake(f.edge, c.pending != nil)
 	if c.protocol.gateway && !f.edge.Extended() {
@@ -60,7 +70,7 @@ func (c *conn) closePending() {
 	}
 }
 
-// handleFirstBytes reads a trusted proxy's header, if there is one, and then goes on to handleAuth.
+// handleFirstBytes reads a trusted proxy's header, if there is one, and then the client's answer to the greeting.
 func (f *frontend) handleFirstBytes(c *conn, b []byte) (used int) {
 	if c.mayNameClient {
 		client, n, err := proxied.ParseHeader(b)
@@ -77,7 +87,16 @@ func (f *frontend) handleFirstBytes(c *conn, b []byte) (used int) {
 		}
 		c.mayNameClient, used = false, n // a second header would be the client's own
 	}
-	return used + f.handleAuth(c, b[used:])
+	switch {
+	case c.phase == phaseChallenged:
+		return used + f.handleAuth(c, b[used:])
+	case bytes.Equal(b[used:], c.protocol.keepAlive): // from a rejected client
+		c.asksForReserve = true
+		f.challenge(c)
+	case used < len(b):
+		f.finish(c, nil)
+	}
+	return len(b)
 }
 
 // handleAuth reads the response to the challenge. Requests may follow it in b.
@@ -102,7 +121,7 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 			c.client.Rights = rights(secret, c.client.Address)
 		}
 		c.account = f.gate.registry.Identify(&c.entry, secret, hostOf(c.client.Address))
-		c.mayUseReserve = c.protocol.hasRenewals && !bytes.HasPrefix(b[used:], c.protocol.keepAlive)
+		c.asksForReserve = c.asksForReserve || c.protocol.hasRenewals && bytes.HasPrefix(b[used:], c.protocol.keepAlive)
 		f.admit(c)
 	}
 	return used

@@ -9,7 +9,6 @@ import (
 	"github.com/panjf2000/gnet/v2"
 
 	"ticketing/consensus"
-	"ticketing/proto"
 )
 
 // ioLoop is a gnet event loop with the frontend of its clients. The first one also reads
@@ -199,7 +198,5 @@ func (l *ioLoop) unassign(c *conn) {
 	}
 	if c.pending != nil {
 		l.gate.release(c.pending, l.metrics)
-	} else if c.reserve != nil {
-		l.metrics.rejected(proto.TooManyConnections)
 	}
 }

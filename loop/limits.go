@@ -130,16 +130,13 @@ const (
 	queuedBytesMax = 1 << 20
 
 	// reserveMax is how many connections a full server keeps open beyond Config.MaxConns for holders. A server
-	// with fewer than reserveMinSlots has no reserve, and rejects a client before its challenge as all releases do.
+	// with fewer than reserveMinSlots has no reserve.
 	reserveMax      = 64
 	reserveMinSlots = 4
 
-	// trialTime is how long a connection in the reserve, or beyond its name's quota, has to renew a lock. A leaked
-	// client does not dial again during that time.
+	// trialTime is how long a rejected client has to ask for the reserve. It is also how long a connection in the
+	// reserve, or beyond its name's quota, has to renew a lock.
 	trialTime = time.Second
-
-	// lookUpTimeout bounds how long an acceptor waits for the sequencer.
-	lookUpTimeout = 100 * time.Millisecond
 
 	// tlsEnrolmentsMax bounds the TLS clients that wait for a loop, with two descriptors each.
 	tlsEnrolmentsMax = 16

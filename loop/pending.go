@@ -26,6 +26,7 @@ type pendingConn struct {
 	host     string
 	since    consensus.MonotonicTime
 	rejected atomic.Bool // it only waits to be told that it cannot get in
+	mustAsk  bool        // it cannot evict anybody, so it gets a challenge only if it asks for the reserve
 	close    func()      // guarded by the mutex; must not block; nil while the connection is on its way to a loop
 }
 

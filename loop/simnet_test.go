@@ -17,9 +17,8 @@ import (
 // gnet, and lets a seed decide which loop or connection goes next.
 type simNet struct {
 	*Server
-	rand      *rand.Rand
-	queues    []*simQueue // those that have work
-	accepting bool        // an acceptor is running, which waits for the slice that it adds
+	rand   *rand.Rand
+	queues []*simQueue // those that have work
 }
 
 // simQueue is work that must keep its order: that of one event loop, or what one client has sent.
@@ -73,10 +72,6 @@ func (l *simLoop) Execute(ctx context.Context, task gnet.Runnable) error {
 		l.loop.turns.socketsPolled()
 		_ = task.Run(ctx)
 	})
-	if l.net.accepting && len(l.net.driver.calls.slices) > 0 {
-		l.net.accepting = false
-		l.net.settle()
-	}
 	return nil
 }
 
@@ -129,6 +124,7 @@ type simConn struct {
 	secret string
 	// waitsForAdmission is true for clients since release 1.3.0. The others send requests right after the digest.
 	waitsForAdmission bool
+	wantsReserve      bool // it asks a full server for its reserve, which no released client does
 	greeted, ready    bool
 	ended             bool
 }
@@ -136,9 +132,7 @@ type simConn struct {
 // dial must be called while the server has no work.
 func (n *simNet) dial(secret string, host byte, waitsForAdmission bool) *simConn {
 	s := &simSocket{address: &net.TCPAddr{IP: net.IPv4(192, 0, 2, host), Port: 40000}}
-	n.accepting = true
 	s.conn = n.screen(s, protocolWire2(false))
-	n.accepting = false
 	if s.conn != nil {
 		l := n.assign()
 		s.loop, s.conn.link.sock = l.turns.loop.(*simLoop), s
@@ -172,7 +166,18 @@ func (c *simConn) receive() (replies []proto.Reply, err error) {
 	c.socket.toClient = nil
 	if challenge := new(proto.Challenge); !c.greeted && !c.socket.closed {
 		n, _ := proto.ParseChallenge(in, challenge)
-		c.send(answer(c.secret, challenge.Nonce))
+		if challenge.Rejected != nil && c.wantsReserve {
+			c.send(proto.AppendKeepAlive(nil))
+			return nil, nil
+		} else if challenge.Rejected != nil {
+			c.close()
+			return nil, nil
+		}
+		response := answer(c.secret, challenge.Nonce)
+		if c.wantsReserve {
+			response = proto.AppendKeepAlive(response)
+		}
+		c.send(response)
 		c.greeted, c.ready, in = true, !c.waitsForAdmission || !challenge.Full(), in[n:]
 	}
 	for c.greeted && len(in) > 0 {

@@ -17,26 +17,23 @@ import (
 // If the list of pending connections is full of clients that may get in, it is closed without a handshake.
 func (s *Server) admitTLS(nc net.Conn, p *protocol) {
 	why := s.takeSlot()
-	if why == "" {
-		s.running.Go(func() { s.enrolTLS(nc, p, nil) })
+	closeSocket := func() { _ = nc.Close() }
+	if pending := s.addPending(nc, p, why, closeSocket); why == "" || pending != nil {
+		s.running.Go(func() { s.enrolTLS(nc, p, pending) })
 		return
 	}
-	hasChance := s.hasChance(nc, p, why)
-	switch pending := s.gate.pending.add(hostOf(nc.RemoteAddr().String()), !hasChance, func() { _ = nc.Close() }); {
-	case pending == nil:
-		s.turnedAway(nc, why)
-		_ = nc.Close()
-	case hasChance:
-		s.running.Go(func() { s.enrolTLS(nc, p, pending) })
-	default:
-		s.turnedAway(nc, why)
-		s.running.Go(func() {
-			defer s.gate.pending.remove(pending)
-			if secure := s.handshakeTLS(nc); secure != nil {
-				reject(secure, p, why)
-			}
-		})
+	s.turnedAway(nc, why)
+	pending := s.gate.pending.add(hostOf(nc.RemoteAddr().String()), true, closeSocket)
+	if pending == nil {
+		closeSocket()
+		return
 	}
+	s.running.Go(func() {
+		defer s.gate.pending.remove(pending)
+		if secure := s.handshakeTLS(nc); secure != nil {
+			reject(secure, p, why)
+		}
+	})
 }
 
 // enrolTLS takes a client to an event loop. It has a slot, unless it is pending.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/lock"
 	"ticketing/node/edge"
 )
 
@@ -262,22 +261,5 @@ func TestADrainingLeaderWithoutASuccessorGivesUpAndIsIdle(t *testing.T) {
 	tr.pass(func() bool { return old.out.Idle })
 	if took := old.now - began; took > 3*testElection {
 		t.Errorf("idle only after %d ms", took/1_000_000)
-	}
-}
-
-// A full follower that let a client into its reserve would keep back its acquire, and with it the redirect.
-func TestOnlyTheLeaderSaysThatAHostMayHoldALock(t *testing.T) {
-	tr := newTrio(t)
-	leader := tr.leader(nil)
-	follower, holder, other := tr.follower(leader), lock.User{Host: "192.0.2.1"}, lock.User{Host: "192.0.2.2"}
-	tr.pass(leader.edge.Extended) // under older rules the table knows no hosts
-	leader.acquire(leader.open(edge.V2{}), "k", 0, 600, 1)
-	tr.pass(func() bool { return follower.node.Table().Keys() == 1 })
-	if !leader.node.MayHoldLock(holder) || leader.node.MayHoldLock(other) || follower.node.MayHoldLock(holder) {
-		t.Error("want true only from the leader, and only for the holder's host")
-	}
-	tr.handOver(leader, follower)
-	if !follower.node.MayHoldLock(holder) || leader.node.MayHoldLock(holder) {
-		t.Error("after a handover, want true only from the new leader")
 	}
 }

@@ -38,9 +38,5 @@ func (n *Node) Table() TableReader { return n.table }
 // table has the leader's connections, whose numbers may be the same.
 func (n *Node) HasBoundLock(conn lock.Conn) bool { return n.isLeader() && n.table.HasBoundGrant(conn) }
 
-// MayHoldLock reports whether some client with the name and host of u may hold a lock that it can renew
-// here. That is never so on a follower.
-func (n *Node) MayHoldLock(u lock.User) bool { return n.isLeader() && n.table.MayHold(u) }
-
 // Consensus returns the state of the log. It is a part of Status, and costs far less.
 func (n *Node) Consensus() consensus.State { return n.core.State() }

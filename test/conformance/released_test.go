@@ -50,3 +50,17 @@ func TestTheEverydayCallsWorkWithAServerOfRelease120(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The reserve of a full server would give the calls of released clients other errors than a refusal does.
+func TestReleasedClientsAreRefusedByAFullServerAsBefore(t *testing.T) {
+	need.Nightly(t)
+	program, ticketd := cluster.Build(t, "ticketing/test/conformance"), cluster.Build(t, "ticketing/cmd/ticketd")
+	for _, source := range []string{cluster.Release120.Source(t), cluster.Release130.Source(t)} {
+		driver := exec.Command(program, "-ticketd", ticketd, "-clients", "go,python,typescript,java", "-run", refusedBesideHolders)
+		driver.Dir = source
+		report, err := driver.CombinedOutput()
+		if t.Logf("%s", report); err != nil {
+			t.Error(err)
+		}
+	}
+}

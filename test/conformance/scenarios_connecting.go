@@ -133,31 +133,75 @@ var findsTheCluster = []scenario{
 	}},
 	{name: "a slow leader is announced by its own name", needs: needs(lockProtocol), only: standalone, play: announceSlowLeader},
 	{name: "a full server asks who it is", needs: needs(lockProtocol), only: standalone, play: meetFullServer},
+	{name: refusedBesideHolders, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		s.ownServer("--max-conns=4")
+		for i := range 4 {
+			c := s.connectFrom(1)
+			_, err := c.Write(proto.AppendAcquire(nil, 0, math.MaxUint16, 1, fmt.Append(nil, "held", i)))
+			s.must(err)
+			_, err = c.ReadReply()
+			s.must(err)
+		}
+		s.expectFullServer(s.start())
+	}},
+	{name: "a holder gets back into a server that its own host has filled", needs: needs(lockProtocol), only: standalone,
+		play: func(s *scene) { returnToFullServer(s, 1, 1, 1, 1) }},
+	{name: "a holder gets back into a server that other hosts have filled", needs: needs(lockProtocol), only: standalone,
+		play: func(s *scene) { returnToFullServer(s, 2, 2, 3, 3) }},
+}
+
+const refusedBesideHolders = "a full server refuses a call although its host holds locks"
+
+// connectFrom connects to the server from 127.0.0.host, past the proxy. It tries again while the server is full.
+func (s *scene) connectFrom(host byte) (c *rawclient.Conn) {
+	s.await("a free slot", func() bool {
+		nc, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}).Dial("tcp", s.servers.addrs[0])
+		s.must(err)
+		s.atEnd(func() { _ = nc.Close() })
+		c, err = rawclient.Open(nc, rivalSecret)
+		return err == nil
+	})
+	return c
+}
+
+// connectWaiters opens a connection from each of the hosts. They cannot be evicted until the result is released.
+func (s *scene) connectWaiters(hosts ...byte) *rival {
+	blocker := s.take("blocker")
+	for i, host := range hosts {
+		_, err := s.connectFrom(host).Write(proto.AppendAcquire(nil, math.MaxUint16, 1, uint64(i+1), []byte("blocker")))
+		s.must(err)
+		s.awaitWaiters("blocker", i+1)
+	}
+	return blocker
+}
+
+// returnToFullServer lets waiters from the hosts take all slots while a holder has no connection.
+func returnToFullServer(s *scene, hosts ...byte) {
+	s.ownServer(fmt.Sprint("--max-conns=", len(hosts)))
+	c := s.start().hold(ask{lease: 2 * s.lease})
+	s.resetEverything()
+	s.connectWaiters(hosts...)
+	s.setRule(nil)
+	c.outliveLease()
+	c.succeed()
 }
 
 // meetFullServer fills a server from another host, first with waiters, which keep their connections, and then with idle clients.
 func meetFullServer(s *scene) {
-	const places = 3
-	s.ownServer(fmt.Sprint("--max-conns=", places))
-	blocker := s.take("blocker")
-	for owner := range uint64(places) {
-		nc, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", s.servers.addrs[0])
-		s.must(err)
-		s.atEnd(func() { _ = nc.Close() })
-		_, err = rawclient.Open(nc, rivalSecret)
-		s.must(err)
-		_, err = nc.Write(proto.AppendAcquire(nil, math.MaxUint16, 1, owner+1, []byte("blocker")))
-		s.must(err)
-	}
-	s.awaitWaiters("blocker", places)
+	s.ownServer("--max-conns=3")
+	blocker := s.connectWaiters(2, 2, 2)
 	a := s.start()
+	s.expectFullServer(a)
+	blocker.release()
+	s.awaitWaiters("blocker", 0)
+	a.hold(ask{lease: longLease}).succeed()
+}
+
+func (s *scene) expectFullServer(a *adapter) {
 	end := a.call(ask{wait: time.Second}).expectRefusal()
 	s.expectAmong(end, "unavailable")
 	s.require(strings.Contains(strings.ReplaceAll(end.Message, "_", " "), "too many connections"), "the error does not say why: %s", end.Message)
 	s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client sent a request before the server had let it in")
-	blocker.release()
-	s.awaitWaiters("blocker", 0)
-	a.hold(ask{lease: longLease}).succeed()
 }
 
 // makeLeaderVanish stops the leader, which is this node, and closes none of its connections.

@@ -79,7 +79,7 @@ class Lanes(ServerCase):
     def test_a_full_server_gets_no_lane(self):
         with Server("--max-conns=4") as server:
             client = Client(server.addr)
-            with lock("held", lease=600, client=client):  # so the server would let a lane into its reserve
+            with lock("held", lease=600, client=client):  # so the client could ask for the reserve
                 self.work_until_a_lane_fails(client)
             self.assertNotRegex(server.log(), r"refused a connection.* name=.none")  # none has authenticated
 

@@ -29,6 +29,8 @@ export interface Sender extends RequestFrame {
 export interface Owner {
   readonly alarms: Alarms;
   readonly credentials: Credentials;
+  /** Whether to ask a full server for the reserve that it keeps for holders. */
+  wantsReserve(): boolean;
   opened(connection: Connection): void;
   /** Called for each answer, before its request hears of it. */
   decided(connection: Connection, sentAt: number): void;
@@ -118,6 +120,8 @@ export class Connection extends Alarm implements Receiver {
   private keepAliveAt = 0;
   /** A full server has the digest, and will send a keep-alive or close. */
   private awaitsAdmission = false;
+  /** The server has rejected the connection as full, and may still send a challenge for its reserve. */
+  private awaitsReserve = false;
 
   constructor(
     private readonly owner: Owner,
@@ -329,8 +333,14 @@ export class Connection extends Alarm implements Receiver {
       }
       return 0;
     }
+    if (text === "too_many_connections\n" && !this.awaitsReserve && this.owner.wantsReserve()) {
+      this.awaitsReserve = true;
+      this.transport.writeLine("\n");
+      return text.length;
+    }
     const { answer, level, salt, full, maxLease } = answerChallenge(text.slice(0, length), this.secret);
-    this.transport.writeLine(answer);
+    this.transport.writeLine(full && this.owner.wantsReserve() ? `${answer}\n` : answer);
+    this.awaitsReserve = false;
     this.level = level;
     this.salt = salt;
     this.maxLease = maxLease;
@@ -445,7 +455,8 @@ export class Connection extends Alarm implements Receiver {
     this.phase = "ended";
     this.owner.alarms.cancel(this);
     this.transport.close(this.unanswered > 0);
-    this.owner.ended(this, cause && this.awaitsAdmission ? new Error("the server rejected the connection: too_many_connections") : cause);
+    const wasFull = this.awaitsAdmission || this.awaitsReserve;
+    this.owner.ended(this, cause && wasFull ? new Error("the server rejected the connection: too_many_connections") : cause);
     // One redirect stands for all unanswered requests. A server that cannot rule out their effect says "no leader" instead.
     const hadNoEffect = cause instanceof AuthenticationError || cause instanceof Redirect;
     const final = cause instanceof AuthenticationError || cause instanceof ProtocolError ? cause : undefined;

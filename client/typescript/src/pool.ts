@@ -113,6 +113,12 @@ export class Pool implements Dispatcher, Owner {
     return this.cluster.unavailable();
   }
 
+  wantsReserve(): boolean {
+    const isForHeldLock = ({ operation }: Request): boolean => operation === "renew" || operation.startsWith("release");
+    const holds = [...this.activities].some((each) => each.isGranted);
+    return !this.search.current && (holds || [...this.search.waiting].some(isForHeldLock));
+  }
+
   opened(connection: Connection): void {
     for (const other of this.cluster.dialsTo(connection.endpoint)) {
       other.end();

@@ -12,8 +12,8 @@ import (
 //  1. A newcomer evicts the longest idle connection of whoever has the most, first by the name of the secret and
 //     then by host, but only if its own name or host has fewer than half as many. Connections with a wrong or
 //     revoked secret, or beyond their quota, go first and to any newcomer.
-//  2. Otherwise a newcomer that may hold a lock enters a small reserve. If that is full, it may evict an idle
-//     connection from it by rule 1. Once it has renewed a lease there, it may evict anybody's idle connection.
+//  2. Otherwise a newcomer that says it holds a lock enters a small reserve. Once it has a lease there, it may evict
+//     anybody's idle connection.
 //
 // A connection is idle if its IdleAt has come, and closing it would release no lock.
 
@@ -25,36 +25,58 @@ const (
 // Newcomer is an identified connection that needs a slot.
 type Newcomer struct {
 	*Conn
-	MayHold    bool // some client with its name and host holds a lock
-	HasRenewed bool // it has renewed a lease in the reserve, and the lease is running
+	AsksForReserve bool
+	HasLease       bool // it is in the reserve, and a lease that was granted or renewed on it is running
 }
 
 // Victim is a connection that was idle when it was chosen. It must be passed to Evict.
 type Victim struct {
 	*Conn
-	NameConns, HostConns int // how many its name and its host had
+	Account              Account
+	Unwanted             bool // it is beyond its quota or has a wrong secret, so it would be closed anyway
+	NameConns, HostConns int  // how many its name and its host had
 	idleAt               uint64
 }
 
-// FairShare is how many connections a name or host may keep, if the newcomer's name or host has own connections.
+// FairShare is how many connections another name or host may keep. own is how many the newcomer's name or host has.
 // The margin keeps an evicted client that dials again from evicting the next.
 func FairShare(own int) int { return max(2*own, 1) }
 
-func (r *Registry) reserveIsFull() bool { return r.counts[owner{reserved, all, all}] >= r.Reserve }
+// compare counts the connections in the class of v that the names of v and n have. If the name is the same, it counts
+// those of their hosts.
+func (r *Registry) compare(v *Conn, n Newcomer) (theirs, own int) {
+	if v.name == n.account.Name {
+		return r.counts[v.owner], r.counts[owner{v.class, v.name, n.host}]
+	}
+	return r.counts[owner{v.class, v.name, all}], r.counts[owner{v.class, n.account.Name, all}]
+}
+
+// mayEnterReserve applies rule 2, with one exception for released clients, which cannot ask. If holders of one name or
+// host have over half of the slots, and ten times as many as n, release 1.3.0 evicted one of them for n. Such a
+// newcomer gets in without asking, as long as half of the reserve stays free.
+func (r *Registry) mayEnterReserve(n Newcomer) bool {
+	used := r.counts[owner{reserved, all, all}]
+	if n.AsksForReserve {
+		return used < r.Reserve
+	} else if r.atQuota(n.account) || used >= r.Reserve/2 {
+		return false
+	}
+	for v := range r.sample {
+		theirs, own := r.compare(v, n)
+		if v.class == admitted && v.IdleAt.Load() != InUse && theirs > max(r.counts[owner{admitted, all, all}]/2, 10*own) {
+			return true
+		}
+	}
+	return false
+}
 
 // mayEvict reports whether n may take the place of v, should v be idle.
 func (r *Registry) mayEvict(n Newcomer, v *Conn) bool {
-	theirs, own := owner{v.class, v.name, all}, owner{v.class, n.account.Name, all}
-	if v.name == own.name {
-		theirs.host, own.host = v.host, n.host
+	if v.class != admitted {
+		return v.class == unwanted || v.class == revoked
 	}
-	switch v.class {
-	case admitted:
-		return n.HasRenewed || !r.atQuota(n.account) && r.counts[theirs] > FairShare(r.counts[own])
-	case reserved:
-		return n.MayHold && n.class == unlisted && r.reserveIsFull() && r.counts[theirs] > FairShare(r.counts[own])
-	}
-	return v.class != unlisted
+	theirs, own := r.compare(v, n)
+	return n.HasLease || !r.atQuota(n.account) && theirs > FairShare(own)
 }
 
 // sample yields all connections, or on a large server every nth. Raising r.searches selects the next sample.
@@ -71,7 +93,7 @@ func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool
 		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.chosen || !eligible(c) {
 			continue
 		}
-		v := Victim{c, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
+		v := Victim{c, *c.account, c.class == unwanted, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
 		if best.Conn == nil || cmp.Or(cmp.Compare(v.class, best.class), best.NameConns-v.NameConns,
 			best.HostConns-v.HostConns, cmp.Compare(v.idleAt, best.idleAt)) < 0 {
 			best = v
@@ -84,14 +106,11 @@ func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool
 	return best
 }
 
-// HasChance reports whether a newcomer with that name and host could get in if all connections were idle.
-func (r *Registry) HasChance(u lock.User, mayHold bool) bool {
+// HasChance reports whether a newcomer with that name and host could evict a connection if all were idle.
+func (r *Registry) HasChance(u lock.User) bool {
 	r.lock()
 	defer r.mu.Unlock()
-	n := Newcomer{Conn: &Conn{owner: owner{host: u.Host}, account: &Account{Name: u.Name}}, MayHold: mayHold}
-	if mayHold && !r.reserveIsFull() {
-		return true
-	}
+	n := Newcomer{Conn: &Conn{owner: owner{host: u.Host}, account: &Account{Name: u.Name}}}
 	for v := range r.sample {
 		if r.mayEvict(n, v) {
 			return true // the sample stays, so that Place looks at it next
@@ -110,7 +129,7 @@ func (r *Registry) Place(n Newcomer, now consensus.MonotonicTime, hasBoundLock f
 		return v, false
 	}
 	v = r.choose(now, func(c *Conn) bool { return r.mayEvict(n, c) && !hasBoundLock(c) })
-	if v.Conn == nil && n.MayHold && !r.reserveIsFull() {
+	if v.Conn == nil && r.mayEnterReserve(n) {
 		r.move(n.Conn, reserved)
 	}
 	return v, n.class == reserved
@@ -126,29 +145,19 @@ func (r *Registry) Excess(c *Conn, now consensus.MonotonicTime) Victim {
 	return r.choose(now, func(v *Conn) bool { return v.class == unwanted && v.name == c.name })
 }
 
-// Eviction describes an evicted connection.
-type Eviction struct {
-	Account
-	Unwanted  bool // it was beyond its quota or had a wrong secret, so it would have been closed anyway
-	InReserve bool // it had no slot, so the newcomer gets its place in the reserve
-}
-
-// Evict gives the place of v to n, and the caller must then close v. For a victim of Excess, n is the zero Newcomer.
-// Evict returns nil if v has been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
-func (r *Registry) Evict(v Victim, n Newcomer) *Eviction {
+// Evict gives the slot of v to n, and the caller must then close v. For a victim of Excess, n is the zero Newcomer.
+// Evict reports false if v has been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
+func (r *Registry) Evict(v Victim, n Newcomer) bool {
 	r.lock()
 	defer r.mu.Unlock()
 	v.chosen = false
 	allowed := n.Conn == nil && v.class == unwanted || n.Conn != nil && !n.closed && r.mayEvict(n, v.Conn)
 	if !allowed || v.IdleAt.Load() != v.idleAt {
-		return nil
+		return false
 	}
-	e := &Eviction{*v.account, v.class == unwanted, v.class == reserved}
 	r.move(v.Conn, unlisted)
-	if e.InReserve {
-		r.move(n.Conn, reserved)
-	} else if n.Conn != nil {
-		r.add(n.Conn, n.HasRenewed)
+	if n.Conn != nil {
+		r.add(n.Conn, n.HasLease)
 	}
-	return e
+	return true
 }

@@ -53,7 +53,7 @@ func TestRepeatedAttemptsFindTheOnlyIdleConnection(t *testing.T) {
 		}
 		var v Victim
 		for range 4 {
-			if v.Conn == nil && r.HasChance(lock.User{Host: "new"}, false) {
+			if v.Conn == nil && r.HasChance(lock.User{Host: "new"}) {
 				v, _ = r.Place(Newcomer{Conn: identified(r, "new")}, 1, func(c *Conn) bool { return c != conns[idle] })
 			}
 		}
@@ -77,7 +77,7 @@ func TestAVictimStaysIfSomethingHasChangedSinceItWasChosen(t *testing.T) {
 		r.Add(other, false)
 		v, _ := r.Place(Newcomer{Conn: newcomer}, 1, func(c *Conn) bool { return c != victim })
 		apply(r, victim, other, newcomer)
-		if evicted := r.Evict(v, Newcomer{Conn: newcomer}) != nil; evicted != (change == "nothing") {
+		if evicted := r.Evict(v, Newcomer{Conn: newcomer}); evicted != (change == "nothing") {
 			t.Errorf("%s: evicted: %v", change, evicted)
 		}
 	}

@@ -36,7 +36,7 @@ type Conn struct {
 	closed  bool
 }
 
-// owner is what connections are counted by. A total over all hosts, or all names, has the constant all in that field.
+// owner is a key of Registry.counts. For a total over all hosts or all names, that field has the constant all.
 type owner struct {
 	class      class
 	name, host string
@@ -69,7 +69,7 @@ type Registry struct {
 	searches  int                 // selects the sample that the next search looks at
 	accounts  map[string]*Account // by secret, as of loads
 	loads     uint64
-	overQuota map[string]uint64
+	overQuota map[string]uint64 // see Counts
 }
 
 // lock takes the mutex, and catches up with any reload of the secrets.

@@ -43,6 +43,11 @@ class Call(Generic[T]):
         self._deadline = min(now() + router.settings.leader_timeout, latest)
         self._done = Flag()
 
+    @property
+    def is_for_held_lock(self) -> bool:
+        (kind, _), _ = self._frame
+        return kind == "token" and self._frame != wire.probe(self._key)
+
     def run(self) -> T:
         try:
             self._start()

@@ -40,6 +40,7 @@ class Owner(Protocol):
     sessions: Sessions
     connections: list["Connection"]  # each adds and removes itself
 
+    def wants_reserve(self) -> bool: ...
     def on_ready(self, connection: "Connection") -> None: ...
     def on_decided(self, connection: "Connection", request: Request) -> None: ...
     def on_leader(self, connection: "Connection", address: str) -> None: ...
@@ -77,6 +78,7 @@ class Connection:
         self._owner = owner
         self._keeper = owner.keeper
         self._awaits_admission = False  # a full server has the digest, and will send a keep-alive or close
+        self._awaits_reserve = False  # a full server has rejected it, and may still send a challenge for its reserve
         self._batch: list[bytes] = []
         self._socket: Socket | None = None
         owner.connections.append(self)
@@ -172,7 +174,7 @@ class Connection:
                 if self.ready or self._answer_greeting():
                     self._dispatch_all()
         except (Disconnected, OSError, EOFError, ValueError) as error:
-            self.close(FULL if self._awaits_admission else _explain(error))
+            self.close(FULL if self._awaits_admission or self._awaits_reserve else _explain(error))
         if not self.ended:
             self.watch()
 
@@ -234,10 +236,16 @@ class Connection:
             greeting, newline, rest = self.received.partition(b"\n")
             if not newline and len(greeting) < wire.MAX_RESPONSE_BYTES:
                 return False
+            if greeting == b"too_many_connections" and not self._awaits_reserve and self._owner.wants_reserve():
+                self.received, self._awaits_reserve = rest, True
+                self.stream.send(b"\n")
+                return False
+            self._awaits_reserve = False
             nonce = _nonce(greeting)
             if rest.startswith(b"Eauth_failed\n"):  # no digest has been sent, so the server has given up on it
                 raise Disconnected(STALLED_REASON, broken=True)
-            self.stream.send(wire.digest(self.secret, nonce))
+            asks = wire.is_full(nonce) and self._owner.wants_reserve()
+            self.stream.send(wire.digest(self.secret, nonce) + (b"\n" if asks else b""))
             self.stream.keep_session()
             self.received, self.rules, self.salt = rest, wire.rules_of(nonce), wire.salt_of(nonce)
             self._awaits_admission, self.max_lease = wire.is_full(nonce), wire.max_lease_of(nonce)

@@ -126,6 +126,10 @@ class Hold:
         return 0
 
     @property
+    def is_for_held_lock(self) -> bool:
+        return bool(self.token)
+
+    @property
     def is_waiting(self) -> bool:
         return not (self.token or self.error or self._stopped)
 

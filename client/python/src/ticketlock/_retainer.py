@@ -20,6 +20,7 @@ from ._system import now
 class Retainer:
     """It begins when the hold is lost. Any thread may create it and call stop. The rest runs on the keeper."""
 
+    is_for_held_lock = True
     due_at = math.inf  # of the next renewal
     _request: Request | None = None
     _stopped = False

@@ -22,6 +22,8 @@ class Ticking(Protocol):
 class Resumable(Protocol):
     """A Hold, Call or Retainer, which can send its requests again when the router has forgotten them."""
 
+    @property
+    def is_for_held_lock(self) -> bool: ...
     def resume(self) -> None: ...
 
 

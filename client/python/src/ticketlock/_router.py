@@ -183,6 +183,11 @@ class Router:
 
     # For connections.
 
+    def wants_reserve(self) -> bool:
+        """Report whether to ask a full server for the reserve that it keeps for holders."""
+        users: list[Resumable] = [*self.active.copy(), *self.calls]
+        return not self.current and bool(self.backlog.requests or any(each.is_for_held_lock for each in users))
+
     def on_ready(self, connection: Connection) -> None:
         if isinstance(connection, Lane):
             return

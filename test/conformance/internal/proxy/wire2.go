@@ -50,10 +50,17 @@ type wire2 struct {
 
 func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	if !w.answered {
-		w.answered = true
 		line, err := in.ReadBytes('\n')
+		if len(line) == 1 { // a rejected client asks for the reserve
+			return Frame{Kind: Other, bytes: line}, err
+		}
+		w.answered = true
 		if digest := w.realDigest.Load(); digest != nil {
 			line = *digest
+		}
+		if next, _ := in.Peek(min(in.Buffered(), 1)); string(next) == "\n" { // so does this, if it stays with the digest
+			line = append(line, '\n')
+			_, _ = in.Discard(1)
 		}
 		return Frame{Kind: Digest, bytes: line}, err
 	}
@@ -77,8 +84,8 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 
 func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if !w.challenged {
-		w.challenged = true
 		line, err := in.ReadBytes('\n')
+		w.challenged = bytes.ContainsRune(line, ' ') // the challenge may follow a rejection
 		if w.older != nil {
 			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 			w.realDigest.Store(new(append(proto.Digest([]byte(w.proxy.config.Secret), nonce), '\n')))

@@ -17,6 +17,8 @@ import javax.net.ssl.SSLException;
 final class Dial {
     /** How often a dial without a thread takes its next steps. */
     private static final long STEP_EVERY = 5 * Limits.MILLISECOND;
+    private static final byte KEEP_ALIVE = '\n';
+    private static final String FULL = "the server rejected the connection: too_many_connections";
 
     final Endpoint endpoint;
     final long beganAt;
@@ -29,20 +31,27 @@ final class Dial {
     long salt;
 
     private final boolean sharesName;
+    private final boolean wantsReserve;
     private final Loop loop;
     private final Credentials credentials;
     private final ByteBuffer greeting = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
     private boolean hasThread;
     /** A full server has the digest, and will send a keep-alive or close. */
     private boolean awaitsAdmission;
+    /** The server has rejected the connection as full, and may still send a challenge for its reserve. */
+    private boolean awaitsReserve;
     private volatile SocketChannel channel;
     private volatile Throwable error;
     private volatile boolean ended;
 
-    /** SharesName is whether the endpoint's name also stands for another server. */
-    Dial(Endpoint endpoint, boolean sharesName, Loop loop, Credentials credentials, long now) {
+    /**
+     * SharesName is whether the endpoint's name also stands for another server.
+     * With wantsReserve, it asks a full server for the reserve that it keeps for holders.
+     */
+    Dial(Endpoint endpoint, boolean sharesName, boolean wantsReserve, Loop loop, Credentials credentials, long now) {
         this.endpoint = endpoint;
         this.sharesName = sharesName;
+        this.wantsReserve = wantsReserve;
         this.loop = loop;
         this.credentials = credentials;
         beganAt = now;
@@ -139,7 +148,7 @@ final class Dial {
                 SSLContext tls = credentials.tls();
                 transport = tls == null ? new Transport(channel) : new TlsTransport(channel, tls, endpoint.address(), sessionPort());
             }
-            nonce = transport.shakeHands() ? readNonce(transport, greeting, endpoint.address()) : null;
+            nonce = transport.shakeHands() ? readChallenge() : null;
         } catch (SSLException e) {
             throw new IOException("TLS: " + e.getMessage(), e);
         }
@@ -150,26 +159,51 @@ final class Dial {
         maxLease = Features.maxLease(nonce);
         salt = Frames.salt(nonce);
         secret = credentials.secret();
-        if (!transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)))) {
+        awaitsAdmission = Features.hasLetter(nonce, 'f');
+        byte[] digest = Frames.digest(secret, nonce);
+        ByteBuffer answer = ByteBuffer.allocate(digest.length + 1).put(digest);
+        if (awaitsAdmission && wantsReserve) {
+            answer.put(KEEP_ALIVE);
+        }
+        if (!transport.write(answer.flip())) {
             throw new IOException("the socket has no room for the answer to the challenge");
         }
-        awaitsAdmission = Features.hasLetter(nonce, 'f');
         return !awaitsAdmission || isAdmitted();
+    }
+
+    /** Like readNonce, but it answers the rejection of a full server with a keep-alive, which asks for the reserve. */
+    private String readChallenge() throws IOException {
+        try {
+            return readNonce(transport, greeting, endpoint.address());
+        } catch (IOException e) {
+            if (awaitsReserve) { // the server has no reserve, and has closed
+                throw new IOException(FULL, e);
+            } else if (!wantsReserve || !FULL.equals(e.getMessage())) {
+                throw e;
+            }
+        }
+        awaitsReserve = true;
+        greeting.clear();
+        try {
+            transport.write(ByteBuffer.wrap(new byte[] {KEEP_ALIVE}));
+        } catch (IOException e) {
+            throw new IOException(FULL, e);
+        }
+        return readChallenge();
     }
 
     /** Reports whether the keep-alive has arrived with which a full server lets a client in. */
     private boolean isAdmitted() throws IOException {
-        String rejected = "the server rejected the connection: too_many_connections";
         ByteBuffer first = ByteBuffer.allocate(1);
         try {
             if (transport.read(first) == 0) {
                 return false;
             }
         } catch (IOException e) {
-            throw new IOException(rejected, e);
+            throw new IOException(FULL, e);
         }
-        if (first.get(0) != '\n') {
-            throw new IOException(rejected);
+        if (first.get(0) != KEEP_ALIVE) {
+            throw new IOException(FULL);
         }
         return true;
     }

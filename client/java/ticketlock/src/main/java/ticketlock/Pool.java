@@ -96,7 +96,8 @@ final class Pool {
     }
 
     Dial dial(Endpoint endpoint, long now) {
-        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), loop, credentials, now);
+        boolean wantsReserve = current == null && router.needsServerForHeldLock();
+        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), wantsReserve, loop, credentials, now);
         dials.add(dial);
         dial.start();
         router.routeSoon();

@@ -73,6 +73,10 @@ final class Request {
         this.deadline = deadline;
     }
 
+    boolean isForHeldLock() {
+        return kind == Kind.RENEW || kind == Kind.RELEASE || kind == Kind.RELEASE_LATER;
+    }
+
     /** Returns a request that has no effect, and that only a leader answers. */
     static Request probe(Keys keys) {
         Request request = new Request(Kind.PROBE, keys, NO_TOKEN, Limits.FOREVER);

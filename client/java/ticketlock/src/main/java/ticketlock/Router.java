@@ -60,6 +60,12 @@ final class Router implements Loop.Owner {
         return breaks;
     }
 
+    /** Reports whether the client holds a lock, or a renewal or release waits for a connection. */
+    boolean needsServerForHeldLock() {
+        return !leases.isEmpty() || unsent.stream().anyMatch(Request::isForHeldLock)
+            || backlog.unsent.stream().anyMatch(Request::isForHeldLock);
+    }
+
     boolean isClosing() {
         return closing;
     }

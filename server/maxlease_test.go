@@ -138,3 +138,31 @@ func TestHTTPCallsNameTheLimit(t *testing.T) {
 		t.Errorf("the status has a limit of %v s", got)
 	}
 }
+
+// A stopping server keeps the positions of its waiters, and with them the leases that they have asked for.
+func TestAWaiterFromBeforeTheLimitDoesNotGetItsLease(t *testing.T) {
+	cfg := onDisk(t)
+	s := startServing(t, cfg)
+	token := must(t)(s.connect().Ask(acquire(0, 300, 1, "k"))).Token
+	waiter := proto.Request{Owner: 7, WaitMillis: proto.WaitForever, LeaseMillis: 3_600_000, Limit: 1, Keys: []byte("k")}
+	require.Result[int](t)(s.connect().Write(slices.Concat(acquire(600, 3600, 2, "k"), proto.AppendAcquireExtended(nil, &waiter))))
+	s.awaitWaiters(2)
+	s.mustStop()
+
+	cfg.MaxLease = 10 * time.Minute
+	s = startServing(t, cfg)
+	c := s.connect()
+	waiter.Try++
+	for _, repeated := range [][]byte{acquire(600, 3600, 2, "k"), proto.AppendAcquireExtended(nil, &waiter)} {
+		if got := must(t)(c.Ask(repeated)); got.Op != 'B' {
+			t.Errorf("%q gets %v", repeated, got)
+		}
+	}
+	waiter.Try, waiter.LeaseMillis = 2, 60_000
+	require.Result[int](t)(c.Write(proto.AppendAcquireExtended(nil, &waiter)))
+	must(t)(s.connect().Ask(releaseFrame(token, "k")))
+	if got := must(t)(c.Next()); got.Op != 'A' || got.Owner != 7 {
+		t.Errorf("the waiter that asks for less gets %v", got)
+	}
+	s.wantLongestLease(time.Minute)
+}

@@ -120,6 +120,18 @@ func TestRecoverShowsEachMemberAndRefusesIfItCannotCheckOne(t *testing.T) {
 	wantOutcome(t, 0, "it is the only member", append(args, "--gone", "3")...)
 }
 
+func TestRecoverWaitsForTheLongerOfItsFlags(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--max-lease 2m": "2m0s", "--max-lease 2m --grant-after 1m": "2m0s", "--max-lease 2m --grant-after 3m": "3m0s", "--grant-after 0s": "0s",
+	} {
+		dir := t.TempDir()
+		address, _ := freeAddress(t)
+		wantOutcome(t, 0, "created", "init", "--data-dir", dir, "--cluster", "blue", "--address", address)
+		args := append([]string{"recover", "--data-dir", dir, "--force"}, strings.Fields(flags)...)
+		wantOutcome(t, 0, "grants none for its first "+want, args...)
+	}
+}
+
 func TestRootLeavesTheStoreToTheOwnerOfItsDirectory(t *testing.T) {
 	if os.Geteuid() != 0 {
 		need.Capability(t, "root")

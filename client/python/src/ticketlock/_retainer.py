@@ -28,6 +28,7 @@ class Retainer:
 
     def __init__(self, hold: Hold) -> None:
         self._hold, self._router = hold, hold.router
+        self._lease = hold.claim.lease  # of the last confirmed renewal
         hold.lost.then(functools.partial(self._router.keeper.post, self._begin))
         hold.finished.then(self.stop)  # a release of the handle itself may never reach a server
 
@@ -47,9 +48,9 @@ class Retainer:
             return wire.renew(claim.keys[0], self._hold.token, min(claim.lease, connection.max_lease)), 0
 
         # The search is paced as for a lease that has most of its time left, since that is what the servers have.
-        self._request = Request(next_try, self._on_answer, origin=Origin.RENEWAL, needed_by=time + claim.lease)
+        self._request = Request(next_try, self._on_answer, origin=Origin.RENEWAL, needed_by=time + self._lease)
         router.submit(self._request)
-        self._set_alarm(time + claim.lease / 3)
+        self._set_alarm(time + self._lease / 3)
 
     on_due = resume
 
@@ -73,8 +74,9 @@ class Retainer:
             self._router.forget_grant(claim.keys[0], self._hold.token)
             self._end()
             return
-        if request.max_lease < claim.lease:
-            self._set_alarm(request.sent_at + request.max_lease / 3)
+        if (lease := min(claim.lease, request.max_lease)) != self._lease:
+            self._lease = lease
+            self._set_alarm(request.sent_at + lease / 3)
         if not self._confirmed:
             self._confirmed = True
             log.warn(f"{claim} is renewed again: the server has kept it, and nobody else has held it")

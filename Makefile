@@ -341,7 +341,7 @@ deploy-check: need-go ## install, run, upgrade and purge the package under syste
 	deploy/trials/systemd
 
 .PHONY: ansible-check
-ansible-check: need-go ## run the playbook against three machines, which are upgraded and re-imaged under load (Debian, root)
+ansible-check: need-go ## run the playbook against two clusters, one of which is upgraded and re-imaged under load (Debian, root)
 	deploy/trials/ansible
 
 .PHONY: procedures

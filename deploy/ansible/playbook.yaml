@@ -15,6 +15,7 @@
   gather_facts: false
   any_errors_fatal: true
   serial: 1
+  tags: upgrade
   tasks:
     - name: Update the member
       ansible.builtin.include_role:

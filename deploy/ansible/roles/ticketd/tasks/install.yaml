@@ -1,11 +1,4 @@
 # None of this affects a running server before its next start.
-- name: Copy the package
-  ansible.builtin.copy:
-    src: "{{ ticketd_package }}"
-    dest: /var/cache/ticketd.deb
-    mode: "0644"
-  register: ticketd_package_copy
-
 - name: Install the package
   ansible.builtin.apt:
     deb: /var/cache/ticketd.deb

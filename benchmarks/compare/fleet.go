@@ -21,7 +21,7 @@ import (
 
 const (
 	// fleetStepMax bounds each step of a fleet's run. Any lock is renewed or lost long before that.
-	fleetStepMax = 3 * time.Minute
+	fleetStepMax = 5 * time.Minute
 	// fleetPoll is the resolution of the times that are reported.
 	fleetPoll = 50 * time.Millisecond
 	// fleetCallerEvery makes a tenth of the clients callers, in the rows that have any.
@@ -294,6 +294,7 @@ func (f *fleetRun) disturbances() (map[string]any, error) {
 		if trial[step.name], before, err = f.disturb(step, before, i == len(steps)-1); err != nil {
 			err = fmt.Errorf("%s: %w", step.name, err)
 		}
+		f.logf("%s, %s: %v lost so far, %v", f.name, step.name, before.Lost, trial[step.name])
 	}
 	trial["lost"] = before.Lost
 	if f.callers {

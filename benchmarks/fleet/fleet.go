@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	mathrand "math/rand/v2"
 	"net"
 	"runtime"
 	"slices"
@@ -107,6 +108,11 @@ func Start(ctx context.Context, cfg Config) (*Fleet, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
+	for i, h := range f.holders { // only now, because their load would slow the connecting
+		if cfg.CallerEvery > 0 && i%cfg.CallerEvery == 0 {
+			f.holding.Go(func() { f.call(holdCtx, h) })
+		}
+	}
 	f.began.Store(nil)
 	f.dials.Store(0)
 	return f, nil
@@ -129,9 +135,6 @@ func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 					return
 				}
 				f.holding.Go(func() { f.hold(holdCtx, h) })
-				if f.cfg.CallerEvery > 0 && n%int64(f.cfg.CallerEvery) == 0 {
-					f.holding.Go(func() { f.call(holdCtx, h) })
-				}
 				mu.Lock()
 				f.holders = append(f.holders, h)
 				mu.Unlock()
@@ -198,6 +201,7 @@ func (f *Fleet) disturb() {
 
 // call takes and releases a free key once a second, until ctx ends. Unlike a renewal, such a call is in a hurry.
 func (f *Fleet) call(ctx context.Context, h *holder) {
+	sleep.For(ctx, mathrand.N(time.Second)) // separate programs do not call in step
 	for sleep.For(ctx, time.Second) {
 		lock, err := h.client.TryAcquire(ctx, h.key+":"+rand.Text()[:8], acquireOptions(h.lease)...)
 		if err == nil && lock.Release(context.WithoutCancel(ctx)) == nil {

@@ -175,7 +175,8 @@ func (f *fleetRun) disconnect() {
 	}
 }
 
-// connect starts the fleet, and returns its size. Each process connects one client at a time, unless they are spread.
+// connect starts the fleet, and returns its size. Each process connects one client at a time, unless they are
+// spread or have callers.
 func (f *fleetRun) connect() (clients float64, err error) {
 	most, within := min(f.clients, f.size.fleet), fleetStepMax/2
 	count := max(min(runtime.NumCPU(), fleetProcessesMax), (most+fleetProcessClients-1)/fleetProcessClients)

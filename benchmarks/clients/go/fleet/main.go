@@ -25,8 +25,11 @@ func main() {
 		log.Fatal(err)
 	}
 	connectors := 1
-	if *spread > 0 {
+	switch {
+	case *spread > 0:
 		connectors = 16 // one that waits for each grant cannot keep up the rate
+	case *callerEvery > 0:
+		connectors = 4 // these fleets are the largest, and one would not connect them in time
 	}
 	f, err := fleet.Start(context.Background(), fleet.Config{
 		Addrs:   strings.Split(os.Getenv("TICKET_ADDR"), ","),

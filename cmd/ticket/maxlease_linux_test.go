@@ -33,6 +33,9 @@ func TestCommandsNameTheLimitOnLeases(t *testing.T) {
 			t.Errorf("%s printed %q", line, stderr)
 		}
 	}
+	if status, _ := wantCode(t, s.command("ticket status"), 0); !hasPieces(status, "max lease…1h0m0s\n") {
+		t.Errorf("ticket status printed\n%s", status)
+	}
 	wantCode(t, s.command("ticket release "+held), 0)
 	s.wantEnd(s.start("ticket run k --at-least 1h --no-linger -- true"), "exit status 0")
 	s.wantDone(3600)

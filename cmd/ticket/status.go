@@ -253,6 +253,9 @@ func (s *serverStatus) details() *table {
 	}
 	add("uptime", time.Duration(s.UptimeS)*time.Second)
 	add("durable", s.Durable)
+	if s.MaxLeaseS > 0 {
+		add("max lease", time.Duration(s.MaxLeaseS*float64(time.Second)).Round(time.Millisecond))
+	}
 	add("keys", s.Keys)
 	add("waiters", s.Waiters)
 	if p := s.Places; p != nil {

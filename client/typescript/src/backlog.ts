@@ -89,7 +89,8 @@ class Cleanup implements Requester {
   private newRequest(deadline: number): Request {
     const request = new Request(this.backlog.dispatcher, this.operation, this.terms, this.id, deadline, this);
     request.needs = NEEDS[this.operation];
-    request.delayUntil = this.askedAt + this.delay;
+    request.wholeDelay = this.delay;
+    request.delayFrom = this.askedAt;
     return request;
   }
 

@@ -48,8 +48,9 @@ export class Request extends Alarm implements Sender {
   answerTime = ANSWER_TIME;
   /** For a renewal in the background: when its lease ends. */
   leaseEnd = Infinity;
-  /** For a release with a delay: when the delay ends. */
-  delayUntil = 0;
+  /** For a release with a delay: its length, and when it began. Their sum is inexact, and could give a delay above the server's limit. */
+  wholeDelay = 0;
+  delayFrom = 0;
   /** For an acquire: when the caller's wait ends. It is undefined for a single try. */
   waitUntil: number | undefined;
   ended = false;
@@ -117,7 +118,7 @@ export class Request extends Alarm implements Sender {
     // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
     const { lease, atLeast = 0 } = this.terms;
     this.lease = atLeast > connection.maxLease ? atLeast : lease;
-    this.delay = Math.min(Math.max(Math.ceil(this.delayUntil - time), 0), MAX_DURATION);
+    this.delay = Math.min(Math.max(Math.ceil(this.wholeDelay - (time - this.delayFrom)), 0), MAX_DURATION);
     this.connection = connection;
     this.call = connection.send(this);
     if (extendedAcquire) {

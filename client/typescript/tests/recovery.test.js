@@ -248,6 +248,17 @@ describe("Released in the end", () => {
     });
   }
 
+  // A millisecond more would be refused by a server whose --max-lease is that delay.
+  test("a delay is not rounded up, whatever the clock reads", async (t) => {
+    const { world, client } = await holder(t, 1);
+    for (let i = 0; i < 20; i++) {
+      const lock = await world.within(10, client.acquire("done"));
+      world.time += 0.1;
+      await world.within(10, lock.releaseAfter(60_000));
+    }
+    assert.deepEqual(world.sent("release later").map(({ delay }) => delay), Array(20).fill(60_000));
+  });
+
   test("the backlog is bounded, and follows the renewals", async (t) => {
     const bound = limits.MAX_BACKLOG;
     t.after(() => (limits.MAX_BACKLOG = bound));

@@ -346,7 +346,7 @@ final class Router implements Loop.Owner {
             call.connection.addGrant(reply.token(), request.keys, leases.size() + foreground.size() + backlog.entries.size());
         } else if (granted && call.connection.features == Features.BASIC) {
             submit(Request.release(request.keys, reply.token(), request.lease, 0, now));
-        } else if (reply.op() == Reply.RELEASED || reply.op() == Reply.NOT_HELD) {
+        } else if (reply.op() == Reply.RELEASED || reply.op() == Reply.NOT_HELD && LeaseTooLongException.of(call) == null) {
             pool.forgetGrant(request);
         } else if (reply.op() == Reply.BUSY && request.tries > 1 && !request.ended) { // the server may still hold an earlier try
             submit(Request.withdrawal(request, now));

@@ -64,6 +64,26 @@ class IdleTest extends Scene {
         a.expectEnd();
     }
 
+    /** A server answers a renewal above its limit with "not held", although it still has the grant. */
+    @Test
+    void aGrantKeepsItsConnectionOpenAfterARenewalThatWasTooLong() throws Exception {
+        a.nonceSuffix = ".m" + HOUR.toMillis() + ".d.q";
+        Held held = hold(request().renewOnlyOnRequest(), a);
+        Caller<Void> byHandle = Caller.running(() -> held.renew(HOUR.plusMillis(1)));
+        a.answer(a.expect('P'), 'N');
+        byHandle.failsWith(LeaseTooLongException.class);
+        long token = held.detach();
+        Caller<Void> byToken = Caller.running(() -> client.renew("k", token, HOUR.plusMillis(1)));
+        a.answer(a.expect('P'), 'N');
+        byToken.failsWith(LeaseTooLongException.class);
+        passAlive(60 * SECOND, a);
+        Caller<Void> releasing = Caller.running(() -> client.release("k", token));
+        a.answer(a.expect('R'), 'R');
+        releasing.get();
+        passAlive(20 * SECOND, a);
+        a.expectEnd();
+    }
+
     @Test
     void detachedGrantsTakeBoundedMemoryAndStillKeepTheirConnectionOpen() throws Exception {
         int count = 10_002;

@@ -23,7 +23,7 @@ type member struct {
 	// rejected is the last store that was rejected under this member's id: a new
 	// store waits like that for Replace.
 	rejected consensus.StoreID
-	// stale says that store has been rejected as a stale copy, and has not been admitted since.
+	// stale says that store has been rejected as a stale copy, and has neither been admitted nor been up since.
 	stale bool
 	// caughtUpUntil is how long a learner counts as caught up. Under load it is so only now
 	// and then, and two learners might otherwise never be so at the same moment.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -221,6 +222,29 @@ func restarted(r *replica) consensus.Hello {
 	h.History[0], h.Self.Process = h.Self.Process, 99
 	h.Self.Incarnation++
 	return h
+}
+
+func TestACopyThatHasRunBesideAMemberIsNotBlamedOnThatMemberLater(t *testing.T) {
+	tr := newTrio(t, withStores, func(c *Config) { c.Consensus.Seed++ })
+	leader := tr.leader(nil)
+	f := tr.follower(leader)
+	tr.wait(2 * second)
+	aCopy, _ := f.node.Hello()
+	aCopy.Self.Process++
+	rejectCopy := func() {
+		t.Helper()
+		if err := leader.node.HandleHello(&aCopy, Program{}); !errors.Is(err, consensus.ErrStaleCopy) {
+			t.Fatalf("the copy gets %v", err)
+		}
+		leader.flush()
+	}
+	rejectCopy()
+	if leader.node.PeerDisconnected(f.id()); leader.node.HasStaleStore(f.id()) {
+		t.Error("a member that has only stopped has a stale store")
+	}
+	if rejectCopy(); !leader.node.HasStaleStore(f.id()) {
+		t.Error("a member that runs only as a stale copy has no stale store")
+	}
 }
 
 func TestOnlyAnAdmittedProcessHasASayInAnUpgradeAndANewOneRestartsTheCountdown(t *testing.T) {

@@ -76,6 +76,7 @@ func (n *Node) watchMembers(out *Output) {
 	for i := range n.others {
 		m := &n.others[i]
 		ping, redial := m.watchdog.tick(n.now, n.cfg.PingInterval)
+		m.stale = m.stale && !m.watchdog.up // the member answers, so what was rejected is a copy beside it
 		if ping = n.exchangeReports(m) || ping; ping {
 			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: n.stats.health.own.ping(n.cfg.Consensus.Node)})
 		}

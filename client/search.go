@@ -29,6 +29,7 @@ type search struct {
 	first  *endpoint // the presumed leader, which comes before the others; may be nil
 	named  *endpoint // first, if a server has said that it leads; otherwise nil
 	naming string    // a leader whose name is being looked up to find first, or ""
+	listed string    // the latest leader whose name has turned out to stand for one of the endpoints, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
 
 	dial   *attempt // the dial or probe that has its head start, or nil
@@ -268,6 +269,7 @@ func (p *pool) aimAt(leader string) {
 		s.naming = ""
 		matching := slices.DeleteFunc(p.endpoints(), func(e *endpoint) bool { return !slices.Contains(addresses, e.address) })
 		if e := p.oneMachine(matching); e != nil {
+			s.listed = leader
 			p.prefer(e)
 		}
 		s.tell(nil)

@@ -116,11 +116,11 @@ func (s *spareState) due(now time.Duration, isFurther bool) time.Duration {
 	return max(s.dialAt, s.refusedUntil)
 }
 
-// mayAddSpare reports whether conns has no spare, or one that is known to lead to a follower. Otherwise it sends a
-// probe to find out. All addresses of a load balancer lead to the leader, where further spares would only use up
-// a quota. The caller holds mu.
+// mayAddSpare reports whether a further spare may be dialled. All addresses of a load balancer lead to the leader,
+// where further spares would only use up a quota. So if conns has spares, one of them must have refused a probe, which
+// shows that it leads to a follower. Until then, mayAddSpare probes one to find out. The caller holds mu.
 func (p *pool) mayAddSpare(conns []*conn, keys []string) bool {
-	spares := slices.DeleteFunc(conns, func(cn *conn) bool { return cn.wasCurrent }) // a redirect would close the others
+	spares := slices.DeleteFunc(conns, func(cn *conn) bool { return cn.wasCurrent }) // a refused probe would close a former current one
 	if len(spares) == 0 || slices.ContainsFunc(spares, func(cn *conn) bool { return cn.refusedProbe }) {
 		return true
 	}

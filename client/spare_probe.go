@@ -11,7 +11,7 @@ func (c *conn) takesProbe(keys []string) bool {
 	return !c.wasCurrent && c.features.extended && len(keys) > 0
 }
 
-// startProbe sends a probe on the spare cn, which takes no requests until that has ended. The caller holds mu.
+// startProbe sends a probe on the spare cn, which takes no requests while the probe is open. The caller holds mu.
 func (p *pool) startProbe(cn *conn, keys []string) *attempt {
 	cn.probe = &attempt{beganAt: p.client.now(), done: make(chan struct{})}
 	r := probe(keys)
@@ -20,7 +20,7 @@ func (p *pool) startProbe(cn *conn, keys []string) *attempt {
 	return cn.probe
 }
 
-// probedConn returns a connection to e that waits for the answer to such a probe, or nil. The caller holds mu.
+// probedConn returns a spare to e whose probe is open, or nil. The caller holds mu.
 func (p *pool) probedConn(e *endpoint) *conn {
 	for cn := range p.conns {
 		if cn.endpoint == e && cn.probe != nil {
@@ -30,7 +30,8 @@ func (p *pool) probedConn(e *endpoint) *conn {
 	return nil
 }
 
-// endProbe lets the search go on. failure, which may be nil, is for the requests that wait for it. The caller holds mu.
+// endProbe lets the search go on, and passes failure, which may be nil, to the requests that wait for the search.
+// The caller holds mu.
 func (p *pool) endProbe(cn *conn, failure error) {
 	close(cn.probe.done)
 	cn.probe = nil
@@ -51,8 +52,8 @@ func (p *pool) probeAnswered(cn *conn) {
 	}
 }
 
-// survives handles a frame that normally ends the connection with cause. It reports whether that has only refused
-// the probe of a spare, which stays.
+// survives handles a frame that normally ends the connection with cause. It reports whether the connection stays
+// open, because it is a spare and the frame has only refused its probe.
 func (c *conn) survives(cause error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,6 +84,7 @@ func (p *pool) probeRefused(cn *conn, cause error) (kept bool) {
 	p.noteFailure(cn.endpoint, cause)
 	// A load balancer may have tied this connection to a former leader. Only a new one then reaches the next.
 	s := &p.search
-	mayBeTied := isMoved && !moved.known && s.begun && p.client.now()-s.beganAt >= secondDialTime
+	namesStranger := isMoved && !moved.known && moved.addr != s.listed
+	mayBeTied := namesStranger && s.begun && p.client.now()-s.beganAt >= secondDialTime
 	return !mayBeTied
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -172,6 +173,20 @@ func TestAnElectionCostsNoHandshakeWithTheMembersThatStay(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestSparesStayWhileTheirMembersNameADeadLeaderForLong(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *playedCluster) {
+		defer c.env.holdInBackground()()
+		pass(allConnected)
+		c.kill(0)
+		time.AfterFunc(2*secondDialTime, func() { c.elect(1) })
+		_, err := c.env.client.TryAcquire(t.Context(), "other")
+		wantErrors(t, err)
+		if !strings.HasSuffix(c.names[0], ":9") { // with mapped ports, the client cannot tell the members from a balancer
+			c.wantDials(-1, 1, 1)
+		}
+	})
 }
 
 func TestAProbeFindsALeaderThatIsNotAnnounced(t *testing.T) {

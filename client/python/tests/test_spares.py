@@ -163,3 +163,21 @@ class Election(SparesCase):
         self.assertTrue(all(link.is_open for link in self.spares.values()))
         self.wait(1.2)
         self.assertFalse(any(link.is_open for link in self.spares.values()))
+
+    def test_a_balancer_is_dialled_anew_although_each_of_its_addresses_has_a_spare(self):
+        for ips in [A], [A, B, C]:
+            with self.subTest(ips=ips):
+                self.setUp()
+                self.world.hosts["balancer.test"], self.world.leader = ips, None
+                self.router = self.new_router("balancer.test:1")
+                for member in self.world.members.values():
+                    member.handshake_time = 1
+                impatient = self.ask()
+                self.wait(0.7)
+                impatient.stop()  # so the dials open when nobody needs them
+                self.wait(1)
+                self.assertEqual([link.ip for link in self.world.open_links()], ips)
+                began = self.world.time
+                self.ask()
+                self.wait(0.5)
+                self.assertTrue(self.dials_since(began))

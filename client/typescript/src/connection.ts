@@ -394,7 +394,7 @@ export class Connection extends Alarm implements Receiver {
     }
   }
 
-  /** Such a reply names no request. So only a spare, whose one request is its probe, can be used further. */
+  /** A refusal does not say which request it answers. So it ends the connection, unless only a spare's probe is open. */
   private notLeader(refusal: Error): void {
     if (!this.isProbed || !this.owner.keepsSpare(this, refusal)) {
       this.end(refusal);

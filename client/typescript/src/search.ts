@@ -187,11 +187,18 @@ export class Search {
       return true;
     }
     const namesStranger = refusal instanceof Redirect && this.cluster.endpointsOf(refusal.address).length === 0;
-    if (namesStranger && now() >= (this.beganAt ?? Infinity) + SECOND_DIAL_TIME) {
+    if (this.hasSpareToEveryMember() || (namesStranger && now() >= (this.beganAt ?? Infinity) + SECOND_DIAL_TIME)) {
       return false; // behind a load balancer, only a new dial leads elsewhere
     }
     this.drop(spare, refusal);
     return true;
+  }
+
+  /** The search would then only probe, and never dial. */
+  private hasSpareToEveryMember(): boolean {
+    const { cluster } = this;
+    const spares = [...cluster.connections].filter(({ phase, wasCurrent }) => phase === "open" && !wasCurrent);
+    return cluster.endpoints.every((each) => spares.some(({ endpoint }) => !cluster.areTwoMembers(endpoint, each)));
   }
 
   /** Passes over a spare on which nothing has arrived since this time, until something does. */

@@ -8,12 +8,12 @@ import type { Endpoint } from "./servers.js";
 import { FIRST_SPARE_DELAY, FURTHER_SPARE_DELAY_MAX, FURTHER_SPARE_DELAY_MIN } from "./timers.js";
 import { SPARE_DELAY_AFTER_REFUSAL, SPARE_DELAY_MAX, SPARE_DELAY_MIN, SPARE_LOOKUP_EVERY } from "./timers.js";
 
-/** No event says that the client is in use again, or that a name has gained a member. */
+/** How often the spares are checked. No event reports that an idle client is in use again, or that a name has gained a member. */
 const CHECK_EVERY = 1000;
 
 /**
- * Keeps an unused connection to each member other than the leader. One of them will be the next leader, and all of them
- * announce it. So a change of leader needs no handshake, and acquires need not wait at a leader whose machine has vanished.
+ * Keeps an unused connection to each member other than the leader. One of those members will be the next leader, so a change
+ * of leader needs no handshake. Spares also bring its announcement, so acquires do not wait at a leader whose machine has vanished.
  */
 export class Spares {
   private readonly alarm = new Reminder((time) => {

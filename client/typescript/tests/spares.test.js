@@ -1,7 +1,7 @@
 // A change of leader needs no handshake. All times here are simulated.
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
-const { holder } = require("./simulation.js");
+const { holder, World } = require("./simulation.js");
 
 const HOUR = 3_600_000;
 
@@ -141,4 +141,22 @@ describe("An election", () => {
     await world.pass(1200);
     assert.deepEqual(spares.map(isOpen), [false, false]);
   });
+
+  for (const size of [1, 3]) {
+    test(`a balancer is dialled anew although each of its addresses has a spare (${size})`, async (t) => {
+      const world = new World(t, size);
+      const client = world.client();
+      const impatient = new AbortController();
+      world.leader = undefined;
+      world.members.forEach((member) => (member.handshakeMs = 1000));
+      client.acquire("k", { signal: impatient.signal }).catch(() => {});
+      await world.pass(700);
+      impatient.abort(); // so the dials open when nobody needs them
+      await world.pass(1000);
+      assert.equal(world.open.length, size);
+      client.acquire("k");
+      await world.pass(500);
+      assert.ok(world.links.length > size);
+    });
+  }
 });

@@ -286,7 +286,7 @@ class Connection:
             raise self._refusal(text)
 
     def _on_not_leader(self, why: Disconnected) -> None:
-        """Such a response names no request. So only a spare, whose one request is its probe, can be used further."""
+        """A refusal names no request. So it ends the connection, unless all that is open is the probe of a spare."""
         if not (self.is_spare and self.probe and self.probe.is_open and self._owner.keeps_spare(self, why)):
             raise why
         self.probe.over, self.pending, self.has_refused_probe = True, {}, True

@@ -225,7 +225,7 @@ class Router:
     def keeps_spare(self, spare: Connection, why: Disconnected) -> bool:
         """Take note that a spare's probe was refused, and report whether the spare stays open."""
         if self._search.is_on and not self.current:
-            if self._search.needs_new_dial(why, now()):
+            if self._search.needs_new_dial(why, self.connections, now()):
                 return False
             self._on_failed_try(spare.endpoint, why, [], now())
         self.tick_by(-math.inf)

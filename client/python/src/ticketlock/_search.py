@@ -124,8 +124,11 @@ class Search:
             return False
         return connection.is_available and (connection.proven or connection.heard_at >= self._heard_since)
 
-    def needs_new_dial(self, why: Disconnected, time: float) -> bool:
+    def needs_new_dial(self, why: Disconnected, connections: list[Connection], time: float) -> bool:
         """Report whether to close a spare after this refusal. Behind a balancer, only a new dial leads elsewhere."""
+        spares = [each.endpoint for each in connections if each.is_spare]
+        if not any(all(spare.differs(each) for spare in spares) for each in self._directory.endpoints()):
+            return True  # every member has a spare, so the search would never dial
         if not why.redirect or time < self._began_at + SECOND_DIAL_TIME:
             return False
         named = self._directory.endpoints_called(why.redirect)

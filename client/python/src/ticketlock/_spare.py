@@ -1,7 +1,8 @@
 """Spares: an unused connection to each member other than the leader. Runs on the keeper.
 
-One of those members will be the next leader, and all of them announce it. So a change of leader needs no handshake, and
-waiters need not stay with a leader whose machine has vanished until its keep-alives are missed.
+One of those members will be the next leader, so a change of leader needs no handshake. Spares also bring the
+announcement of the new leader. Without it, waiters would stay with a leader whose machine has vanished until a
+keep-alive is missing.
 """
 
 import math

@@ -388,7 +388,7 @@ final class Connection {
         }
     }
 
-    /** Such a reply names no request. So only a spare, whose one request is its probe, can be used further. */
+    /** A refusal does not say which request it answers. So it ends the connection, unless only a spare's probe is open. */
     private void notLeader(IOException refusal) throws IOException {
         if (!isProbed() || !pool.keepsSpare(this, refusal, arrivedAt)) {
             throw refusal;

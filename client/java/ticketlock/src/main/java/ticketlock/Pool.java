@@ -88,7 +88,7 @@ final class Pool {
 
     /** Records that a spare's probe was refused, and reports whether the spare stays open. */
     boolean keepsSpare(Connection spare, Exception refusal, long now) {
-        if (current == null && refusal instanceof Connection.Redirect redirect && search.needsNewDial(redirect.leader, now)) {
+        if (current == null && search.needsNewDial(refusal, now)) {
             return false;
         }
         leave(spare, refusal, now);

@@ -93,9 +93,16 @@ final class Search {
         redirected = true;
     }
 
-    /** Reports whether to close a spare that has named this leader. Behind a load balancer, only a new dial leads elsewhere. */
-    boolean needsNewDial(String leader, long now) {
-        return isUnderWay() && now >= beganAt + Timers.SECOND_DIAL_TIME && directory.endpointsOf(leader).isEmpty();
+    /** Reports whether to close a spare after this refusal. Behind a load balancer, only a new dial leads elsewhere. */
+    boolean needsNewDial(Exception refusal, long now) {
+        boolean namesStranger = refusal instanceof Connection.Redirect redirect && directory.endpointsOf(redirect.leader).isEmpty();
+        return hasSpareToEveryMember() || namesStranger && isUnderWay() && now >= beganAt + Timers.SECOND_DIAL_TIME;
+    }
+
+    /** The search would then only probe, and never dial. */
+    private boolean hasSpareToEveryMember() {
+        List<Connection> spares = pool.connections().stream().filter(each -> !each.wasCurrent).toList();
+        return directory.endpoints().stream().allMatch(each -> spares.stream().anyMatch(spare -> !spare.endpoint.isAnotherServer(each)));
     }
 
     private void name(String leader, long now) {

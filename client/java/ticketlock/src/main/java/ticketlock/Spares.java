@@ -5,15 +5,16 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Keeps an unused connection to each member other than the leader. One of them will be the next leader, and all of them announce it. So a
- * change of leader needs no handshake, and acquires need not wait at a leader whose machine has vanished. The loop's mutex guards it.
+ * Keeps an unused connection to each member other than the leader. One of those members will be the next leader, so a change of leader
+ * needs no handshake. Spares also bring its announcement, so acquires do not wait at a leader whose machine has vanished. The loop's mutex
+ * guards this class.
  */
 final class Spares {
     private static final long NEVER = Long.MAX_VALUE;
 
     private final Pool pool;
     private final Directory directory;
-    /** Whether the client is still in its first search, whose connections to followers must not use up FIRST_SPARE_DELAY. */
+    /** Whether the client has yet to find its first leader. Until then, FIRST_SPARE_DELAY begins anew with each current connection. */
     private boolean starting = true;
     private Endpoint lastDialled;
     private long dialAt = NEVER;
@@ -26,7 +27,7 @@ final class Spares {
         this.directory = directory;
     }
 
-    /** Begins the delay anew, so that no dial competes with the renewals that follow a change of leader. */
+    /** Restarts the delay of the next spare, so that its dial does not compete with the renewals that follow a change of leader. */
     void leaderPresumed(long now) {
         dialAt = starting ? now + Timers.FIRST_SPARE_DELAY : NEVER;
         hadSome = false;
@@ -64,7 +65,7 @@ final class Spares {
         long lookUpAt = directory.refreshEvery(Timers.SPARE_LOOKUP_EVERY, now);
         List<Connection> kept = kept(current.endpoint);
         List<Endpoint> missing = directory.endpoints().stream().filter(each -> isFurtherMember(each, current.endpoint, kept)).toList();
-        if (missing.isEmpty() && kept.isEmpty()) { // the delay of the first spare goes on until there is a second member
+        if (missing.isEmpty() && kept.isEmpty()) { // the first spare keeps its dialAt, in case a second member appears
             return lookUpAt;
         }
         if (missing.isEmpty() || missing.stream().anyMatch(each -> pool.dialTo(each) != null)) {

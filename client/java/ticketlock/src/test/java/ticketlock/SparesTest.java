@@ -145,4 +145,20 @@ class SparesTest extends Scene {
         b.send("Munknown.test:1\n");
         b.expectReset();
     }
+
+    @Test
+    void aBalancerIsDialledAnewAlthoughItsOnlyAddressHasASpare() throws Exception {
+        Caller<Held> impatient = new Caller<>(request()::acquire);
+        await(() -> count("dial") == 1);
+        impatient.thread.interrupt(); // so the dial opens when nobody needs it
+        impatient.failsWith(InterruptedException.class);
+        pass(Timers.DIAL_HEAD_START);
+        a.awaitConnection();
+        awaitConnections(1);
+        new Caller<>(request()::acquire);
+        a.expect('R');
+        a.send(NO_LEADER);
+        pass(Timers.BACKOFF_MAX);
+        assertEquals(2, count("dial"));
+    }
 }

@@ -20,7 +20,7 @@ type membership struct {
 	copies    []Copy               // found since the last Take
 	probation probation            // of this process
 
-	// admittedAt is when each member's process was admitted, which is as long as it is known to be up.
+	// admittedAt is when this node admitted each member's present process. That process has been up at least since then.
 	admittedAt [MaxMembers]MonotonicTime
 }
 

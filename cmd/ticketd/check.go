@@ -72,8 +72,8 @@ func (f *serveFlags) checkStart(ctx context.Context, cfg *server.Config) error {
 	return f.checkOwn(ctx, cfg)
 }
 
-// checkMember begins with the list that the store was created with, because the latest one cannot be read
-// while the store is in use. If the addresses in it do not fit, the member may have moved, and the others know.
+// checkMember asks the other members for the latest list, because it cannot be read while the store is in use.
+// If none answers, it goes by the list that the store was created with.
 func (f *serveFlags) checkMember(ctx context.Context, cfg *server.Config) (err error) {
 	if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err != nil {
 		return err
@@ -82,19 +82,14 @@ func (f *serveFlags) checkMember(ctx context.Context, cfg *server.Config) (err e
 	if err := f.loadOverrides(cfg); err != nil {
 		return err
 	}
-	if err = f.checkOwnChoices(ctx, cfg); !mayHaveMoved(err) {
-		return err
-	}
 	others := cfg.OtherPeers()
-	for _, m := range f.machines { // they may have moved too
+	for _, m := range f.machines { // the members may have moved
 		if m.Peer != cfg.Member.Own().Peer {
 			others = append(others, m.Peer)
 		}
 	}
-	if f.askMembers(ctx, cfg, others) {
-		return f.checkOwnChoices(ctx, cfg)
-	}
-	return err
+	f.askMembers(ctx, cfg, others)
+	return f.checkOwnChoices(ctx, cfg)
 }
 
 // checkOwnChoices returns the error of the member's first choice of addresses, unless it could start on any.

@@ -111,4 +111,5 @@ func TestCheckHoldsACertificateAgainstTheMembersCurrentAddress(t *testing.T) {
 	c.whole()
 	check(0, "OK", certified("localhost"))
 	check(exitUsage, "would reject", certified("elsewhere.example"))
+	check(exitUsage, "would reject", certified("127.0.0.1")) // it fits only the address that the store was created with
 }

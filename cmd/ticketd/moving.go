@@ -112,15 +112,10 @@ func (f *serveFlags) placeAtOwn(cfg *server.Config) error {
 	return checkAddresses(cfg.Addresses, cfg.Credentials.TLS != nil)
 }
 
-// mayHaveMoved reports whether err says that the member's addresses are not this machine's.
-func mayHaveMoved(err error) bool {
-	return errors.As(err, new(lateError)) || errors.As(err, new(peerCertificateError))
-}
-
 // orSecondChoice returns err, unless that says that the member's addresses are not this machine's, and it
 // can start on its second choice. It then moves as soon as it can use the first.
 func (f *serveFlags) orSecondChoice(ctx context.Context, cfg *server.Config, err error) error {
-	if cfg.Member == nil || !mayHaveMoved(err) {
+	if cfg.Member == nil || !errors.As(err, new(lateError)) && !errors.As(err, new(peerCertificateError)) {
 		return err
 	}
 	for _, at := range f.ownChoices(cfg)[1:] {

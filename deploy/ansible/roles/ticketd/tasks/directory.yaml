@@ -1,6 +1,6 @@
 - name: List the secrets directory
   ansible.builtin.find:
-    paths: "{{ ticketd_secrets_dir }}"
+    paths: ["{{ ticketd_secrets_dir }}"] # a string would be split at commas
     patterns: [ca.key, ca.crt, tls.key, tls.crt, hosts.json, "*-secret"]
     file_type: any
     recurse: true
@@ -40,17 +40,21 @@
         quiet: true
 
     # ticketd certs replaces every certificate that it has not made, and cannot read Vault's files. Its own
-    # certificates have the subject "ticketd", as a PrintableString of seven bytes, and are valid for localhost.
+    # certificates have the subject "ticketd", as a PrintableString of seven bytes, and are valid for localhost and ::1.
     - name: Note the files that ticketd certs must not touch
       ansible.builtin.set_fact:
         ticketd_given_files: >-
-          {{ ticketd_paths | select('search', '(/ca/[^/]+|[.]crt|[.]key)$') | select('vaulted_file') | list
-             + ticketd_certificates | zip(ticketd_decoded) | rejectattr(1, 'search', ticketd_own_kind) | map('first') | list }}
+          {{ ticketd_used | select('search', '(/ca/[^/]+|[.]crt|[.]key)$') | select('vaulted_file') | list
+             + ticketd_used_certificates | zip(ticketd_decoded) | rejectattr(1, 'search', ticketd_own_kind) | map('first') | list }}
       vars:
-        ticketd_own_kind: '(?s)\x13\x07ticketd0.*localhost'
+        # Other directories, such as one with a proxy's certificate, must not stop the renewals.
+        ticketd_used_dirs: "{{ (['ca', 'clients'] + ticketd_roster_hosts + ticketd_members) | map('regex_escape') | join('|') }}"
+        ticketd_used: "{{ ticketd_paths | select('search', '/(' ~ ticketd_used_dirs ~ ')/[^/]+$') | list }}"
+        ticketd_used_certificates: "{{ ticketd_certificates | select('in', ticketd_used) | list }}"
+        ticketd_own_kind: '(?s)\x13\x07ticketd0(?=.*localhost).*\x87\x10\x00{15}\x01'
         ticketd_decoded: >-
-          {{ query('file', *ticketd_certificates) | map('regex_findall', ticketd_certificate) | map('first') | map('default', '')
-             | map('b64decode', encoding='latin-1') | list }}
+          {{ query('file', *ticketd_used_certificates) | map('regex_findall', ticketd_certificate) | map('first')
+             | map('default', '') | map('b64decode', encoding='latin-1') | list }}
 
     - name: Note whether this run issues certificates
       ansible.builtin.set_fact:

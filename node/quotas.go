@@ -67,11 +67,13 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 	overshoot := cmp.Or(n.cfg.OvershootKeys, overshootKeys)
 	rest = commands
 	for r, command := range n.filter.Each(commands) {
-		var refusals *uint64
+		var refusals *uint64 // the counter of the quota that r exceeds, if any
+		repeats := r.Acquires && n.table.Repeats(r)
 		switch {
 		case !r.Acquires:
 		case n.lead.phase != termInEffect: // a new leader's table may lack the waiter that r repeats
 			return rest
+		case repeats:
 		case q.Connections > 0 && b.Surplus:
 			refusals = &l.refusals.Connections
 		case r.Keys > keysLeft:
@@ -84,12 +86,12 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 			n.pending.addRun(command, b.Inspects)
 		case refusals != nil && r.Try > 0 && l.unappliedKeys > 0 && qs.wanted(r):
 			return rest // r may repeat an acquire that the table has yet to see
-		case refusals != nil && !n.table.Repeats(r):
+		case refusals != nil:
 			*refusals++
 			n.answerUnlogged(r, lock.Busy)
 		case l.unappliedKeys+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
 			return rest
-		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && n.table.MayWait(r) && qs.wanted(r):
+		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && !repeats && n.table.MayWait(r) && qs.wanted(r):
 			return rest // r might become a waiter beyond the overshoot, and the table will soon know
 		default:
 			n.pending.add(command)

@@ -250,3 +250,33 @@ func TestWaitersExceedTheirQuotaOnlyOnce(t *testing.T) {
 		})
 	}
 }
+
+// After a break, all waiters of a key repeat their acquires at once. At one commit for each, the last would miss the
+// grace period, and the tenant's other commands would wait behind them.
+func TestWaitersAtTheirQuotaRepeatTogether(t *testing.T) {
+	for name, q := range map[string]quota.Quota{"keys": {Keys: 1}, "waiters": {Waiters: 1}} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplica(t, withQuota(q))
+			first, again := r.openNamed("team"), r.openNamed("team")
+			r.sendQ(first, "k", proto.Request{Owner: 1, Limit: 3})
+			r.sendQ(first, "k", proto.Request{Owner: 2, Limit: 3}) // the table cannot tell that the next will wait
+			for i := range uint64(2 * overshootKeys) {
+				r.sendQ(first, "k", proto.Request{Owner: 3 + i, Limit: 3, WaitMillis: 60_000})
+			}
+			r.settle()
+			waiters := r.node.table.Waiters()
+			if waiters < overshootKeys/2 {
+				t.Fatalf("only %d wait", waiters)
+			}
+			for i := range uint64(waiters) {
+				r.sendQ(again, "k", proto.Request{Owner: 4 + i, Limit: 3, WaitMillis: 60_000, Try: 1})
+			}
+			r.release(again, "other", 7)
+			r.runRounds(10)
+			r.expect(again, "N 7 other")
+			if got := r.node.table.Waiters(); got != waiters {
+				t.Errorf("%d of %d wait", got, waiters)
+			}
+		})
+	}
+}

@@ -18,7 +18,7 @@ import (
 type gate struct {
 	conns             quota              // the slots in use, each from the accept to the close
 	delayedRejections quota              // connections in phaseAuthFailed
-	pending           pendingList        // connections beyond conns that are not open yet
+	pending           pendingList        // connections that have no slot and are not open yet
 	registry          admission.Registry // the authenticated connections, by name and host
 	tls               *tls.Config        // queues each handshake, and then uses Config.TLS
 	enrolments        chan struct{}      // bounds the TLS clients that wait for a loop

@@ -14,13 +14,13 @@ import (
 //  2. evict runs on the victim's loop, and closes the victim. If that is no longer idle, step 1 is repeated.
 //  3. endSearch runs on the newcomer's loop. It opens the connection, in a slot or in the reserve, or refuses it.
 //
-// A refused connection is closed without a frame, because released clients give up after an error that they do not
-// know, and come back at once after one that they know. So the challenge says that the server is full, and a
-// keep-alive tells the client that it may send requests.
+// No error frame fits a refusal after the challenge: released clients give up after an error that they do not know,
+// and dial again at once after one that they know. So the server just closes the connection. To let newer clients
+// understand that, the challenge says that the server is full. They then send no request until a keep-alive admits them.
 //
-// A client asks for the reserve with a keep-alive behind its digest. Released clients never ask, because their calls
-// would fail with other errors there than at a refusal. A newcomer that cannot evict anybody gets a rejection in
-// place of the challenge. If it answers that with a keep-alive, the challenge follows after all.
+// A client must ask for the reserve, by sending a keep-alive behind its digest. That keeps out released clients, whose
+// calls would fail with other errors in the reserve than at a refusal. A newcomer that cannot evict anybody gets a
+// rejection in place of the challenge. If it answers the rejection with a keep-alive, the challenge follows after all.
 //
 // Two kinds of open connections are on trial, since they may have come to renew a lock: those in the reserve, and
 // those beyond their name's quota. Each is reviewed every trialTime, and is closed if it is idle.
@@ -91,8 +91,8 @@ func (f *frontend) findSlot(c *conn) {
 
 func connOf(entry *admission.Conn) *conn { return entry.Context.(*conn) }
 
-// evict is step 2. It runs on the victim's loop, and f is the newcomer's frontend. The newcomer inherits the
-// victim's count in gate.conns, so that nobody can slip in between.
+// evict is step 2. It runs on the victim's loop, and f is the newcomer's frontend. The victim's slot passes to the
+// newcomer without being released in gate.conns, so that no other client can take it.
 func (f *frontend) evict(v admission.Victim, n admission.Newcomer) {
 	victim, newcomer := connOf(v.Conn), connOf(n.Conn)
 	victim.checkIdleAt()
@@ -109,8 +109,8 @@ func (f *frontend) evict(v admission.Victim, n admission.Newcomer) {
 	f.call(func() { f.endSearch(newcomer, true, false) })
 }
 
-// endSearch is step 3. hasSlot says that a slot has been taken for c, and mayStay that it may be in the reserve even
-// if it has no lease and no unanswered request.
+// endSearch is step 3. hasSlot says that a slot has been taken for c. Without a slot, c is refused if it is pending or
+// idle, unless mayStay is set: c has just been let into the reserve, or a lock is bound to it there.
 func (f *frontend) endSearch(c *conn, hasSlot, mayStay bool) {
 	if c.phase == phaseClosed {
 		if hasSlot {
@@ -178,7 +178,8 @@ func (f *frontend) occupySlot(c *conn) {
 	}
 }
 
-// checkQuota admits a connection beyond its quota if the edge has seen it hold a lock, or its name has room now.
+// checkQuota ends the trial of a connection beyond its quota if its name has room now, or if it holds a lock. The edge
+// shows the latter by clearing Surplus at a grant or a renewal.
 func (f *frontend) checkQuota(c *conn) {
 	c.overQuota = f.gate.registry.Add(&c.entry, !c.edge.Surplus)
 	c.edge.Surplus = c.overQuota

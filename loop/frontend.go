@@ -110,7 +110,8 @@ func (f *frontend) respondToChanged() {
 	}
 }
 
-// fetchBetweenTurns is fetchAnswers for a caller whose f.now may be old. Leases must not be counted from that.
+// fetchBetweenTurns is fetchAnswers for use outside a turn, where f.now may be old. It reads the clock, because the
+// edge would otherwise take the leases in the answers to end too early.
 func (f *frontend) fetchBetweenTurns() {
 	if f.box.hasDelivery.Load() {
 		f.edge.Now = f.clock()

@@ -30,7 +30,7 @@ type pendingConn struct {
 	close    func()      // guarded by the mutex; must not block; nil while the connection is on its way to a loop
 }
 
-// add makes room in a full list by closing another connection. It returns nil if none has to make way.
+// add adds a connection. If the list is full, it closes another one, or returns nil if all others may stay.
 func (l *pendingList) add(host string, rejected bool, close func()) *pendingConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()

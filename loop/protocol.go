@@ -21,7 +21,7 @@ type protocol struct {
 
 	gateway     bool // see protocolGateway
 	hasOwners   bool // its clients may send the acquire frame A
-	hasRenewals bool // so its clients may use the reserve of a full server
+	hasRenewals bool // its clients can renew, and so may ask for the reserve of a full server
 }
 
 // handshake authenticates one connection.

@@ -17,8 +17,8 @@ const (
 	// connection with the most is dropped. It also bounds the forced releases that wait for an entry.
 	pendingBytesMax = 256 << 20
 
-	// runBytes and mapEntryBytes are about what a queued run takes of that beside its commands, and what a tombstone
-	// or an indexed token takes.
+	// These estimates count towards pendingBytesMax. runBytes is the memory of a queued run without its commands,
+	// and mapEntryBytes that of a tombstone or an entry in queues.tokens.
 	runBytes      = 256
 	mapEntryBytes = 96
 

@@ -43,7 +43,7 @@ type Config struct {
 	WindowBytes, QueueBytesMax int
 	// EntryBytes scales down the entries of queued commands, and the window with them. 0 is the default.
 	EntryBytes int
-	// OvershootKeys lets the few requests of a test exceed a quota by less. It is at least lock.SetMax, or 0 for the default.
+	// OvershootKeys replaces overshootKeys, so that a test reaches it with few requests. It is at least lock.SetMax, or 0.
 	OvershootKeys int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
 	Quotas func() Quotas

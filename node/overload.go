@@ -52,11 +52,12 @@ func (n *Node) servesQueues() bool {
 	return !n.queues.empty() && (!n.drain.begun() || n.now < n.drain.queuesUntil)
 }
 
-// mayFillEntry reports whether some of those commands can have a place in the log now.
+// mayFillEntry reports whether some queued commands can have a place in the log now.
 func (n *Node) mayFillEntry() bool { return n.servesQueues() && n.queues.root.hasRuns() && n.hasRoom() }
 
-// fillEntry fills the next entry from the queues. Refused acquires fill no entry, so it also limits how much it looks
-// at: one round for millions of them would delay the heartbeats. It returns the bytes that the renewals' share got.
+// fillEntry moves commands from the queues into the next entry, and returns how many bytes came from the renewals'
+// share. It takes at most entryBytes from the queues even if the entry is not full by then. Refused acquires take no
+// room in the entry, and a round that answered millions of them would delay the heartbeats.
 func (n *Node) fillEntry() (renewalBytes int) {
 	q := n.queues
 	if n.expiry.throttle.holdsCommands() {
@@ -102,9 +103,9 @@ func (n *Node) identify(c *connQueues, command string) {
 	}
 }
 
-// disconnectFirst looks among commands for renewals of locks that are bound to closed connections, and logs all that
-// those connections have queued. Otherwise a client that checks its locks after a break would learn that they last,
-// just before they pass to somebody else.
+// disconnectFirst is called before the renewals in commands are logged. If a renewal's lock is bound to a closed
+// connection, it logs that connection's queued commands and its disconnect. Otherwise the renewal would succeed, and
+// its client would rely on a lock that the disconnect then gives to somebody else.
 func (n *Node) disconnectFirst(commands []byte) {
 	for r := range n.filter.Each(commands) {
 		if c := n.queues.conns[n.table.BindingOfRenewal(r)]; c != nil && c.closed {
@@ -113,8 +114,9 @@ func (n *Node) disconnectFirst(commands []byte) {
 	}
 }
 
-// takeRun passes the commands of r to use, as queues.take does. If r was the last run of its connection, it then does
-// what has waited behind the runs: it logs the disconnect or the newest Identify, and records the mark (see edges.go).
+// takeRun calls use with the commands of r, as queues.take does. If r was the last run of its connection, it then logs
+// the connection's disconnect or newest Identify. If the edge has asked to be told when the connection's commands are
+// decided, it also arranges that (see Node.mark).
 func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
 	if !n.queues.take(r, func(commands []byte) []byte { return use(r, commands) }) {
 		return
@@ -138,7 +140,8 @@ func (n *Node) takeAll(c *connQueues, use func(*run, []byte) (rest []byte)) {
 }
 
 // boundMemory drops the requests of the connection that has the most, until the queues fit. Its client finds it
-// closed, and repeats them. A connection with at most one run's worth is spared, since its read buffer is as large.
+// closed, and repeats them. A connection with at most BatchBytes is never dropped, because that would free
+// no more memory than its read buffer takes anyway.
 func (n *Node) boundMemory() {
 	for n.queues.memory() > cmp.Or(n.cfg.QueueBytesMax, pendingBytesMax) {
 		heaviest := &connQueues{bytes: exchange.BatchBytes}

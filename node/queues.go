@@ -12,7 +12,7 @@ import (
 type queues struct {
 	turns
 	conns      map[lock.Conn]*connQueues // those that have runs
-	tokens     map[connToken]tokenQueue  // of the connections that are indexed
+	tokens     map[connToken]tokenQueue  // which queue has the requests with a token; see connQueues.indexed
 	bytes      int                       // of all commands
 	tombstones tombstones
 	filter     lock.Filter
@@ -25,7 +25,7 @@ type connQueues struct {
 	bytes   int
 	logged  string // the connection's last Identify in the log
 	latest  string // the last Identify that the edge has sent for it
-	indexed bool   // its requests are in queues.tokens. That is needed once it has renewals or several tenants
+	indexed bool   // it may have several queues, for renewals or for several tenants, so queues.tokens tracks it
 	marked  bool   // the edge is to be told when its runs are decided
 	closed  bool   // its disconnect waits behind its runs
 }
@@ -113,7 +113,8 @@ func (q *queues) demote(renewals, others *share) *share {
 	return others
 }
 
-// push adds commands to a queue. The first run of a queue never grows, because its size has decided when it is due.
+// push adds commands to the last run of a queue, or begins a new run. It never adds to the first run, because the
+// time of the queue's next turn has been computed from the size of that run.
 func (q *queues) push(queue *share, c *connQueues, b *exchange.Batch, commands []byte) {
 	var r *run
 	if last := len(queue.runs) - 1; last > 0 {
@@ -130,7 +131,7 @@ func (q *queues) push(queue *share, c *connQueues, b *exchange.Batch, commands [
 	queue.join()
 }
 
-// countTokens adds step to the count of each token in commands, which join or leave r.
+// countTokens keeps q.tokens up to date. step is 1 if the commands are added to r, and -1 if they are taken from it.
 func (q *queues) countTokens(r *run, commands []byte, step int) {
 	if !r.conn.indexed {
 		return
@@ -145,8 +146,8 @@ func (q *queues) countTokens(r *run, commands []byte, step int) {
 	}
 }
 
-// take passes the commands of r to use, which returns those that are to stay. It reports whether that has removed the
-// last run of the connection.
+// take calls use with the commands of r, and keeps only the commands that use returns. It removes r if there are none,
+// and reports whether r was the last run of its connection.
 func (q *queues) take(r *run, use func(commands []byte) (rest []byte)) (last bool) {
 	if r.element == nil {
 		return false

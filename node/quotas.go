@@ -12,11 +12,11 @@ import (
 // A quota is no rule of the log: members may have different rights files, and older releases know none. So the leader
 // answers "busy" just before an acquire would get its place in the log, and the table never hears of it.
 //
-// The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. So it
-// accepts at most overshootKeys more of those than the quota has room for, and then the tenant's commands wait until
-// an entry is applied. The retry of an accepted acquire is never refused.
+// The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. Those
+// acquires may exceed the quota by overshootKeys. Beyond that, the tenant's commands wait until an entry is applied and
+// the counts are newer. The retry of an accepted acquire is never refused.
 
-// Quotas are those of all tenants at one time. They must not change.
+// Quotas has the quota of each tenant. It must not be modified, so a reload makes a new map.
 type Quotas map[string]quota.Quota
 
 // QuotaRefusals counts the acquires that were refused for each of a tenant's quotas.
@@ -26,7 +26,7 @@ type QuotaRefusals struct{ Keys, Waiters, Connections uint64 }
 type quotas struct {
 	ledgers   map[string]*ledger
 	unapplied []acceptedAcquire // in the order of the log
-	keys      map[string]int    // how many of those have each key
+	keys      map[string]int    // for each key, how many of the unapplied acquires name it
 }
 
 type ledger struct {
@@ -40,7 +40,7 @@ type acceptedAcquire struct {
 	end    uint64 // the value of pending.added just after the acquire was added
 }
 
-// QuotaRefusals returns those of a tenant since the node was made.
+// QuotaRefusals returns how many acquires of a tenant this node has refused since it started.
 func (n *Node) QuotaRefusals(name string) QuotaRefusals {
 	return cmp.Or(n.quotas.ledgers[name], new(ledger)).refusals
 }
@@ -92,7 +92,7 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 		case l.unappliedKeys+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
 			return rest
 		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && !repeats && n.table.MayWait(r) && qs.wanted(r):
-			return rest // r might become a waiter beyond the overshoot, and the table will soon know
+			return rest // an unapplied acquire may make r a waiter beyond the overshoot, so r is judged after that one
 		default:
 			n.pending.add(command)
 			qs.accept(r, l, n.pending.added)

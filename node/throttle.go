@@ -18,9 +18,9 @@ import (
 // Beyond that share, a backlog is freed in slices that double in size, and in at most half
 // of the time, so that what clients ask gets through.
 //
-// Under overload, Expires must not take the half of the log that belongs to renewals. So a slice
-// is then hardly larger than the other commands since the last one, its bytes are charged to the
-// share of those commands, and only they wait for it.
+// Under overload, half of the log belongs to renewals and half to the other commands (turns.go).
+// Expires are charged to the second half. A slice then has at most as many bytes as the other
+// commands have had since the last slice, plus a quarter of an entry. Renewals never wait for a slice.
 type expiryThrottle struct {
 	entry int // the bytes of a full entry
 

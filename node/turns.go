@@ -16,12 +16,13 @@ import (
 type turns struct {
 	root, renewals, others share
 	shares                 map[shareID]*share // all other shares; each exists only while it has runs
-	paused                 []*share           // those that wait for an entry to be applied
+	paused                 []*share           // shares that get no turn until the next entry is applied
 }
 
-// share is a node of that tree. It uses fair queueing: a child is due when it would have finished its next run if all
-// children were served side by side. So a newcomer with a small run goes before those that wait with large ones.
-// Every run moves the clock on, so a stream of such newcomers starves nobody.
+// share is a node of the tree in turns. It serves its children by fair queueing, with a clock that counts bytes in
+// place of time. A child is due when its next run would end if all children were served at once, at equal rates. The
+// child that is due first has the turn. So a new child with a small run goes before children with large runs. Every
+// run advances the clock, so a stream of new children cannot starve the others.
 type share struct {
 	shareID
 	used   uint64 // the time on the parent's clock at which the share's next run begins
@@ -29,7 +30,7 @@ type share struct {
 	listed bool   // the share is in parent.children
 	paused bool   // the share is in turns.paused
 
-	clock    uint64 // time in bytes: how many a child would have been served by now, had it always had runs
+	clock    uint64 // how many bytes a child would have been served by now, if it had always had runs
 	children shareHeap
 	runs     []*run // of a queue, oldest first
 }
@@ -59,7 +60,7 @@ func (t *turns) queue(tenant string, token uint64, conn lock.Conn) *share {
 
 func (s *share) hasRuns() bool { return len(s.runs) > 0 || len(s.children) > 0 }
 
-// isForRenewals reports whether the queue s belongs to a grant.
+// isForRenewals reports whether the queue s is in the renewals' share. Only there has a queue's parent a number.
 func (s *share) isForRenewals() bool { return s.parent.number != 0 }
 
 // next returns the run whose turn it is within s, which must have one.
@@ -88,7 +89,8 @@ func (t *turns) served(r *run, bytes int) {
 	}
 	for s := r.queue; s.parent != nil; s = s.parent {
 		p := s.parent
-		// The clock advances by one child's part of the bytes, but stays between the beginning and the end of the run.
+		// If the children were served at once, each would get an equal part of the bytes, so the clock advances by
+		// that part. It advances at least to the beginning of this run, and at most to its end.
 		p.clock = max(p.clock, min(s.due, max(s.used, p.clock+uint64(bytes/len(p.children))+1)))
 		s.used += uint64(bytes)
 		s.listed = s.hasRuns() && !s.paused

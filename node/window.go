@@ -8,13 +8,14 @@ import (
 
 // window is how many bytes of commands may have a place in the log without being applied. A light client waits for
 // that much, so it should be small. But no more than that is decided in each commit time, so a slow disk or a distant
-// member needs a large one. While commands are queued, the leader measures how long a window of them takes:
+// member needs a large one. While commands are queued, the leader measures how long it takes to decide a full window.
+// It compares that time with a reference, which is the shortest since the window was last quartered or at its minimum:
 //
-//   - If that is at most one and a half times the reference, the window is doubled.
+//   - If the time is at most one and a half times the reference, the window is doubled.
 //   - Otherwise either commands wait in the log, or the network or a disk has become slower. The window is quartered,
 //     which ends any such waiting, and the next measurement becomes the reference.
 //
-// While nothing is queued, it is halved in each commit time.
+// While nothing is queued, the window is halved in each commit time.
 type window struct {
 	bytes, min, max int
 	entry           int                     // the most bytes that queued commands add to an entry
@@ -42,7 +43,7 @@ func (w *window) adjust(now consensus.MonotonicTime, p *pending, queued bool) {
 			w.resize(w.bytes/2, p)
 		}
 	case w.began == 0:
-		if p.settled >= w.added { // what a larger window has let in is applied
+		if p.settled >= w.added { // the commands from before the last change of size would distort the measurement
 			w.began, w.settled = now, p.settled
 		}
 	case decided >= uint64(w.bytes):

@@ -46,7 +46,7 @@ type Conn struct {
 	// identified says that a command under that ballot has told the table who the client is.
 	// It is cleared when the ballot or the client changes.
 	identified bool
-	identify   string // that command
+	identify   string // the last Identify command that was submitted for it
 	rejected   bool   // its last request was logged as rejected, or followed one that was
 	state      State
 	dirty      bool // it is in Edge.dirty, and VisitChanged has yet to visit it

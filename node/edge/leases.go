@@ -7,12 +7,12 @@ import (
 	"ticketing/node/exchange"
 )
 
-// leases knows until when the leases run that were granted or renewed on one connection, so that a full server
-// does not evict a holder. It takes constant time and memory, and errs only towards a later end.
+// leases tracks the leases that were granted or renewed on one connection, so that a full server does not evict a
+// holder. To take constant time and memory, it may report that they end later than they do, but never earlier.
 type leases struct {
 	recent [4]lease // indexed by the last bits of the token
-	// older stands for all leases that others have pushed out of recent. It has the latest of their ends, and the
-	// sum of the hashes of their tokens. A release subtracts its hash, so the sum is 0 when all are released.
+	// older sums up the running leases that were replaced in recent. Its end is the latest of their ends, and its
+	// token is the sum of the hashes of their tokens. A release subtracts its hash, so the sum is 0 when all are released.
 	older lease
 }
 

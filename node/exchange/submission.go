@@ -57,7 +57,7 @@ type Origin struct {
 	Identify string
 	// Surplus says that the connection is beyond its name's quota, and may begin nothing new.
 	Surplus bool
-	// Disconnect says that the only command is the connection's last.
+	// Disconnect says that the connection has closed. The batch has only its disconnect command.
 	Disconnect bool
 }
 

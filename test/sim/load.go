@@ -62,9 +62,9 @@ func drawLoadParams(r rng) loadParams {
 // commitTime is how long a full entry takes to be decided if nothing is ahead of it.
 func (p *loadParams) commitTime() Time { return 2*p.LinkDelay + p.SyncTime + p.EntryTime }
 
-// timePerEntry is the inverse of what the cluster can decide. A standalone server writes an entry and then applies it.
-// In a cluster the writes overlap, but a follower applies the earlier entries before it writes the next ones. So even
-// with the largest window, the leader and a follower apply one after the other.
+// timePerEntry is the time between two full entries at the cluster's top speed. A standalone server writes an entry and
+// then applies it. In a cluster the writes overlap, but a follower applies the earlier entries before it writes the next
+// ones. So even with the largest window, the leader and a follower apply one after the other.
 func (p *loadParams) timePerEntry() Time {
 	if p.Members == 1 {
 		return p.SyncTime + p.EntryTime
@@ -93,7 +93,7 @@ type loadRun struct {
 	lights   []*lightClient
 	starts   []func()       // of the clients that begin when the holders have their locks
 	locks    map[string]int // by name: the bytes that one renewal of each lock takes
-	requests map[string]int // by name: the bytes of its connections that a light client may wait for
+	requests map[string]int // by name: how many bytes of requests may be served before one of its light client
 	clients  []int
 	sent     int    // requests
 	numbers  uint64 // that have been used for requests

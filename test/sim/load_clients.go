@@ -150,8 +150,8 @@ func (r *loadRun) addJob() {
 	}
 }
 
-// addRenewalFlood adds a client that renews a few locks without a pause on many connections, and tokens that hold
-// nothing too.
+// addRenewalFlood adds a client that renews a few locks without a pause, on up to 200 connections. It sends as many
+// renewals with tokens that hold nothing.
 func (r *loadRun) addRenewalFlood() {
 	name, prefix, locks := r.drawName(), r.drawPrefix(), r.rand.between(1, 5)
 	callers := make([]*caller, oneOf(r.rand, []int{1, 20, 200}))

@@ -77,7 +77,7 @@ func (r *loadRun) leader() *loadMember {
 	return nil
 }
 
-// paced shortens a time unless that part of the cluster is slow.
+// paced returns how long a link or a disk takes now. t is its time while it is slow.
 func (r *loadRun) paced(t Time, slow bool) Time {
 	if slow {
 		return t

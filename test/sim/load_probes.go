@@ -57,7 +57,7 @@ func (r *loadRun) renewForeignSet(owner, stranger *caller) {
 	})
 }
 
-// renewAfterDisconnect asks whether a lock has outlasted the connection that it was bound to.
+// renewAfterDisconnect closes the connection to which a lock is bound, and then renews the lock on another.
 func (r *loadRun) renewAfterDisconnect(renewer *caller) {
 	owner := r.newCaller("probe", renewer.name, false)
 	owner.acquire(fmt.Sprint("bound-", r.numbers), longLease, func(q *loadRequest) {

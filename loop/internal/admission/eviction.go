@@ -42,8 +42,8 @@ type Victim struct {
 // The margin keeps an evicted client that dials again from evicting the next.
 func FairShare(own int) int { return max(2*own, 1) }
 
-// compare counts the connections in the class of v that the names of v and n have. If the name is the same, it counts
-// those of their hosts.
+// compare returns how many connections the name of v has, and how many the name of n has. If they have the same name,
+// it compares their hosts instead. It counts only connections in the class of v.
 func (r *Registry) compare(v *Conn, n Newcomer) (theirs, own int) {
 	if v.name == n.account.Name {
 		return r.counts[v.owner], r.counts[owner{v.class, v.name, n.host}]
@@ -51,9 +51,9 @@ func (r *Registry) compare(v *Conn, n Newcomer) (theirs, own int) {
 	return r.counts[owner{v.class, v.name, all}], r.counts[owner{v.class, n.account.Name, all}]
 }
 
-// mayEnterReserve applies rule 2, with one exception for released clients, which cannot ask. If holders of one name or
-// host have over half of the slots, and ten times as many as n, release 1.3.0 evicted one of them for n. Such a
-// newcomer gets in without asking, as long as half of the reserve stays free.
+// mayEnterReserve applies rule 2, with one exception for released clients, which cannot ask for the reserve. Release
+// 1.3.0 evicted a holder for a newcomer if the holder's name or host had over half of the slots, and over ten times as
+// many as the newcomer's. Such a newcomer must still be served, so it may enter while the reserve is less than half full.
 func (r *Registry) mayEnterReserve(n Newcomer) bool {
 	used := r.counts[owner{reserved, all, all}]
 	if n.AsksForReserve {
@@ -70,7 +70,7 @@ func (r *Registry) mayEnterReserve(n Newcomer) bool {
 	return false
 }
 
-// mayEvict reports whether n may take the place of v, should v be idle.
+// mayEvict reports whether n may take the slot of v, should v be idle.
 func (r *Registry) mayEvict(n Newcomer, v *Conn) bool {
 	if v.class != admitted {
 		return v.class == unwanted || v.class == revoked
@@ -86,7 +86,8 @@ func (r *Registry) sample(yield func(*Conn) bool) {
 	}
 }
 
-// choose returns the eligible connection that goes first among those whose IdleAt has come. Its Conn may be nil.
+// choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn. The leases of
+// a revoked secret do not protect its connections if it cannot renew them.
 func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
 	for c := range r.sample {
 		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights

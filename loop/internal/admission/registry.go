@@ -24,8 +24,8 @@ const InUse = math.MaxUint64
 // Conn is a connection as the Registry knows it.
 type Conn struct {
 	Context any // for the caller's own use
-	// IdleAt is InUse, or else the time of the last answer or the end of the last lease that was granted or renewed
-	// on the connection and not released there, whichever is later. The caller keeps it up to date.
+	// IdleAt is the time from which the connection is idle, or InUse. It is the time of the last answer, unless a lease
+	// ends later that was granted or renewed on the connection and not released there. The caller keeps it up to date.
 	IdleAt atomic.Uint64
 
 	// The Registry's mutex guards the rest.
@@ -36,7 +36,7 @@ type Conn struct {
 	closed  bool
 }
 
-// owner is a key of Registry.counts. For a total over all hosts or all names, that field has the constant all.
+// owner is a key of Registry.counts. A key whose host or name is the constant all has the total of all hosts or names.
 type owner struct {
 	class      class
 	name, host string

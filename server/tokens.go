@@ -65,8 +65,8 @@ func (c tokenClock) seed() uint64 {
 	return uint64(micros + (tokensPerMicrosecond-1)*max(0, micros-fasterSince.UnixMicro()))
 }
 
-// ClockSeed returns where the wall clock says that tokens start now.
-func ClockSeed() uint64 { return tokenClock{now: time.Now()}.seed() }
+// ClockSeed returns where the wall clock says that tokens start, that long from now.
+func ClockSeed(after time.Duration) uint64 { return tokenClock{now: time.Now().Add(after)}.seed() }
 
 // seedForNewStore returns what the first token is above.
 func (c tokenClock) seedForNewStore() (uint64, error) {

@@ -19,7 +19,7 @@ type recoverFlags struct {
 	DataDir    string         `required:"" type:"path" placeholder:"DIR" help:"Data directory of one surviving member. Stop it and all other old members first."`
 	GrantAfter *time.Duration `placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use. This or --max-lease is required, and the longer one counts."`
 	MaxLease   time.Duration  `placeholder:"DURATION" help:"The --max-lease of the old members, in place of --grant-after. The store does not keep the limit, so give it to \"ticketd serve\" too."`
-	TokenFloor uint64         `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed. If that is behind the last token that this store knows, they start 2^32 above that token (default 0)."`
+	TokenFloor uint64         `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and up to 2^32 above the last token that this store knows: at least 8 million for each second of the waiting period (default 0)."`
 	Gone       []int          `env:"-" placeholder:"N" help:"Member N has stopped for good. Needed for each member that this machine cannot check, as when it has no name server or no route. May be repeated (default: none)."`
 	DryRun     bool           `env:"-" help:"Make the checks, and print the longest lease that this store knows and its key, but change nothing."`
 
@@ -39,8 +39,8 @@ func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 	}
 	recovery := provision.Recovery{
 		GrantAfter: period, TokenFloor: f.TokenFloor, IgnoreLongestLease: f.IgnoreLongestLease, Force: f.Force, DryRun: f.DryRun,
-		ClockSeed: server.ClockSeed(),
-		Probe:     provision.SystemNetwork().Probe,
+		ClockSeed: server.ClockSeed(0), SeedAtFirstGrant: server.ClockSeed(period),
+		Probe: provision.SystemNetwork().Probe,
 		Probed: func(m consensus.Member, found provision.Finding) {
 			fmt.Fprintf(out.stdout, "node %d at %s %v\n", m.Node, m.Peer, found)
 		},

@@ -92,7 +92,7 @@ func (w *world) recover(old *store) {
 	if w.rng.IntN(4) == 0 { // release 1.3.0 has made it
 		next.ID = consensus.ClusterID(w.newID())
 	}
-	next.TokenFloor = max(old.TokenFloor, provision.FloorAfter(old.tokenCounter, w.clockSeed()))
+	next.TokenFloor = max(old.TokenFloor, provision.FloorAfter(old.tokenCounter, w.clockSeed(0), w.clockSeed(lease)))
 	if w.clockBehind > 0 && (old.tokenCounter == 0 || old.tokenCounter+1<<32 < w.client.highest) {
 		next.TokenFloor = w.tokenFloor() // the manual asks for the flag if both the store and the clock are far behind
 	}
@@ -182,10 +182,10 @@ func (w *world) checkMajorityServes() {
 	}
 }
 
-// clockSeed is where the wall clock says that tokens start.
-func (w *world) clockSeed() uint64 {
+// clockSeed is where the wall clock says that tokens start, that long from now.
+func (w *world) clockSeed(after time.Duration) uint64 {
 	const tokensPerMicrosecond = 8
-	return 1<<50 + uint64((time.Duration(w.now)-w.clockBehind).Microseconds()*tokensPerMicrosecond)
+	return 1<<50 + uint64((time.Duration(w.now)+after-w.clockBehind).Microseconds()*tokensPerMicrosecond)
 }
 
 // tokenFloor is the flag that the manual asks for if the clock may have gone back.
@@ -203,7 +203,7 @@ func (w *world) settings(h *host) lock.Settings {
 	own, _ := list.Member(h.store.Self)
 	s.RaiseTokens = own.Voter && list.Voters() == 1
 	if s.RaiseTokens || h.store.disk.Last() == 0 {
-		s.TokenSeed = w.clockSeed()
+		s.TokenSeed = w.clockSeed(0)
 	}
 	all := w.flags(h).Max(h.store.adopted).Max(peer.Safeguards{WaitingPeriod: h.store.GrantAfter, TokenFloor: h.store.TokenFloor})
 	s.GrantAfter, s.TokenSeed = lock.Time(all.WaitingPeriod), max(s.TokenSeed, all.TokenFloor)

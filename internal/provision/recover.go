@@ -23,12 +23,13 @@ const unseenGrants = 1 << 32
 
 // FloorAfter returns what the tokens of a recovered cluster start above, if the survivor knows of none above counter.
 //
-// A clock that has passed counter is believed, and the floor then stays behind its seed. A later founding has
-// only the clock to go by, so tokens that ran ahead of it would be issued again.
-func FloorAfter(counter, clockSeed uint64) uint64 {
+// A clock that has passed counter is believed, and the floor then stays behind seedAtFirstGrant, which is its seed
+// at the end of the waiting period. A later founding has only the clock to go by, so tokens that ran ahead of it
+// would be issued again. The waiting period is thus also the margin for missed grants, if the clock is wrong after all.
+func FloorAfter(counter, clockSeed, seedAtFirstGrant uint64) uint64 {
 	floor := counter + min(unseenGrants, lock.TokenMax-counter)
 	if clockSeed > counter {
-		return min(floor, clockSeed)
+		return min(floor, seedAtFirstGrant)
 	}
 	return floor
 }
@@ -39,8 +40,8 @@ func FloorAfter(counter, clockSeed uint64) uint64 {
 type Recovery struct {
 	GrantAfter time.Duration
 	TokenFloor uint64
-	// ClockSeed is where the wall clock says that tokens start now.
-	ClockSeed uint64
+	// ClockSeed is where the wall clock says that tokens start now, and SeedAtFirstGrant where they do after GrantAfter.
+	ClockSeed, SeedAtFirstGrant uint64
 	// IgnoreLongestLease goes on although the store knows of a lease that is longer than GrantAfter.
 	IgnoreLongestLease bool
 	// Force does so too, and also if the store may be the wrong one (see checkFitness).
@@ -97,7 +98,7 @@ func (r Recovery) Run(fs vfs.FS, dir string) (next *memberlist.List, already boo
 		next.Generation = max(next.Generation, list.Generation+1)
 	}
 	next.GrantAfter = r.GrantAfter
-	next.TokenFloor = max(r.TokenFloor, old.TokenFloor, FloorAfter(old.tokenCounter, r.ClockSeed))
+	next.TokenFloor = max(r.TokenFloor, old.TokenFloor, FloorAfter(old.tokenCounter, r.ClockSeed, r.SeedAtFirstGrant))
 	if r.DryRun {
 		return next, false, nil
 	}

@@ -63,14 +63,14 @@ final class Comparison {
 
     /**
      * Hibernate by itself gets a few programs wrong. For example, it keeps a line that is added, inserted by a merge and removed again
-     * before the flush. The referee cannot judge the fence by such a program, so only the comparison of the two runs does.
+     * before the flush. So an objection does not count if the referee has the very same one with neither fence nor rival.
      */
     private List<String> objections(Program program, Run fenced) {
-        if (!fenced.ledger.faults.isEmpty() && !Run.alone(application, program, Fencing.NONE).ledger.faults.isEmpty()) {
+        List<String> objections = new ArrayList<>(fenced.ledger.faults);
+        if (!objections.isEmpty() && objections.removeAll(Run.alone(application, program, Fencing.NONE).ledger.faults)) {
             tally.merge("runs of a program that is wrong with neither fence nor rival", 1, Integer::sum);
-            return new ArrayList<>();
         }
-        return new ArrayList<>(fenced.ledger.faults);
+        return objections;
     }
 
     private void count(String how, Run run) {

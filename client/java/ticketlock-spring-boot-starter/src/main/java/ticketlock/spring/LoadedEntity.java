@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.hibernate.LockMode;
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
@@ -101,6 +102,17 @@ final class LoadedEntity {
 
     boolean isGone() {
         return fresh == null;
+    }
+
+    /** Returns whether the row is gone, and detaching the entity would drop no change and skip no check. */
+    boolean isGoneAndUnused() {
+        return isGone() && !isDirty() && collections.stream().noneMatch(LoadedCollection::isDirty) && !hasOptimisticLock();
+    }
+
+    boolean refersTo(Set<Object> entities) {
+        return IntStream.range(0, types.length)
+                .anyMatch(i -> current[i] != UNFETCHED && PropertyValues.refersTo(types[i], current[i], entities))
+                || collections.stream().anyMatch(collection -> collection.refersTo(entities));
     }
 
     boolean isRemoved() {

@@ -62,14 +62,15 @@ final class SessionRefresh {
     }
 
     /**
-     * Updates an outdated entity that the program is looking up. One with unflushed changes stays outdated, so that its flush fails.
+     * Updates an outdated entity that the program is looking up. One with unflushed changes or an optimistic lock stays outdated, so that
+     * its commit fails.
      *
      * @param mayDetach whether to detach the entity if its row is gone
      * @return whether the entity has been updated or detached
      */
     boolean atLookup(Object instance, EntityEntry entry, boolean mayDetach) {
         LoadedEntity entity = new LoadedEntity(session, new PropertyValues(session), instance, entry);
-        if (entity.isDirty()) {
+        if (entity.isDirty() || entity.hasOptimisticLock()) {
             return false;
         }
         FreshRows.read(session, List.of(entity), () -> {
@@ -77,26 +78,29 @@ final class SessionRefresh {
                 refresh(List.of(entity), named -> true);
             }
         });
-        if (entity.isGone() && mayDetach) {
-            detachGoneEntities();
+        if (mayDetach && entity.isGoneAndUnused()) {
+            detachWithReferrers(instance);
+            return true;
         }
-        return !entity.isGone() || mayDetach;
+        return !entity.isGone();
     }
 
     /**
-     * Detaches all gone entities at once, and takes them out of the others. A flush that reached a detached entity from a managed one
-     * would fail, or would insert it again by a cascade.
+     * Detaches a gone entity, with the gone entities that lead to it, and takes them out of the others. A flush that reached a detached
+     * entity from a managed one would fail, or would insert it again by a cascade.
      */
-    private void detachGoneEntities() {
+    private void detachWithReferrers(Object instance) {
         List<LoadedEntity> entities = loadedEntities(new PropertyValues(session));
         FreshRows.read(session, entities, () -> {
-            List<LoadedEntity> gone = entities.stream()
-                    .filter(entity -> entity.isGone() && !entity.isDirty() && !entity.hasOptimisticLock()).toList();
-            Set<Object> instances = Collections.newSetFromMap(new IdentityHashMap<>());
-            gone.forEach(entity -> instances.add(entity.instance()));
+            List<LoadedEntity> gone = entities.stream().filter(LoadedEntity::isGoneAndUnused).toList();
+            Set<Object> toDetach = Collections.newSetFromMap(new IdentityHashMap<>());
+            List<Object> referrers = List.of(instance);
+            while (toDetach.addAll(referrers)) {
+                referrers = gone.stream().filter(entity -> entity.refersTo(toDetach)).map(LoadedEntity::instance).toList();
+            }
             entities.stream().filter(entity -> !entity.isGone() && !entity.isRemoved())
-                    .forEach(entity -> entity.updateReferencesTo(instances));
-            gone.forEach(LoadedEntity::detach);
+                    .forEach(entity -> entity.updateReferencesTo(toDetach));
+            entities.stream().filter(entity -> toDetach.contains(entity.instance())).forEach(LoadedEntity::detach);
         });
     }
 
@@ -134,8 +138,7 @@ final class SessionRefresh {
                 (staysOutdated ? outdated : toUpdate).add(entity);
             }
         }
-        outdated.stream().filter(entity -> !entity.hasOptimisticLock())
-                .forEach(entity -> FencedSession.of(session).lookups().await(entity.instance(), entity.entry()));
+        outdated.forEach(entity -> FencedSession.of(session).lookups().await(entity.instance(), entity.entry()));
         outdated.stream().filter(LoadedEntity::isGone).forEach(LoadedEntity::refuseWrites);
         toUpdate.forEach(entity -> FencedSession.forget(session, entity.instance(), entity.entry()));
 

@@ -593,6 +593,18 @@ class LoadedEntitiesTest extends WithDatabase {
     }
 
     @Test
+    void aLookupDoesNotUndoAnOptimisticLockFromAfterTheFence() {
+        inRequest(() -> {
+            Refund kept = refund();
+            rival(NEW_VERSION);
+            assertThatThrownBy(() -> fenced(() -> {
+                entities.lock(kept, LockModeType.OPTIMISTIC);
+                refund();
+            })).isInstanceOf(OptimisticLockingFailureException.class);
+        });
+    }
+
+    @Test
     void aNamedEntityIsUpdatedEvenAfterAnEarlierFence() {
         inRequest(() -> {
             Refund named = entities.getReference(Refund.class, 1L);
@@ -679,16 +691,30 @@ class LoadedEntitiesTest extends WithDatabase {
         assertThat(texts("SELECT id FROM payment")).isEmpty();
     }
 
-    /** On MariaDB, the transaction's snapshot hides the deletions. */
     @Test
-    @EnabledIf("starter.Database#isPostgreSQL")
-    void aLookupOfADeletedEntityDoesNotUndoAnOptimisticLockOnAnother() {
-        assertThatThrownBy(() -> in.transaction(() -> {
-            entities.find(Refund.class, 2L, LockModeType.OPTIMISTIC);
+    void aLookupOfADeletedEntityLeavesAnUnrelatedOneManaged() {
+        inRequest(() -> {
+            Stock deleted = entities.find(Stock.class, new Shelf(1, "a"));
             entities.find(Rate.class, 1L);
-            rival("DELETE FROM refund", "DELETE FROM rate");
-            fenced(() -> assertThat(entities.find(Rate.class, 1L)).isNull());
-        })).isInstanceOf(OptimisticLockingFailureException.class);
+            rival("DELETE FROM stock", "DELETE FROM rate");
+            fenced(() -> {
+                assertThat(entities.find(Rate.class, 1L)).isNull();
+                entities.merge(deleted); // this would insert a detached entity
+            });
+        });
+        assertThat(texts("SELECT amount FROM stock")).isEmpty();
+    }
+
+    @Test
+    void aLookupOfADeletedEntityDropsNoElementThatWasAddedToIt() {
+        inRequest(() -> {
+            Cart deleted = wholeCart();
+            rival("DELETE FROM cart");
+            assertThatThrownBy(() -> fenced(() -> {
+                deleted.lines.add(newLine(3, deleted));
+                entities.find(Cart.class, 1L);
+            })).isInstanceOf(OptimisticLockingFailureException.class);
+        });
     }
 
     @Test

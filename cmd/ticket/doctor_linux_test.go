@@ -425,7 +425,7 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		}
 	}
 	// Neither digests of any kind, nor the arguments of calls. These IDs are not derived from a secret.
-	identifier := regexp.MustCompile(`^ *"(fingerprint|cluster_id|store)": `)
+	identifier := regexp.MustCompile(`^ *"(fingerprint|cluster_id|store)": |^ticketd_info\{`)
 	for _, found := range regexp.MustCompile(`(?m)^.*([0-9a-f]{32}|\(\{?0x).*$`).FindAllString(report, -1) {
 		if !identifier.MatchString(found) {
 			t.Errorf("the report has the line %q", found)

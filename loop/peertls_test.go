@@ -152,21 +152,27 @@ func TestMembersThatThisNodeRefusesOverTLS(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			ms := startMember(t, byTLSPeers)
-			nc, err := ms.others[0].Accept()
-			if err != nil {
-				t.Fatal(err)
+			dials := 1
+			if tc.cfg == nil { // one closed handshake may also be a port that has just closed, so only the second is logged
+				dials = 2
 			}
-			_ = nc.SetDeadline(time.Now().Add(patience))
-			var way net.Conn = nc
-			if tc.cfg != nil {
-				way = tls.Server(nc, tc.cfg)
+			for range dials {
+				nc, err := ms.others[0].Accept()
+				if err != nil {
+					t.Fatal(err)
+				}
+				_ = nc.SetDeadline(time.Now().Add(patience))
+				var way net.Conn = nc
+				if tc.cfg != nil {
+					way = tls.Server(nc, tc.cfg)
+				}
+				if _, err := peer.ServerHandshake(way, identity(2)); err == nil {
+					t.Error("they come to terms")
+				} else if tc.cfg == nil && !strings.Contains(err.Error(), "peer uses TLS but this node does not") {
+					t.Errorf("the one without TLS says %v", err)
+				}
+				nc.Close()
 			}
-			if _, err := peer.ServerHandshake(way, identity(2)); err == nil {
-				t.Error("they come to terms")
-			} else if tc.cfg == nil && !strings.Contains(err.Error(), "peer uses TLS but this node does not") {
-				t.Errorf("the one without TLS says %v", err)
-			}
-			nc.Close()
 			require.Eventually(t, "it is logged", func() bool { return ms.log.has(tc.want) })
 		})
 	}

@@ -156,10 +156,11 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	}
 }
 
-func TestAnAdapterOfRelease130MissesOnlyThrottles(t *testing.T) {
+func TestAnAdapterOfRelease130MissesOnlyWhatCameLater(t *testing.T) {
 	old := &client{version: 2}
 	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != slices.Contains(s.needs, canThrottle) {
+		cameLater := slices.Contains(s.needs, canThrottle) || slices.Contains(s.needs, keepsAllMembers) || s.group == limitOnLeases
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != cameLater {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}

@@ -112,8 +112,9 @@ describe("An election", () => {
   });
 
   test("a silent spare is like a slow dial", async (t) => {
-    const { world, client, spares: [, spare] } = await holderWithSpares(t);
+    const { world, client, spares: [other, spare] } = await holderWithSpares(t);
     loseLeader(world);
+    world.cut(other.member, "down"); // its redirect would make the client use the spare without a probe
     world.leader = spare.member;
     spare.silent = true;
     await world.within(4000, client.acquire("other"));

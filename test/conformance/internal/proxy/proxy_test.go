@@ -39,7 +39,7 @@ func connect(t *testing.T, config Config) (p *Proxy, frames <-chan Frame, client
 	server = require.Value(listener.Accept())
 	t.Cleanup(func() { client.Close(); server.Close() })
 	for _, ends := range [][2]net.Conn{{server, client}, {client, server}} {
-		require.Value(io.WriteString(ends[0], "handshake\n"))
+		require.Value(io.WriteString(ends[0], "sha256 nonce\n"))
 		require.Value(bufio.NewReader(ends[1]).ReadString('\n'))
 	}
 	return p, frames, client, server

@@ -114,10 +114,8 @@ compat: need-go ## check today's programs against the released ones: fixtures, u
 lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
-	$(GO) vet ./...
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
-	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
 	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
@@ -128,7 +126,9 @@ lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of
 	done
 
 .PHONY: lint-other
-lint-other: need-go ## vet what needs builds of its own: macOS, ticket for FreeBSD, the charts and the rival clients
+lint-other: need-go ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the charts and the rival clients
+	$(GO) vet ./...
+	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	GOOS=darwin $(GO) vet ./cmd/ticket/... ./server/servertest
 	for arch in arm64 amd64; do GOOS=darwin GOARCH=$$arch $(GO) build -o /dev/null ./cmd/ticketd ./cmd/ticket ./server/servertest || exit; done
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
@@ -376,9 +376,9 @@ test-programs:
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
-	  "conformance interop python typescript java demo fencing jpa jepsen compat" \
+	  "conformance interop python typescript java demo jpa jepsen compat" \
 	  "test race" \
-	  "lint sim explore sim-canary cross-site"
+	  "lint sim explore"
 
 # The tests sync to the disk, so only a lane that hardly uses it runs beside them. The last stage
 # has only two lanes: beside race-tools, the processes of a third stand still for seconds.
@@ -387,7 +387,7 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" "build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test fuzz-go \
-	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
+	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
-	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"
+	  "report-browser cross-site python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"

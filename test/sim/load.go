@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/consensus"
+	"ticketing/proto"
 )
 
 // A run with load
@@ -147,7 +148,7 @@ func (r *loadRun) await(what string, happened func() bool) {
 func (r *loadRun) startHolders() (duration Time) {
 	for _, h := range r.holders {
 		third := promisedCommits*r.commitTime() + r.timeAtShare(r.locks[h.name])
-		h.start(3 * r.rand.span(third, third+third/10))
+		h.start(max(3*r.rand.span(third, third+third/10), proto.LeaseMinMillis*millisecond))
 		duration = max(duration, 3*h.lease/2)
 	}
 	r.await("the holders' locks", func() bool {

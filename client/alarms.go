@@ -92,8 +92,13 @@ func (s *alarms) startTimer(now time.Duration) {
 	switch {
 	case s.timer == nil:
 		s.timer = time.AfterFunc(delay, s.fire)
-	case !s.running || delay < time.Until(s.firesAt):
+	case !s.running:
 		s.timer.Reset(delay)
+	case delay < time.Until(s.firesAt):
+		// Resetting a running timer makes Go look through all timers of the processor when it is due. In a
+		// program with thousands of timers, that costs more than all of the client's other work.
+		s.timer.Stop()
+		s.timer = time.AfterFunc(delay, s.fire)
 	default:
 		return
 	}

@@ -272,6 +272,7 @@ type disturbance struct {
 func (f *fleetRun) disturbances() (map[string]any, error) {
 	clients, err := f.connect()
 	if err == nil {
+		f.logf("%s: %v clients hold their locks", f.name, clients)
 		err = f.awaitCalm()
 	}
 	if err != nil {

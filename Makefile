@@ -7,6 +7,9 @@ GO          ?= go
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
+# Installed once, because `go run` would ask the module proxy each time.
+CHECKER_DIR := $(CURDIR)/.cache/$(notdir $(STATICCHECK))
+CHECKER     := $(CHECKER_DIR)/staticcheck
 # Test what is shipped: no cgo, no local paths. Exported, so that the programs that
 # tests build share one build cache with everything else.
 export CGO_ENABLED := 0
@@ -110,25 +113,29 @@ compat: need-go ## check today's programs against the released ones: fixtures, u
 	$(TEST) -count=1 -tags compat ./test/compat
 	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/membership
 
+.PHONY: modules
+modules: need-go ## download the Go modules and staticcheck, and check the module files
+	[ -x '$(CHECKER)' ] || GOBIN='$(CHECKER_DIR)' .ci/retry $(GO) install $(STATICCHECK)
+	for module in . $(TEST_MODULES); do .ci/retry $(GO) mod tidy -C $$module -diff || exit; done
+
 .PHONY: lint
-lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of test/lint/, module files
+lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
-	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
+	'$(CHECKER)' -tags $(TAGS) ./...
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
 	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
-	$(GO) mod tidy -diff
 	$(GO) mod verify
 	for module in $(TEST_MODULES); do \
-	  $(GO) vet -C $$module -tags $(TAGS) . && $(GO) run -C $$module $(STATICCHECK) -tags $(TAGS) . && $(GO) mod tidy -C $$module -diff || exit; \
+	  $(GO) vet -C $$module -tags $(TAGS) . && (cd $$module && '$(CHECKER)' -tags $(TAGS) .) || exit; \
 	done
 
 .PHONY: lint-other
-lint-other: need-go ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the charts and the rival clients
+lint-other: modules ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the charts and the rival clients
 	$(GO) vet ./...
-	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
+	'$(CHECKER)' -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	GOOS=darwin $(GO) vet ./cmd/ticket/... ./server/servertest
 	for arch in arm64 amd64; do GOOS=darwin GOARCH=$$arch $(GO) build -o /dev/null ./cmd/ticketd ./cmd/ticket ./server/servertest || exit; done
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
@@ -226,8 +233,8 @@ conformance-full: build ## the same against a standalone server and a cluster, a
 	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release120 ./test/conformance
 
 .PHONY: portable
-portable: build ## run the conformance suite and servertest's tests on Linux with the code that macOS uses
-	$(GO) run $(STATICCHECK) -tags invariants,portable -tests=false -checks inherit,-U1000 ./internal/handshakes ./loop/... ./storage
+portable: build modules ## run the conformance suite and servertest's tests on Linux with the code that macOS uses
+	'$(CHECKER)' -tags invariants,portable -tests=false -checks inherit,-U1000 ./internal/handshakes ./loop/... ./storage
 	$(TEST) -tags portable ./server/servertest
 	$(GO) build -tags portable -o bin/portable/ ./cmd/ticketd
 	$(CONFORMANCE) -ticketd bin/portable/ticketd -both -schedules 0
@@ -373,9 +380,10 @@ test-programs:
 	@.ci/install openssl redis-server ip=iproute2 mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
 	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium
 
+# The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
-	@.ci/parts "build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
+	@.ci/parts "modules build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
 	  "conformance interop python typescript java demo jpa jepsen compat" \
 	  "test race" \
 	  "lint sim explore"
@@ -385,7 +393,7 @@ ci: test-programs ## what CI runs, and how long each part took
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
-	@.ci/parts --keep-going --only "$(PARTS)" "build mutants bench-guard bench-parts" \
+	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \

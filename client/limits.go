@@ -96,7 +96,7 @@ const (
 	spareDelayMin          = time.Second
 	spareDelayMax          = 5 * time.Second
 	furtherSpareDelayMin   = 5 * time.Second
-	furtherSpareDelayMax   = 20 * time.Second
+	furtherSpareDelayMax   = time.Minute
 	spareDelayAfterRefusal = time.Minute
 	// spareLookupEvery is how often names are looked up while no member lacks a connection.
 	spareLookupEvery = time.Minute

@@ -20,7 +20,7 @@ const (
 	// backlogPause is the longest time between two tries of a holder or of the backlog.
 	backlogPause = 2 * time.Second
 	// furtherSpareMax is how long a client with a spare may wait before it dials another member.
-	furtherSpareMax = 20 * time.Second
+	furtherSpareMax = time.Minute
 )
 
 var releasedInTheEnd = []scenario{

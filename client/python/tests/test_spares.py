@@ -5,8 +5,8 @@ from simulated import A, B, C, SimulatedCase
 
 class SparesCase(SimulatedCase):
     def hold_with_spares(self):
-        hold = self.hold(lease=90)
-        self.wait(21)
+        hold = self.hold(lease=900)
+        self.wait(61)
         self.assertEqual(sorted(link.ip for link in self.world.links), [A, B, C])
         self.spares = {link.ip: link for link in self.world.links[1:]}
         return hold
@@ -23,7 +23,7 @@ class WhichAreKept(SparesCase):
     def test_each_member_gets_one_and_the_further_one_comes_late(self):
         self.hold_with_spares()
         _, first, further = self.world.links
-        self.assertTrue(5 <= further.dialled_at - first.dialled_at <= 20.1)
+        self.assertTrue(5 <= further.dialled_at - first.dialled_at <= 60.1)
         self.wait(300)
         self.assertEqual(self.world.open_links(), self.world.links)
         self.assertEqual((self.ops_on(first), self.ops_on(further)), (["probe"], []))
@@ -36,13 +36,13 @@ class WhichAreKept(SparesCase):
         self.assertEqual((len(self.world.links), self.world.sent("probe")), (2, []))
 
     def test_the_only_spare_is_replaced_soon_and_another_slowly(self):
-        for lost, least, most in ((B,), 5, 20.1), ((B, C), 1, 5.1):
+        for lost, least, most in ((B,), 5, 60.1), ((B, C), 1, 5.1):
             self.setUp()
             self.hold_with_spares()
             began = self.world.time
             for ip in lost:
                 self.world.cut(ip)
-            self.wait(26)
+            self.wait(66)
             self.assertTrue(least <= self.dials_since(began)[0].dialled_at - began <= most)
             self.assertEqual(sorted(link.ip for link in self.world.open_links()), [A, B, C])
 
@@ -54,7 +54,7 @@ class WhichAreKept(SparesCase):
         self.wait(0.3)
         self.assertHeld(self.ask("other", lease=1000))
         self.world.is_balanced = False
-        self.wait(26)
+        self.wait(66)
         self.assertEqual(sorted(link.ip for link in self.world.open_links()), [A, B, C])
         self.assertEqual((former.is_open, self.ops_on(former)), (True, ["X", "probe"]))
 

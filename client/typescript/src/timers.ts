@@ -29,6 +29,6 @@ export const FIRST_SPARE_DELAY = 100;
 export const SPARE_DELAY_MIN = 1000;
 export const SPARE_DELAY_MAX = 5000;
 export const FURTHER_SPARE_DELAY_MIN = 5000;
-export const FURTHER_SPARE_DELAY_MAX = 20_000;
+export const FURTHER_SPARE_DELAY_MAX = 60_000;
 export const SPARE_DELAY_AFTER_REFUSAL = 60_000;
 export const SPARE_LOOKUP_EVERY = 60_000;

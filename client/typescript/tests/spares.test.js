@@ -8,7 +8,7 @@ const HOUR = 3_600_000;
 /** Like `holder`, but with a spare to each of the two followers. */
 async function holderWithSpares(t) {
   const scene = await holder(t, 3, { leaseMs: HOUR });
-  await scene.world.pass(21_000);
+  await scene.world.pass(61_000);
   assert.deepEqual([scene.world.links.length, new Set(scene.world.open.map(({ member }) => member)).size], [3, 3]);
   return { ...scene, spares: scene.world.links.slice(1) };
 }
@@ -30,7 +30,7 @@ describe("Which spares are kept", () => {
   test("each member gets one, and the further one comes late", async (t) => {
     const { world, spares } = await holderWithSpares(t);
     const delay = spares[1].dialledAt - spares[0].openedAt;
-    assert.ok(delay >= 5000 && delay <= 20_010, `the further spare came after ${delay} ms`);
+    assert.ok(delay >= 5000 && delay <= 60_010, `the further spare came after ${delay} ms`);
     await world.pass(300_000);
     assert.deepEqual([world.links.length, world.open.length, spares.map(operations)], [3, 3, [["probe"], []]]);
   });
@@ -42,12 +42,12 @@ describe("Which spares are kept", () => {
     assert.deepEqual([world.links.length, world.sent("probe"), world.open, world.clientTimer.isOver], [2, [], [], true]);
   });
 
-  for (const [lost, least, most] of [[1, 5000, 20_010], [2, 1000, 5010]]) {
+  for (const [lost, least, most] of [[1, 5000, 60_010], [2, 1000, 5010]]) {
     test(`after the loss of ${lost} of 2, the next comes within ${least} to ${most} ms`, async (t) => {
       const { world, spares } = await holderWithSpares(t);
       const lostAt = world.time;
       spares.slice(0, lost).forEach((spare) => spare.cut());
-      await world.pass(26_000);
+      await world.pass(66_000);
       const delay = world.links[3].dialledAt - lostAt;
       assert.ok(delay >= least && delay <= most, `it came after ${delay} ms`);
       assert.equal(world.open.length, 3);
@@ -64,7 +64,7 @@ describe("Which spares are kept", () => {
   test("an open probe does not keep the process alive or the client from being idle", async (t) => {
     const { world, held } = await holder(t, 3);
     world.links[1].member.answerMs = HOUR;
-    await world.pass(21_000);
+    await world.pass(61_000);
     await world.within(10, held.release());
     await world.pass(28_000, () => world.clientTimer.hasRef);
     assert.deepEqual([world.sent("probe").length, world.open, world.clientTimer.isOver], [1, [], true]);

@@ -31,7 +31,7 @@ final class Timers {
     static final long SPARE_DELAY_MIN = Limits.SECOND;
     static final long SPARE_DELAY_MAX = 5 * Limits.SECOND;
     static final long FURTHER_SPARE_DELAY_MIN = 5 * Limits.SECOND;
-    static final long FURTHER_SPARE_DELAY_MAX = 20 * Limits.SECOND;
+    static final long FURTHER_SPARE_DELAY_MAX = 60 * Limits.SECOND;
     static final long SPARE_DELAY_AFTER_REFUSAL = 60 * Limits.SECOND;
     static final long SPARE_LOOKUP_EVERY = 60 * Limits.SECOND;
 

@@ -115,7 +115,10 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 }
 
 // Persisted records that the write seq and all before it are durable.
-func (n *Node) Persisted(seq uint64) { n.core.Persisted(seq) }
+func (n *Node) Persisted(seq uint64) {
+	n.core.Persisted(seq)
+	n.window.syncs.persisted = seq
+}
 
 // ChunkRead answers a ChunkRead of an Output. The node keeps data.
 func (n *Node) ChunkRead(r consensus.ChunkRead, data []byte) { n.core.ChunkRead(r, data) }

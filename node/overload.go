@@ -74,6 +74,9 @@ func (n *Node) fillEntry() (renewalBytes int) {
 		}
 		n.takeRun(r, n.placeRun)
 		q.served(r, size-len(r.commands))
+		if !r.queue.isForRenewals() {
+			q.others.charge(n.expiry.throttle.surcharge(size - len(r.commands)))
+		}
 	}
 	q.tombstones.age()
 	return renewalBytes

@@ -445,6 +445,54 @@ func TestTheWindowFollowsTheNetwork(t *testing.T) {
 	}
 }
 
+// Whether a commit takes one sync or two depends only on what the disk was doing when its entry came.
+func TestTheWindowGrowsWhetherCommitsTakeOneSyncOrTwo(t *testing.T) {
+	const doublings = 5
+	for waits := range 1 << doublings { // a bit for each commit that waits for the sync before it
+		w, p, now, seq := newWindow(&Config{}), new(pending), second, uint64(0)
+		w.adjust(now, p, true)
+		for commit := range doublings {
+			p.added += uint64(w.bytes)
+			for range 1 + waits>>commit&1 {
+				seq++
+				w.syncs.endRound(now, []consensus.Write{{Seq: seq}})
+				now, w.syncs.persisted = now+second/10, seq
+			}
+			w.syncs.endRound(now, nil)
+			p.settled = p.added
+			w.adjust(now, p, true)
+		}
+		if w.bytes != w.max {
+			t.Errorf("with the waits %05b, the window has %d of %d bytes", waits, w.bytes, w.max)
+		}
+	}
+}
+
+func TestALightClientDoesNotWaitWhileRenewalsMakeUpForExpires(t *testing.T) {
+	r := overloaded(t, roomForStorm, func(c *Config) { c.Settings.TakeOverExpired = false })
+	holder, job, light := r.openNamed("holder"), r.openNamed("job"), r.openNamed("light")
+	r.acquire(holder, "k", 0, 60, 1)
+	for i := range uint64(5000) {
+		r.acquire(job, fmt.Sprintf("%0100d", i), 0, 1, i)
+	}
+	r.settle()
+	r.now += 2 * second
+	r.flood(job, 20_000)
+	for range 20_000 {
+		r.keep(holder, "k", 1001, 60)
+	}
+	for i := range 5 {
+		r.runRounds(i)
+		r.acquire(light, fmt.Sprint(i), 0, 60, 1)
+		if r.runRounds(10); len(r.got[light]) <= i {
+			t.Fatalf("request %d has no answer after ten rounds", i)
+		}
+	}
+	if r.node.stats.Expires == 0 || !r.node.queues.renewals.hasRuns() {
+		t.Errorf("%d leases have expired, and %d renewals are answered", r.node.stats.Expires, len(r.got[holder])-1)
+	}
+}
+
 // A client may unlock and lock again without waiting for the answers, while a renewal of the old lock is still queued.
 func TestOnlyRenewalsChangeTheOrderOfAConnection(t *testing.T) {
 	for name, release := range map[string][]byte{

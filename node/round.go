@@ -58,8 +58,8 @@ func (n *Node) propose() {
 		renewalBytes = n.fillEntry()
 	}
 	expires := n.collectExpires(overloaded)
-	if overloaded {
-		n.queues.others.charge(len(n.expiry.commands))
+	if overloaded && expires > 0 {
+		n.expiry.throttle.uncharged = len(n.expiry.commands)
 	}
 	n.findRoutineRenewals()
 	if at, ok := n.commandsDue(); (!ok || at > n.now) && expires == 0 && !n.timeIsDue() {
@@ -80,6 +80,7 @@ func (n *Node) take(out *Output) {
 	t := &n.coreOutput
 	n.core.Take(t)
 	out.Writes = append(out.Writes, t.Writes...)
+	n.window.syncs.endRound(n.now, t.Writes)
 	out.Sends = append(out.Sends, t.Sends...)
 	if t.Members {
 		n.readMembers()

@@ -15,6 +15,9 @@ import (
 //   - Otherwise either commands wait in the log, or the network or a disk has become slower. The window is quartered,
 //     which ends any such waiting, and the next measurement becomes the reference.
 //
+// A commit takes one sync if the disks are idle, and up to two if it must wait for the sync under way. That is no sign of
+// too large a window, so the reference is never shorter than two syncs.
+//
 // While nothing is queued, the window is halved in each commit time.
 type window struct {
 	bytes, min, max int
@@ -23,6 +26,7 @@ type window struct {
 	began           consensus.MonotonicTime // when the measurement began; 0 if none is under way
 	settled         uint64                  // pending.settled when the measurement began
 	added           uint64                  // pending.added when the size last changed
+	syncs           syncTimer
 }
 
 func newWindow(cfg *Config) window {
@@ -44,21 +48,27 @@ func (w *window) adjust(now consensus.MonotonicTime, p *pending, queued bool) {
 		}
 	case w.began == 0:
 		if p.settled >= w.added { // the commands from before the last change of size would distort the measurement
-			w.began, w.settled = now, p.settled
+			w.begin(now, p)
 		}
 	case decided >= uint64(w.bytes):
 		took := (now - w.began) * consensus.MonotonicTime(w.bytes) / consensus.MonotonicTime(decided)
-		if w.reference == 0 || took < w.reference || w.bytes == w.min {
-			w.reference = took
+		reference := max(took, 2*w.syncs.shortest)
+		if w.reference == 0 || reference < w.reference || w.bytes == w.min {
+			w.reference = reference
 		}
 		if took <= w.reference+w.reference/2 {
-			w.began, w.settled = now, p.settled
+			w.begin(now, p)
 			w.resize(w.bytes*2, p)
 		} else {
 			w.began, w.reference = 0, 0
 			w.resize(w.bytes/4, p)
 		}
 	}
+}
+
+// begin starts a measurement.
+func (w *window) begin(now consensus.MonotonicTime, p *pending) {
+	w.began, w.settled, w.syncs.shortest = now, p.settled, 0
 }
 
 func (w *window) resize(bytes int, p *pending) {

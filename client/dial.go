@@ -173,11 +173,11 @@ func (p *pool) dial(ctx context.Context, e *endpoint) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	p.client.keyring.reload(&p.client.log)
 	raw, err := p.client.dialer(ctx, e.address)
 	if err != nil {
 		return nil, err
 	}
+	p.client.keyring.reload(&p.client.log)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	cn, err := p.handshake(ctx, e, raw)
 	if !stop() && err == nil {

@@ -39,6 +39,9 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 	if c.answered.Load() && now < c.lastAnswerAt+patience {
 		return false, c.lastAnswerAt + patience
 	}
+	if c.doubt == nil && hasUnread(c.nc) { // this process is slow, and a new connection would slow it further
+		return false, now + answerTimeMin
+	}
 	first := c.doubt == nil
 	c.beginDoubt(now, cl.sentAt+answerTime)
 	if cl.request.challenges {

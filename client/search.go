@@ -179,6 +179,9 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		}
 		cn := p.usableConn(e, s.silentSince)
 		if cn == nil {
+			if p.hasUnreadSpare() {
+				return now + dialHeadStart
+			}
 			if readyAt := p.lookUp(now, lookupLife); now < readyAt {
 				return readyAt
 			}
@@ -200,6 +203,17 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		s.first, s.named = nil, nil
 	}
 	return now
+}
+
+// hasUnreadSpare reports whether a member has said something that the process has not had the time to read. That
+// may name the leader, and so make a dial needless. The caller holds mu.
+func (p *pool) hasUnreadSpare() bool {
+	for cn := range p.conns {
+		if !cn.wasCurrent && hasUnread(cn.nc) {
+			return true
+		}
+	}
+	return false
 }
 
 // youngestAttempt returns the latest dial or probe of e that is under way, or nil. The caller holds mu.

@@ -3,6 +3,9 @@ package client
 import (
 	"net"
 	"syscall"
+	"unsafe"
+
+	"ticketing/internal/netconn"
 )
 
 // tcpUserTimeout is TCP_USER_TIMEOUT, which package syscall lacks.
@@ -19,6 +22,24 @@ func setUserTimeout(_, _ string, c syscall.RawConn) error {
 		return control
 	}
 	return err
+}
+
+// hasUnread reports whether bytes wait in the socket beneath nc. In a process that is short of processor time, Go runs
+// timers long before the goroutines that wait for sockets, so an answer can seem late although it has arrived.
+func hasUnread(nc net.Conn) bool {
+	socket, ok := netconn.Find[syscall.Conn](nc)
+	if !ok {
+		return false
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	var unread int32 // stays 0 after an error
+	_ = raw.Control(func(fd uintptr) {
+		_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, fd, syscall.TIOCINQ, uintptr(unsafe.Pointer(&unread)))
+	})
+	return unread > 0
 }
 
 // directWriter writes to a socket without ever blocking. One goroutine at a time may use it.

@@ -9,6 +9,8 @@ import (
 
 func setUserTimeout(_, _ string, _ syscall.RawConn) error { return nil }
 
+func hasUnread(net.Conn) bool { return false }
+
 // directWriter exists only on Linux. Here the writer's goroutine does all writes.
 type directWriter struct{}
 

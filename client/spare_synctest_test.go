@@ -135,6 +135,15 @@ func (env *testEnv) holdInBackground() (stop func()) {
 	}
 }
 
+// withConnectedHolder is withCluster for a client that holds a lock, and has connected to all members.
+func withConnectedHolder(t *testing.T, test func(t *testing.T, c *playedCluster)) {
+	withCluster(t, func(t *testing.T, c *playedCluster) {
+		defer c.env.holdInBackground()()
+		pass(allConnected)
+		test(t, c)
+	})
+}
+
 func TestAClientConnectsToEveryMemberOnlyIfItLivesLong(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *playedCluster) {
 		stop := c.env.holdInBackground()
@@ -156,9 +165,7 @@ func TestAnElectionCostsNoHandshakeWithTheMembersThatStay(t *testing.T) {
 	for _, next := range []int{1, 2} {
 		for _, hasCaller := range []bool{false, true} {
 			t.Run(fmt.Sprint("member ", next, ", caller ", hasCaller), func(t *testing.T) {
-				withCluster(t, func(t *testing.T, c *playedCluster) {
-					defer c.env.holdInBackground()()
-					pass(allConnected)
+				withConnectedHolder(t, func(t *testing.T, c *playedCluster) {
 					c.kill(0) // the others go on naming it for a while
 					time.AfterFunc(500*time.Millisecond, func() { c.believe(-1) })
 					time.AfterFunc(4*time.Second, func() { c.elect(next) })
@@ -176,9 +183,7 @@ func TestAnElectionCostsNoHandshakeWithTheMembersThatStay(t *testing.T) {
 }
 
 func TestSparesStayWhileTheirMembersNameADeadLeaderForLong(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *playedCluster) {
-		defer c.env.holdInBackground()()
-		pass(allConnected)
+	withConnectedHolder(t, func(t *testing.T, c *playedCluster) {
 		c.kill(0)
 		time.AfterFunc(2*secondDialTime, func() { c.elect(1) })
 		_, err := c.env.client.TryAcquire(t.Context(), "other")
@@ -190,9 +195,7 @@ func TestSparesStayWhileTheirMembersNameADeadLeaderForLong(t *testing.T) {
 }
 
 func TestAProbeFindsALeaderThatIsNotAnnounced(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *playedCluster) {
-		defer c.env.holdInBackground()()
-		pass(allConnected)
+	withConnectedHolder(t, func(t *testing.T, c *playedCluster) {
 		c.believe(2)
 		c.kill(0)
 		pass(time.Minute)
@@ -201,9 +204,7 @@ func TestAProbeFindsALeaderThatIsNotAnnounced(t *testing.T) {
 }
 
 func TestACallerLearnsFromProbesThatThereIsNoLeader(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *playedCluster) {
-		defer c.env.holdInBackground()()
-		pass(allConnected)
+	withConnectedHolder(t, func(t *testing.T, c *playedCluster) {
 		c.believe(-1)
 		c.kill(0)
 		_, err := c.env.client.TryAcquire(t.Context(), "other")
@@ -214,9 +215,7 @@ func TestACallerLearnsFromProbesThatThereIsNoLeader(t *testing.T) {
 }
 
 func TestTheOnlySpareIsReplacedSoonAndAFurtherOneSlowly(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *playedCluster) {
-		defer c.env.holdInBackground()()
-		pass(allConnected)
+	withConnectedHolder(t, func(t *testing.T, c *playedCluster) {
 		restart := func(member int) { c.kill(member); c.start(member) }
 		restart(1)
 		pass(furtherSpareDelayMin - time.Millisecond)

@@ -75,14 +75,10 @@ func (t *Table) renew(c *command) {
 		if deadline := t.after(c.lease); deadline > t.grants.At(id).deadline() {
 			t.setDeadline(id, deadline)
 		}
-		t.answerKept(c, id)
+		o := t.newOutcome(Kept, c.conn, c.owner, c.keys.first, c.keys.count)
+		o.Token, o.LeaseSeconds = c.token, leaseSeconds(uint32((t.grants.At(id).deadline()-t.now)/millisecond))
+		t.observers.sink.Outcome(o)
 	}
-}
-
-func (t *Table) answerKept(c *command, id grantID) {
-	o := t.newOutcome(Kept, c.conn, c.owner, c.keys.first, c.keys.count)
-	o.Token, o.LeaseSeconds = c.token, leaseSeconds(uint32((t.grants.At(id).deadline()-t.now)/millisecond))
-	t.observers.sink.Outcome(o)
 }
 
 // expire ends one holder of a key, unless it was renewed or has ended since the leader

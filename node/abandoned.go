@@ -23,7 +23,7 @@ func (n *Node) failAbandoned() {
 		r := q.root.next()
 		size := len(r.commands)
 		n.failRequests(r.commands, exchange.NoEffect)
-		if q.take(r, func([]byte) []byte { return nil }) && r.conn.marked {
+		if q.take(r, discard) && r.conn.marked {
 			n.mark(r.Conn)
 		}
 		q.served(r, size)

@@ -59,7 +59,7 @@ func (n *Node) fail(c lock.Conn, owner uint64, keys int, result lock.Result) {
 
 // failRequests fails those of the commands that a client waits for.
 func (n *Node) failRequests(commands []byte, result lock.Result) {
-	for r := range n.filter.Each(commands) {
+	for r := range lock.Commands(commands) {
 		if r.Answered {
 			n.fail(r.Conn, r.Number, r.Keys, result)
 		}

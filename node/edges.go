@@ -82,8 +82,8 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 		}
 	}
 	if !n.queues.empty() {
-		for i := range s.Superseded {
-			n.queues.tombstones.add(&s.Superseded[i])
+		for _, superseded := range s.Superseded {
+			n.queues.tombstones.add(superseded)
 		}
 		n.boundMemory()
 	}

@@ -27,7 +27,7 @@ type inspects struct {
 
 // splitInspects separates the inspects from the rest of a payload, which it changes.
 func (p *pending) splitInspects(payload []byte) (rest, taken []byte) {
-	rest = p.filter.Delete(payload, func(r *lock.Sent) bool {
+	rest = lock.DeleteRequests(payload, func(r *lock.Sent) bool {
 		if r.Inspects() {
 			taken = lock.AppendInspect(taken, r.Conn, r.Number, r.FirstKey)
 		}
@@ -47,10 +47,9 @@ func (n *Node) answerInspects(r *router, slot consensus.Slot) {
 		return
 	}
 	var o lock.Outcome
-	n.filter.Delete(t.inspects[i].commands, func(s *lock.Sent) bool {
+	for s := range lock.Commands(t.inspects[i].commands) {
 		o = lock.Outcome{Result: lock.Inspected, Conn: s.Conn, Owner: s.Number, Key: s.FirstKey, Keys: 1, Refusal: n.table.Inspect(s.FirstKey)}
 		r.Outcome(&o)
-		return true
-	})
+	}
 	t.inspects = slices.Delete(t.inspects, i, i+1)
 }

@@ -75,7 +75,7 @@ func (n *Node) stepDown() {
 	n.lead.giveUpAt = n.now + lateAnswerMax
 	n.lead.former = append(n.lead.former, new(n.lead.term))
 	n.lead.term = term{}
-	n.expiry.throttle, n.window = newExpiryThrottle(&n.cfg), newWindow(&n.cfg)
+	n.expiry.throttle, n.window = expiryThrottle{entry: n.expiry.throttle.entry}, newWindow(&n.cfg)
 	n.upgrade.requested, n.upgrade.proposed = false, false
 }
 

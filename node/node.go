@@ -63,7 +63,6 @@ type Node struct {
 	window     window
 	renewals   renewals
 	quotas     quotas
-	filter     lock.Filter
 
 	list         consensus.MemberList // in force, as of the last round or hello
 	others       []member
@@ -101,10 +100,10 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
-		quotas:  quotas{ledgers: map[string]*ledger{}, keys: map[string]int{}},
+		quotas:  quotas{refusals: map[string]QuotaRefusals{}, byTenant: map[string]int{}, lastEnd: map[string]uint64{}},
 		queues:  newQueues(),
 		window:  newWindow(&cfg),
-		expiry:  expiry{lastEntry: now, lastSweep: now, throttle: newExpiryThrottle(&cfg)},
+		expiry:  expiry{lastEntry: now, lastSweep: now, throttle: expiryThrottle{entry: cmp.Or(cfg.EntryBytes, entryBytes)}},
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},
 	}

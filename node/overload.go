@@ -27,8 +27,8 @@ func (n *Node) admit(b *exchange.Batch, commands []byte) {
 	q := n.queues
 	if b.Disconnect && q.conns[b.Conn] != nil {
 		q.conns[b.Conn].closed = true
-		n.takeAll(q.conns[b.Conn], func(r *run, commands []byte) []byte { // nobody would hear of a grant or an inspection
-			return n.filter.Delete(commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
+		n.takeAll(q.conns[b.Conn], func(r *run) []byte { // nobody would hear of a grant or an inspection
+			return lock.DeleteRequests(r.commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
 		})
 		return
 	}
@@ -66,15 +66,14 @@ func (n *Node) fillEntry() (renewalBytes int) {
 	for before := q.bytes; n.mayFillEntry() && n.pending.queuedBytes() < n.window.fullEntry() && before-q.bytes < entryBytes; {
 		r := q.root.next()
 		size := len(r.commands)
-		if r.queue.isForRenewals() {
-			renewalBytes += size
-		}
 		if r.Renewals && n.cfg.Settings.ReleaseOnDisconnect && !r.conn.closed {
 			n.disconnectFirst(r.commands)
 		}
 		n.takeRun(r, n.placeRun)
 		q.served(r, size-len(r.commands))
-		if !r.queue.isForRenewals() {
+		if r.queue.isForRenewals() {
+			renewalBytes += size
+		} else {
 			q.others.charge(n.expiry.throttle.surcharge(size - len(r.commands)))
 		}
 	}
@@ -84,9 +83,10 @@ func (n *Node) fillEntry() (renewalBytes int) {
 
 // placeRun gives the commands of a run their place in the log. Acquires that have been withdrawn or retried since
 // they were queued time out instead.
-func (n *Node) placeRun(r *run, commands []byte) (rest []byte) {
+func (n *Node) placeRun(r *run) (rest []byte) {
+	commands := r.commands
 	if t := &n.queues.tombstones; t.len() > 0 {
-		commands = n.filter.Delete(commands, func(s *lock.Sent) bool {
+		commands = lock.DeleteRequests(commands, func(s *lock.Sent) bool {
 			void := t.void(s)
 			if void {
 				n.answerUnlogged(s, lock.TimedOut) // as the table answers a waiter that is withdrawn or replaced
@@ -110,18 +110,17 @@ func (n *Node) identify(c *connQueues, command string) {
 // connection, it logs that connection's queued commands and its disconnect. Otherwise the renewal would succeed, and
 // its client would rely on a lock that the disconnect then gives to somebody else.
 func (n *Node) disconnectFirst(commands []byte) {
-	for r := range n.filter.Each(commands) {
+	for r := range lock.Commands(commands) {
 		if c := n.queues.conns[n.table.BindingOfRenewal(r)]; c != nil && c.closed {
 			n.takeAll(c, n.placeRun)
 		}
 	}
 }
 
-// takeRun calls use with the commands of r, as queues.take does. If r was the last run of its connection, it then logs
-// the connection's disconnect or newest Identify. If the edge has asked to be told when the connection's commands are
-// decided, it also arranges that (see Node.mark).
-func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
-	if !n.queues.take(r, func(commands []byte) []byte { return use(r, commands) }) {
+// takeRun is queues.take, followed by what had to wait for the last run of a connection: its disconnect or newest
+// Identify, and the mark that the edge has asked for.
+func (n *Node) takeRun(r *run, use func(*run) (rest []byte)) {
+	if !n.queues.take(r, use) {
 		return
 	}
 	if r.conn.closed {
@@ -134,7 +133,7 @@ func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
 	}
 }
 
-func (n *Node) takeAll(c *connQueues, use func(*run, []byte) (rest []byte)) {
+func (n *Node) takeAll(c *connQueues, use func(*run) (rest []byte)) {
 	for e := c.runs.Front(); e != nil; {
 		r := e.Value.(*run)
 		e = e.Next()
@@ -157,7 +156,7 @@ func (n *Node) boundMemory() {
 		if heaviest.id == 0 {
 			return
 		}
-		n.takeAll(heaviest, func(*run, []byte) []byte { return nil })
+		n.takeAll(heaviest, discard)
 		n.edges.send(&lock.Outcome{Conn: heaviest.id, Result: exchange.Evicted})
 	}
 }

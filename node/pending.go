@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ticketing/consensus"
-	"ticketing/lock"
 )
 
 // pending holds this leader's commands until they are applied.
@@ -20,7 +19,6 @@ type pending struct {
 	// inspectsUntil is the offset behind the last commands that may have an inspect among them. Only
 	// entries that begin before it are searched for any, so that other requests do not pay for that.
 	inspectsUntil uint64
-	filter        lock.Filter
 
 	reuse bool   // Config.ReuseEntries
 	spare []byte // with reuse, the payload that was applied last, or nil

@@ -15,7 +15,6 @@ type queues struct {
 	tokens     map[connToken]tokenQueue  // which queue has the requests with a token; see connQueues.indexed
 	bytes      int                       // of all commands
 	tombstones tombstones
-	filter     lock.Filter
 }
 
 // connQueues is what one connection has in all queues.
@@ -38,7 +37,7 @@ type run struct {
 	queue      *share
 	conn       *connQueues
 	element    *list.Element // in conn.runs; nil once the run is removed from there
-	generation uint64        // see tombstones
+	generation *generation
 }
 
 type connToken struct {
@@ -54,6 +53,7 @@ type tokenQueue struct {
 
 func newQueues() *queues {
 	q := &queues{conns: map[lock.Conn]*connQueues{}, tokens: map[connToken]tokenQueue{}}
+	q.tombstones = tombstones{newGeneration(), newGeneration()}
 	q.shares, q.renewals.parent, q.others.parent = map[shareID]*share{}, &q.root, &q.root
 	return q
 }
@@ -62,7 +62,7 @@ func (q *queues) empty() bool { return len(q.root.children) == 0 && len(q.paused
 
 // memory is about how many bytes q takes.
 func (q *queues) memory() int {
-	return q.bytes + (q.tombstones.runs[0]+q.tombstones.runs[1])*runBytes + (q.tombstones.len()+len(q.tokens))*mapEntryBytes
+	return q.bytes + (q.tombstones.older.runs+q.tombstones.newer.runs)*runBytes + (q.tombstones.len()+len(q.tokens))*mapEntryBytes
 }
 
 // add copies the commands of b to their queues. goesFirst selects the renewals for the renewals' share. A command
@@ -88,7 +88,7 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 		q.push(q.queue(b.Name, 0, b.Conn), c, b, commands)
 		return
 	}
-	for r, command := range q.filter.Each(commands) {
+	for r, command := range lock.Commands(commands) {
 		queue := q.tokens[connToken{b.Conn, r.Token}].queue
 		if queue == nil && goesFirst(r) {
 			queue = q.queue(b.Name, r.Token, b.Conn)
@@ -105,8 +105,8 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 // of the grant can then follow the renewals, and still keep its order with the connection's acquires.
 func (q *queues) demote(renewals, others *share) *share {
 	for _, r := range renewals.runs {
-		q.take(r, func(commands []byte) []byte {
-			q.push(others, r.conn, &r.Batch, commands)
+		q.take(r, func(*run) []byte {
+			q.push(others, r.conn, &r.Batch, r.commands)
 			return nil
 		})
 	}
@@ -121,9 +121,9 @@ func (q *queues) push(queue *share, c *connQueues, b *exchange.Batch, commands [
 		r = queue.runs[last]
 	}
 	if r == nil || r.element == nil || r.Origin != b.Origin || len(r.commands)+len(commands) > exchange.BatchBytes {
-		r = &run{Batch: *b, queue: queue, conn: c, generation: q.tombstones.generation}
+		r = &run{Batch: *b, queue: queue, conn: c, generation: q.tombstones.newer}
 		r.element, queue.runs = c.runs.PushBack(r), append(queue.runs, r)
-		q.tombstones.runs[r.generation%2]++
+		r.generation.runs++
 	}
 	r.commands, r.Inspects, r.Renewals = append(r.commands, commands...), r.Inspects || b.Inspects, r.Renewals || b.Renewals
 	c.bytes, q.bytes = c.bytes+len(commands), q.bytes+len(commands)
@@ -136,7 +136,7 @@ func (q *queues) countTokens(r *run, commands []byte, step int) {
 	if !r.conn.indexed {
 		return
 	}
-	for s := range q.filter.Each(commands) {
+	for s := range lock.Commands(commands) {
 		id := connToken{r.Conn, s.Token}
 		if requests := q.tokens[id].requests + step; s.Token != 0 && requests > 0 {
 			q.tokens[id] = tokenQueue{r.queue, requests}
@@ -146,24 +146,26 @@ func (q *queues) countTokens(r *run, commands []byte, step int) {
 	}
 }
 
-// take calls use with the commands of r, and keeps only the commands that use returns. It removes r if there are none,
+// take calls use with r, and keeps only the commands that use returns. It removes r if there are none,
 // and reports whether r was the last run of its connection.
-func (q *queues) take(r *run, use func(commands []byte) (rest []byte)) (last bool) {
+func (q *queues) take(r *run, use func(*run) (rest []byte)) (last bool) {
 	if r.element == nil {
 		return false
 	}
 	c, before := r.conn, len(r.commands)
 	q.countTokens(r, r.commands, -1)
-	r.commands = append([]byte(nil), use(r.commands)...)
+	r.commands = append([]byte(nil), use(r)...)
 	q.countTokens(r, r.commands, 1)
 	c.bytes, q.bytes = c.bytes-before+len(r.commands), q.bytes-before+len(r.commands)
 	if len(r.commands) == 0 {
 		c.runs.Remove(r.element)
 		r.element = nil
-		q.tombstones.runs[r.generation%2]--
+		r.generation.runs--
 	}
 	if c.runs.Len() == 0 {
 		delete(q.conns, c.id)
 	}
 	return c.runs.Len() == 0
 }
+
+func discard(*run) []byte { return nil }

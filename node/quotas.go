@@ -24,26 +24,20 @@ type QuotaRefusals struct{ Keys, Waiters, Connections uint64 }
 
 // quotas is what the sequencer knows of the tenants that have had a quota.
 type quotas struct {
-	ledgers   map[string]*ledger
-	unapplied []acceptedAcquire // in the order of the log
-	keys      map[string]int    // for each key, how many of the unapplied acquires name it
+	refusals  map[string]QuotaRefusals // by tenant
+	unapplied []unappliedKey           // in the order of the log
+	byTenant  map[string]int           // how many keys each tenant has in unapplied
+	lastEnd   map[string]uint64        // for each key in unapplied, the end of its last acquire
 }
 
-type ledger struct {
-	unappliedKeys int
-	refusals      QuotaRefusals
-}
-
-type acceptedAcquire struct {
-	keys   []string
-	ledger *ledger
-	end    uint64 // the value of pending.added just after the acquire was added
+// unappliedKey is a key of an acquire that has its place in the log.
+type unappliedKey struct {
+	key, tenant string
+	end         uint64 // the value of pending.added just after the acquire was added
 }
 
 // QuotaRefusals returns how many acquires of a tenant this node has refused since it started.
-func (n *Node) QuotaRefusals(name string) QuotaRefusals {
-	return cmp.Or(n.quotas.ledgers[name], new(ledger)).refusals
-}
+func (n *Node) QuotaRefusals(name string) QuotaRefusals { return n.quotas.refusals[name] }
 
 // place gives commands their place in the log, except for the acquires beyond a quota. It returns those that must wait
 // until an entry has been applied.
@@ -58,44 +52,40 @@ func (n *Node) place(b *exchange.Batch, commands []byte) (rest []byte) {
 }
 
 func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byte) (rest []byte) {
-	qs, used := &n.quotas, n.table.UsageOf(b.Name)
-	if qs.ledgers[b.Name] == nil {
-		qs.ledgers[b.Name] = new(ledger)
-	}
-	l := qs.ledgers[b.Name]
+	qs, used, refusals := &n.quotas, n.table.UsageOf(b.Name), n.QuotaRefusals(b.Name)
 	keysLeft, waitersLeft := cmp.Or(q.Keys, math.MaxInt)-used.Holds-used.Waiters, cmp.Or(q.Waiters, math.MaxInt)-used.Waiters
 	overshoot := cmp.Or(n.cfg.OvershootKeys, overshootKeys)
 	rest = commands
-	for r, command := range n.filter.Each(commands) {
-		var refusals *uint64 // the counter of the quota that r exceeds, if any
-		repeats := r.Acquires && n.table.Repeats(r)
+	for r, command := range lock.Commands(commands) {
+		var exceeded *uint64 // the counter of the quota that r exceeds, if any
+		repeats, unapplied := r.Acquires && n.table.Repeats(r), qs.byTenant[b.Name]
 		switch {
-		case !r.Acquires:
-		case n.lead.phase != termInEffect: // a new leader's table may lack the waiter that r repeats
-			return rest
-		case repeats:
+		case !r.Acquires || repeats:
 		case q.Connections > 0 && b.Surplus:
-			refusals = &l.refusals.Connections
+			exceeded = &refusals.Connections
 		case r.Keys > keysLeft:
-			refusals = &l.refusals.Keys
+			exceeded = &refusals.Keys
 		case r.Keys > waitersLeft && n.table.WouldWait(r, qs.wanted(r)):
-			refusals = &l.refusals.Waiters
+			exceeded = &refusals.Waiters
 		}
 		switch {
 		case !r.Acquires:
 			n.pending.addRun(command, b.Inspects)
-		case refusals != nil && r.Try > 0 && l.unappliedKeys > 0 && qs.wanted(r):
+		case n.lead.phase != termInEffect:
+			return rest // a new leader's table may lack the waiter that r repeats
+		case exceeded != nil && r.Try > 0 && unapplied > 0 && qs.wanted(r):
 			return rest // r may repeat an acquire that the table has yet to see
-		case refusals != nil:
-			*refusals++
+		case exceeded != nil:
+			*exceeded++
+			qs.refusals[b.Name] = refusals
 			n.answerUnlogged(r, lock.Busy)
-		case l.unappliedKeys+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
+		case unapplied+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
 			return rest
-		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && !repeats && n.table.MayWait(r) && qs.wanted(r):
+		case unapplied > 0 && unapplied+r.Keys-overshoot > waitersLeft && !repeats && n.table.MayWait(r) && qs.wanted(r):
 			return rest // an unapplied acquire may make r a waiter beyond the overshoot, so r is judged after that one
 		default:
 			n.pending.add(command)
-			qs.accept(r, l, n.pending.added)
+			qs.accept(r, b.Name, n.pending.added)
 		}
 		rest = rest[len(command):]
 	}
@@ -105,7 +95,7 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 // wanted reports whether r has a key in common with an acquire that is not applied yet.
 func (qs *quotas) wanted(r *lock.Sent) bool {
 	for i := range r.Keys {
-		if qs.keys[string(r.Key(i))] > 0 {
+		if qs.lastEnd[string(r.Key(i))] > 0 {
 			return true
 		}
 	}
@@ -113,28 +103,21 @@ func (qs *quotas) wanted(r *lock.Sent) bool {
 }
 
 // accept counts r as unapplied until the commands up to the offset end are settled.
-func (qs *quotas) accept(r *lock.Sent, l *ledger, end uint64) {
-	a := acceptedAcquire{make([]string, r.Keys), l, end}
-	for i := range a.keys {
-		a.keys[i] = string(r.Key(i))
+func (qs *quotas) accept(r *lock.Sent, tenant string, end uint64) {
+	for i := range r.Keys {
+		key := string(r.Key(i))
+		qs.unapplied, qs.lastEnd[key] = append(qs.unapplied, unappliedKey{key, tenant, end}), end
 	}
-	qs.unapplied = append(qs.unapplied, a)
-	qs.count(&a, 1)
+	qs.byTenant[tenant] += r.Keys
 }
 
 // forget drops the acquires that are applied or given up.
 func (qs *quotas) forget(settled uint64) {
 	for ; len(qs.unapplied) > 0 && qs.unapplied[0].end <= settled; qs.unapplied = qs.unapplied[1:] {
-		qs.count(&qs.unapplied[0], -1)
-	}
-}
-
-func (qs *quotas) count(a *acceptedAcquire, step int) {
-	a.ledger.unappliedKeys += step * len(a.keys)
-	for _, key := range a.keys {
-		qs.keys[key] += step
-		if qs.keys[key] == 0 {
-			delete(qs.keys, key)
+		u := qs.unapplied[0]
+		qs.byTenant[u.tenant]--
+		if qs.lastEnd[u.key] == u.end {
+			delete(qs.lastEnd, u.key)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
 			if got, usage := r.tally(team), r.node.table.UsageOf("team"); got != c.answers || usage != c.usage {
 				t.Errorf("answers %s with %+v, want %s with %+v", got, usage, c.answers, c.usage)
 			}
-			if qs := &r.node.quotas; qs.ledgers["team"].unappliedKeys+len(qs.unapplied)+len(qs.keys) != 0 {
+			if qs := &r.node.quotas; qs.byTenant["team"]+len(qs.unapplied)+len(qs.lastEnd) != 0 {
 				t.Errorf("acquires still count as unapplied: %+v", qs)
 			}
 		})

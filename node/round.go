@@ -10,9 +10,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	out.reset()
 	n.now = now
 	n.core.Tick(now)
-	if len(n.abandoned) > 0 {
-		n.failAbandoned()
-	}
+	n.failAbandoned()
 	n.beginListening()
 	n.observeLeader(n.core.State())
 	n.watchMembers(out)
@@ -53,10 +51,8 @@ func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
 	}
-	overloaded, renewalBytes := !n.queues.empty(), 0
-	if overloaded {
-		renewalBytes = n.fillEntry()
-	}
+	overloaded := !n.queues.empty()
+	renewalBytes := n.fillEntry()
 	expires := n.collectExpires(overloaded)
 	if overloaded && expires > 0 {
 		n.expiry.throttle.uncharged = len(n.expiry.commands)

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"cmp"
-
 	"ticketing/consensus"
 	"ticketing/lock"
 )
@@ -31,10 +29,6 @@ type expiryThrottle struct {
 	fullSlices   int // how many in a row had no room for all that was due
 	commandBytes int // proposed since the last slice was collected, without those from the renewals' share
 	uncharged    int // bytes of the last slice that have not been charged to the other commands yet
-}
-
-func newExpiryThrottle(cfg *Config) expiryThrottle {
-	return expiryThrottle{entry: cmp.Or(cfg.EntryBytes, entryBytes)}
 }
 
 // sliceSize is how many Expires the next slice may have.

@@ -106,12 +106,10 @@ func (t *turns) served(r *run, bytes int) {
 	}
 }
 
-// charge delays the next turn of s, as if it had been served so many bytes.
+// charge delays the next turn of s, as if it had been served so many bytes. A share that is not listed begins afresh in join.
 func (s *share) charge(bytes int) {
-	if s.listed {
-		s.used, s.due = s.used+uint64(bytes), s.due+uint64(bytes)
-		heap.Init(&s.parent.children)
-	}
+	s.used, s.due = s.used+uint64(bytes), s.due+uint64(bytes)
+	heap.Init(&s.parent.children)
 }
 
 // pause takes s out of the turns until the next entry is applied.
@@ -122,7 +120,6 @@ func (t *turns) pause(s *share) {
 	}
 }
 
-// resume lets the paused shares take turns again.
 func (t *turns) resume() {
 	for _, s := range t.paused {
 		s.paused = false
@@ -140,7 +137,6 @@ func (h shareHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *shareHeap) Push(x any)        { *h = append(*h, x.(*share)) }
 
 func (h *shareHeap) Pop() any {
-	last := len(*h) - 1
-	(*h)[last], *h = nil, (*h)[:last]
+	*h = slices.Delete(*h, len(*h)-1, len(*h))
 	return nil
 }

@@ -37,9 +37,7 @@ func (l *leases) started(a *exchange.Answer, now consensus.MonotonicTime) {
 			l.older.token = 0
 		}
 		l.older.token += hashToken(old.token)
-		if old.end > l.older.end {
-			l.older.end = old.end
-		}
+		l.older.end = max(l.older.end, old.end)
 	}
 }
 

@@ -111,16 +111,14 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if excess {
 			e.addExcess(c, len(e.submission.Commands)-before)
 		}
-		switch r.Op {
-		case Withdraw:
+		switch {
+		case r.Op == Withdraw:
 			e.supersede(r, math.MaxUint16+1)
-		case AcquireExtended:
-			if r.Try > 0 {
-				e.supersede(r, int(r.Try))
-			}
-		case Inspect:
+		case r.Op == AcquireExtended && r.Try > 0:
+			e.supersede(r, int(r.Try))
+		case r.Op == Inspect:
 			e.submission.Batches[len(e.submission.Batches)-1].Inspects = true
-		case Keep, Renew:
+		case r.Op == Keep || r.Op == Renew:
 			e.submission.Batches[len(e.submission.Batches)-1].Renewals = true
 		}
 	}

@@ -59,12 +59,11 @@ func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
 	var up exchange.Submission
 	e.TakeSubmission(&up)
 	var commands []byte
-	var filter lock.Filter
 	for _, batch := range up.Batches {
 		run := up.Commands[:batch.Bytes]
 		up.Commands = up.Commands[batch.Bytes:]
 		if batch.Inspects { // The node keeps inspects out of the log, but looks for them only in such a batch.
-			run = filter.Delete(run, (*lock.Sent).Inspects)
+			run = lock.DeleteRequests(run, (*lock.Sent).Inspects)
 		}
 		commands = append(commands, run...)
 	}

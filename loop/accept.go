@@ -6,8 +6,11 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"ticketing/lock"
 	"ticketing/loop/internal/admission"
@@ -26,6 +29,10 @@ type gate struct {
 	descriptors  int           // how many file descriptors conns and lent may use together
 	lent         quota         // descriptors in use by HTTP connections and gateways
 	localGateway chan net.Conn // connections from this server's own HTTP gateway
+
+	log       *slog.Logger
+	logLimits sync.Map // of *rate.Sometimes, by message and name
+	metrics   *loopMetrics
 }
 
 // quota is a count that never exceeds its limit, not even for a moment.
@@ -52,66 +59,87 @@ func (s *Server) ConnsMax() int {
 // has none is empty, and a revoked secret keeps its last. Any goroutine.
 func (s *Server) Connections() admission.Counts { return s.gate.registry.Counts() }
 
-// takeSlot counts a client in gate.conns, or says why there is no slot for it.
-func (s *Server) takeSlot() (why proto.Reason) {
+// takeSlot counts a client in gate.conns, unless the server is full or stopping.
+func (s *Server) takeSlot() bool { return !s.drain.begun() && s.gate.conns.acquire(s.ConnsMax()) }
+
+// screen gives a new connection a slot, or makes it pending. If it can do neither, it says why the client must be
+// rejected. close is called if c is pushed out of the pending connections.
+func (s *Server) screen(nc net.Conn, c *conn, close func()) (why proto.Reason) {
+	c.hasSlot = s.takeSlot()
 	switch {
+	case c.hasSlot:
+		return ""
 	case s.drain.begun():
 		why = proto.ShuttingDown
-	case s.gate.conns.acquire(s.ConnsMax()):
-		return ""
 	default:
+		c.pending = s.addPending(nc, c, close)
+		if c.pending != nil {
+			return ""
+		}
 		why = proto.TooManyConnections
+		s.gate.logRefused(unknownName, nc.RemoteAddr().String())
 	}
+	s.metrics.rejected(why)
 	return why
 }
 
 // unknownName stands for the name of a client that has not authenticated. No secret has it.
 const unknownName = "(unknown)"
 
-// addPending adds a client of a full server to the pending connections. why is the result of takeSlot. It returns nil
-// if the server is not full, if the client cannot get in, or if too many connections are pending.
-func (s *Server) addPending(nc net.Conn, p *protocol, why proto.Reason, close func()) *pendingConn {
-	if why != proto.TooManyConnections {
-		return nil
-	}
-	u := lock.UserOf("", nc.RemoteAddr().String())
-	host := u.Host
+// addPending returns nil if the client cannot get into the full server, or if too many connections are pending.
+func (s *Server) addPending(nc net.Conn, c *conn, close func()) *pendingConn {
+	peer := hostOf(nc.RemoteAddr().String())
+	name, host := "", peer
 	if s.cfg.Rights != nil {
-		u.Name = unknownName
+		name = unknownName
 	}
 	if s.cfg.Proxies.HasPeer(nc) {
-		u.Host = "" // the proxy names the host later
+		host = "" // the proxy names the host later
 	}
-	mayEvict := s.gate.registry.HasChance(u)
-	if !mayEvict && (!p.hasRenewals || s.gate.registry.Reserve == 0) {
-		return nil
+	if !s.gate.registry.HasChance(name, host) {
+		if c.protocol.keepAlive == nil || s.gate.registry.Reserve == 0 { // it cannot ask for the reserve
+			return nil
+		}
+		c.phase = phaseRejected
 	}
-	pending := s.gate.pending.add(host, false, close)
-	if pending != nil {
-		pending.mustAsk = !mayEvict
-	}
-	return pending
+	return s.gate.pending.add(peer, s.cfg.Clock(), false, close)
 }
 
 // hostOf must name a host as the table does, or "ticket top" would show its connections and its keys in two rows.
 func hostOf(address string) string { return lock.UserOf("", address).Host }
 
-// turnedAway reports a client that is rejected before its challenge.
-func (s *Server) turnedAway(nc net.Conn, why proto.Reason) {
-	s.metrics.rejected(why)
-	if why == proto.TooManyConnections {
-		s.admissions.refused(unknownName, nc.RemoteAddr().String())
+// release takes a connection that has ended out of all counts.
+func (g *gate) release(c *conn) {
+	g.registry.Remove(&c.entry)
+	if c.hasSlot {
+		g.conns.release()
+	}
+	if c.pending != nil {
+		g.pending.remove(c.pending)
+		g.metrics.rejected(proto.TooManyConnections)
 	}
 }
 
-// release removes a client from the pending connections, or frees its slot if it is not pending.
-func (g *gate) release(pending *pendingConn, metrics *loopMetrics) {
-	if pending == nil {
-		g.conns.release()
-		return
-	}
-	g.pending.remove(pending)
-	metrics.rejected(proto.TooManyConnections)
+// warn logs a message about a client, with the attributes that details returns. Each message has a rate limit for each
+// name, so that one team's leak does not hide what happens to another.
+func (g *gate) warn(message, name, client string, details func() []any) {
+	limit, _ := g.logLimits.LoadOrStore([2]string{message, name}, &rate.Sometimes{Interval: admissionLogInterval})
+	limit.(*rate.Sometimes).Do(func() { g.log.With("name", shownName(name), "client", client).Warn(message, details()...) })
+}
+
+func shownName(name string) string { return cmp.Or(name, "(none)") }
+
+func (g *gate) logRefused(name, client string) {
+	g.warn("--max-conns is reached: refused a connection", name, client, func() []any {
+		counts, largest := g.registry.Counts(), lock.User{}
+		for u, conns := range counts.ByHost {
+			if cmp.Or(counts.ByName[u.Name]-counts.ByName[largest.Name], conns-counts.ByHost[largest]) > 0 {
+				largest = u
+			}
+		}
+		return []any{"largest_name", shownName(largest.Name), "name_connections", counts.ByName[largest.Name],
+			"largest_host", largest.Host, "host_connections", counts.ByHost[largest]}
+	})
 }
 
 // assign picks the event loop that has the fewest connections, and counts one more for it.
@@ -124,23 +152,13 @@ func (s *Server) assign() *ioLoop {
 // admitPlain rejects a client or hands it to an event loop. It returns only when the loop has
 // the connection, so that accepting cannot run ahead of serving.
 func (s *Server) admitPlain(nc net.Conn, p *protocol) {
-	if c := s.screen(nc, p); c != nil {
-		s.enrolClient(nc, c)
-	}
-}
-
-// screen returns a connection that has a slot or is pending. Or it rejects the client, and returns nil.
-func (s *Server) screen(nc net.Conn, p *protocol) *conn {
-	why := s.takeSlot()
-	pending := s.addPending(nc, p, why, nil)
-	if why != "" && pending == nil {
-		s.turnedAway(nc, why)
-		reject(nc, p, why)
-		return nil
-	}
 	c := newConn(p, nil)
-	c.pending, c.hasSlot, c.mayNameClient = pending, pending == nil, s.cfg.Proxies.HasPeer(nc)
-	return c
+	c.mayNameClient = s.cfg.Proxies.HasPeer(nc)
+	if why := s.screen(nc, c, func() {}); why != "" {
+		reject(nc, p, why)
+		return
+	}
+	s.enrolClient(nc, c)
 }
 
 // enrolClient hands a connection to an event loop, which keeps a duplicate of its descriptor,

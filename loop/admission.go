@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"fmt"
+
 	"ticketing/consensus"
 	"ticketing/loop/internal/admission"
 )
@@ -11,7 +13,7 @@ import (
 // Then it looks for a slot in three steps, and no goroutine waits for another:
 //
 //  1. findSlot chooses a victim in a round of the sequencer, because only the table knows of bound locks.
-//  2. evict runs on the victim's loop, and closes the victim. If that is no longer idle, step 1 is repeated.
+//  2. handOverSlot runs on the victim's loop, and closes the victim. If that is no longer idle, step 1 is repeated.
 //  3. endSearch runs on the newcomer's loop. It opens the connection, in a slot or in the reserve, or refuses it.
 //
 // No error frame fits a refusal after the challenge: released clients give up after an error that they do not know,
@@ -21,23 +23,16 @@ import (
 // A client must ask for the reserve, by sending a keep-alive behind its digest. That keeps out released clients, whose
 // calls would fail with other errors in the reserve than at a refusal. A newcomer that cannot evict anybody gets a
 // rejection in place of the challenge. If it answers the rejection with a keep-alive, the challenge follows after all.
-//
-// Two kinds of open connections are on trial, since they may have come to renew a lock: those in the reserve, and
-// those beyond their name's quota. Each is reviewed every trialTime, and is closed if it is idle.
 
 // markBusy keeps c from being evicted until it has been sent all its answers.
-func (c *conn) markBusy() {
-	c.busy = true
-	c.entry.IdleAt.Store(admission.InUse)
-}
+func (c *conn) markBusy()    { c.entry.IdleAt.Store(admission.InUse) }
+func (c *conn) isBusy() bool { return c.entry.IdleAt.Load() == admission.InUse }
 
 // markIdle lets c be evicted once its leases have ended. It must have no request in flight and no answer unsent.
 func (f *frontend) markIdle(c *conn, now consensus.MonotonicTime) {
-	c.busy = false
 	c.entry.IdleAt.Store(uint64(max(now, c.edge.LeaseEnd())))
-	if c.overQuota {
-		f.checkQuota(c)
-	} else if c.inReserve() && f.hasLease(c) {
+	f.checkQuota(c)
+	if c.inReserve() && f.hasLease(c) {
 		f.findSlot(c)
 	}
 }
@@ -53,13 +48,12 @@ func (c *conn) checkIdleAt() consensus.MonotonicTime {
 
 func (f *frontend) hasLease(c *conn) bool { return c.edge != nil && c.edge.LeaseEnd() > f.clock() }
 
-// admit opens a connection whose client has authenticated, or begins to look for a slot for it.
+// admit is called once a client has authenticated.
 func (f *frontend) admit(c *conn) {
-	c.hasSlot = c.hasSlot || f.takeSlot() == ""
+	c.hasSlot = c.hasSlot || f.takeSlot()
 	switch {
 	case c.hasSlot:
 		f.openClient(c)
-		f.occupySlot(c)
 	case f.drain.begun():
 		f.refuse(c)
 	default:
@@ -73,67 +67,81 @@ func (f *frontend) findSlot(c *conn) {
 	if c.searching || c.phase > phaseOpen { // one that is ending needs no slot, or has one already
 		return
 	}
-	c.searching = true
-	n := admission.Newcomer{Conn: &c.entry, AsksForReserve: c.asksForReserve, HasLease: f.hasLease(c)}
+	c.searching, c.entry.HasLease = true, f.hasLease(c)
 	hasBoundLock := func(v *admission.Conn) bool { return f.driver.sequencer.HasBoundLock(connOf(v).id) }
 	isPending := c.phase == phaseQueued
 	f.driver.calls.addSlice(func() {
-		v, inReserve := f.gate.registry.Place(n, f.clock(), hasBoundLock)
+		v, inReserve := f.gate.registry.Place(&c.entry, f.clock(), hasBoundLock)
 		if v.Conn != nil {
-			connOf(v.Conn).frontend.call(func() { f.evict(v, n) })
+			connOf(v.Conn).frontend.call(func() { f.handOverSlot(v) })
 			return
 		}
-		mayStay := inReserve && (isPending || hasBoundLock(n.Conn))
-		f.call(func() { f.endSearch(c, f.takeSlot() == "", mayStay) })
+		mayStay := inReserve && (isPending || hasBoundLock(&c.entry))
+		f.call(func() { f.endSearch(c, f.takeSlot(), mayStay) })
 	})
 	f.driver.request()
 }
 
 func connOf(entry *admission.Conn) *conn { return entry.Context.(*conn) }
 
-// evict is step 2. It runs on the victim's loop, and f is the newcomer's frontend. The victim's slot passes to the
-// newcomer without being released in gate.conns, so that no other client can take it.
-func (f *frontend) evict(v admission.Victim, n admission.Newcomer) {
-	victim, newcomer := connOf(v.Conn), connOf(n.Conn)
-	victim.checkIdleAt()
-	if !f.gate.registry.Evict(v, n) {
-		f.call(func() {
-			newcomer.searching = false
+// handOverSlot is step 2, and f is the newcomer's frontend.
+func (f *frontend) handOverSlot(v admission.Victim) {
+	newcomer, evicted := connOf(v.For), f.gate.evict(v)
+	f.call(func() {
+		newcomer.searching = false
+		if evicted {
+			f.endSearch(newcomer, true, false)
+		} else {
 			f.findSlot(newcomer)
-		})
-		return
+		}
+	})
+}
+
+// evict runs on the victim's loop, and closes the victim unless it may stay after all. If there is a newcomer,
+// the slot passes to it without being released in gate.conns, so that no other client can take it.
+func (g *gate) evict(v admission.Victim) bool {
+	victim := connOf(v.Conn)
+	victim.checkIdleAt()
+	if !g.registry.Evict(v) {
+		return false
 	}
-	f.admissions.evicted(v, newcomer)
-	victim.hasSlot = false
+	if !v.Unwanted { // or else it has been reported for its quota or its secret
+		const message = "--max-conns is reached: closed an idle connection to make room for another client"
+		g.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_evicted_total{name=%q}", v.Account.Name)).Inc()
+		g.warn(message, v.Account.Name, victim.link.remote(), func() []any {
+			return []any{"revoked", v.Account.Revoked, "name_connections", v.NameConns, "host_connections", v.HostConns,
+				"for_name", shownName(connOf(v.For).account.Name), "for_host", hostOf(connOf(v.For).client.Address)}
+		})
+	}
+	victim.hasSlot = v.For == nil
 	victim.link.close()
-	f.call(func() { f.endSearch(newcomer, true, false) })
+	return true
 }
 
 // endSearch is step 3. hasSlot says that a slot has been taken for c. Without a slot, c is refused if it is pending or
 // idle, unless mayStay is set: c has just been let into the reserve, or a lock is bound to it there.
 func (f *frontend) endSearch(c *conn, hasSlot, mayStay bool) {
-	if c.phase == phaseClosed {
-		if hasSlot {
-			f.gate.conns.release()
-		}
-		return
-	}
 	c.searching, c.hasSlot = false, hasSlot
-	wasQueued := c.phase == phaseQueued
-	if wasQueued && (hasSlot || mayStay) {
+	switch isPending := c.phase == phaseQueued; {
+	case c.phase == phaseClosed && hasSlot:
+		f.gate.conns.release()
+	case c.phase == phaseClosed:
+	case isPending && (hasSlot || mayStay):
 		f.openClient(c)
-	} else if !hasSlot && !mayStay && (wasQueued || c.checkIdleAt() <= f.clock()) {
+		if c.phase == phaseOpen {
+			f.read(c) // the requests that have arrived meanwhile
+		}
+	case hasSlot:
+		f.occupySlot(c)
+	case !mayStay && (isPending || c.checkIdleAt() <= f.clock()):
 		f.refuse(c)
-	}
-	f.occupySlot(c)
-	if c.phase == phaseOpen && wasQueued {
-		f.read(c) // the requests that have arrived meanwhile
 	}
 }
 
-// refuse closes a connection that has authenticated and gets no slot.
+// refuse is for a client that has authenticated, and so has a name.
 func (f *frontend) refuse(c *conn) {
-	f.admissions.refusedName(c)
+	f.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_refused_total{name=%q}", c.account.Name)).Inc()
+	f.gate.logRefused(c.account.Name, c.link.remote())
 	c.link.close()
 }
 
@@ -154,57 +162,54 @@ func (f *frontend) openClient(c *conn) {
 	f.openConn(c, c.handshake.codec(), c.client)
 	c.id = c.edge.ID()
 	f.markIdle(c, f.clock())
-	if !c.hasSlot {
+	if c.hasSlot {
+		f.occupySlot(c)
+	} else {
 		f.enter(c, phaseOpen, trialTime)
 	}
 }
 
-// occupySlot counts c for its name and host, if it is open and has a slot.
+// occupySlot counts c for its name and host, now that it has a slot.
 func (f *frontend) occupySlot(c *conn) {
-	if c.phase != phaseOpen || !c.hasSlot || !f.gate.registry.Add(&c.entry, f.hasLease(c)) {
+	if c.phase != phaseOpen || !f.gate.registry.Add(&c.entry, f.hasLease(c)) {
 		return
 	}
 	c.overQuota, c.edge.Surplus = true, true // the sequencer answers its new acquires as busy
 	f.enter(c, phaseOpen, trialTime)
-	f.admissions.overQuota(c)
+	const message = "max_connections is reached: further connections of this name cannot acquire locks, and are closed when idle"
+	f.gate.warn(message, c.account.Name, c.link.remote(), func() []any { return []any{"max_connections", c.account.MaxConns} })
 	if v := f.gate.registry.Excess(&c.entry, f.clock()); v.Conn != nil {
-		victim := connOf(v.Conn)
-		victim.frontend.call(func() {
-			victim.checkIdleAt()
-			if f.gate.registry.Evict(v, admission.Newcomer{}) {
-				victim.link.close()
-			}
-		})
+		connOf(v.Conn).frontend.call(func() { f.gate.evict(v) })
 	}
 }
 
 // checkQuota ends the trial of a connection beyond its quota if its name has room now, or if it holds a lock. The edge
 // shows the latter by clearing Surplus at a grant or a renewal.
 func (f *frontend) checkQuota(c *conn) {
-	c.overQuota = f.gate.registry.Add(&c.entry, !c.edge.Surplus)
-	c.edge.Surplus = c.overQuota
+	if c.overQuota {
+		c.overQuota = f.gate.registry.Add(&c.entry, !c.edge.Surplus)
+		c.edge.Surplus = c.overQuota
+	}
 }
 
 // inReserve is only meaningful for an open connection.
 func (c *conn) inReserve() bool { return !c.hasSlot && !c.protocol.gateway }
 
-func (c *conn) onTrial() bool { return c.overQuota || c.inReserve() }
-
-// review is called at the deadline of an open connection that is on trial. One in the reserve looks for a slot
-// again. One beyond its quota is closed once it has been idle for trialTime.
+// review is called at the deadline of an open connection. Two kinds are on trial, since they may have come to renew a lock.
+// One in the reserve looks for a slot again, and one beyond its quota is closed once it has been idle for trialTime.
 func (f *frontend) review(c *conn) {
-	if c.overQuota {
-		f.checkQuota(c)
-	}
+	f.checkQuota(c)
 	f.keepAlive(c)
-	switch end := after(min(c.checkIdleAt(), f.now), trialTime); {
-	case c.phase == phaseClosed || !c.onTrial():
-	case !c.hasSlot:
+	switch {
+	case c.phase == phaseClosed:
+	case c.inReserve():
 		f.enter(c, phaseOpen, trialTime)
 		f.findSlot(c)
-	case f.now < end:
-		f.deadlines.set(c, end)
-	default:
-		c.link.close()
+	case c.overQuota:
+		if end := after(min(c.checkIdleAt(), f.now), trialTime); f.now < end {
+			f.deadlines.set(c, end)
+		} else {
+			c.link.close()
+		}
 	}
 }

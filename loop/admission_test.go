@@ -500,8 +500,14 @@ func TestARejectedClientGetsAChallengeOnlyIfItAsksForTheReserve(t *testing.T) {
 	holder.write(proto.AppendKeepAlive(nil))
 	holder.write(proto.AppendKeepAlive(answer("", holder.nonce())))
 	renewInReserve(holder)
+	if ts.log.has("refused a connection") {
+		t.Errorf("nobody has been refused yet, but the log says so:\n%s", ts.log.text())
+	}
 	other.write(acquire(1, "never"))
 	got := other.rest()
+	if !ts.log.has(`refused a connection" name=(unknown) client=` + other.LocalAddr().String()) {
+		t.Errorf("the log lacks the refusal:\n%s", ts.log.text())
+	}
 	ts.pass(t, clock, trialTime)
 	if got += silent.rest(); got != "" {
 		t.Errorf("the rejection is followed by %q", got)
@@ -602,16 +608,16 @@ func TestAFullPendingListKeepsItsHandshakesAndComputesNoOthers(t *testing.T) {
 }
 
 func TestOneHostCannotFillThePendingList(t *testing.T) {
-	l, closed := pendingList{clock: newTestClock().read}, 0
+	l, closed := pendingList{}, 0
 	for range pendingMax {
-		l.add("leaker", false, func() { closed++ })
+		l.add("leaker", 0, false, func() { closed++ })
 	}
 	in := 0
 	for range pendingMax {
-		if l.add("other", false, nil) != nil {
+		if l.add("other", 0, false, nil) != nil {
 			in++
 		}
-		if l.add("leaker", false, nil) != nil || l.add("third", true, nil) != nil {
+		if l.add("leaker", 0, false, nil) != nil || l.add("third", 0, true, nil) != nil {
 			t.Fatal("the leaker, or a rejected connection, has pushed another out")
 		}
 	}

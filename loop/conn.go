@@ -82,9 +82,7 @@ type conn struct {
 	requested bool // its first request has been read
 	// mayNameClient is set while a trusted proxy may still begin the stream with a PROXY header.
 	mayNameClient bool
-	// asksForReserve is set if the client has said that it holds a lock.
-	asksForReserve bool
-	lastSent       consensus.MonotonicTime // the next keep-alive is counted from here
+	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
 
 	// Other goroutines use these three to choose a victim. id is set before entry.IdleAt first changes, and stays 0
 	// if the connection is never opened.
@@ -96,7 +94,6 @@ type conn struct {
 	pending   *pendingConn // nil unless it is pending
 	searching bool         // it is between findSlot and endSearch
 	overQuota bool         // it is beyond its name's quota
-	busy      bool         // it has sent a request, and has not been sent all its answers since
 
 	// queuedBytes is the length of edge.Output when a full socket last kept it from being
 	// written, and 0 after a write. It leaves out the newest answers, so that one large burst
@@ -112,7 +109,7 @@ type conn struct {
 }
 
 func newConn(p *protocol, secure *socket.TLS) *conn {
-	c := &conn{link: newLink(secure), protocol: p, heapIndex: nowhere, backlogIndex: nowhere}
+	c := &conn{link: newLink(secure), protocol: p, phase: phaseChallenged, heapIndex: nowhere, backlogIndex: nowhere}
 	c.entry.Context = c
 	c.entry.IdleAt.Store(admission.InUse)
 	return c
@@ -122,7 +119,7 @@ func newConn(p *protocol, secure *socket.TLS) *conn {
 // rest is an incomplete frame, which the caller passes again with the next bytes. The
 // connection may be closed when it returns.
 func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
-	f.fetchBetweenTurns() // so that requests are admitted by the latest news of who leads
+	f.fetchAnswers() // so that requests are admitted by the latest news of who leads
 	if c.phase <= phaseChallenged {
 		used = f.handleFirstBytes(c, b)
 	}
@@ -132,11 +129,9 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	switch c.phase {
 	case phaseRejected, phaseChallenged, phaseQueued:
 	case phaseOpen:
-		if c.overQuota {
-			f.checkQuota(c)
-		}
+		f.checkQuota(c)
 		n := f.edge.Receive(c.edge, b[used:])
-		if !c.busy && c.edge.Inflight() > 0 { // keep-alives and denied requests are no activity
+		if !c.isBusy() && c.edge.Inflight() > 0 { // keep-alives and denied requests are no activity
 			c.markBusy()
 		}
 		if !c.requested && n > 0 {
@@ -170,7 +165,10 @@ func (f *frontend) connClosed(c *conn) {
 // detach frees what c has in its current phase. For an open connection, the edge releases the
 // grants that were not sent and tells the sequencer of the disconnect.
 func (f *frontend) detach(c *conn) {
-	if c.phase == phaseAuthFailed {
+	switch c.phase {
+	case phaseRejected: // only now is it known that the client does not ask for the reserve
+		f.gate.logRefused(unknownName, c.link.remote())
+	case phaseAuthFailed:
 		f.gate.delayedRejections.release()
 	}
 	if c.edge != nil {
@@ -200,11 +198,7 @@ func (f *frontend) expire() {
 		}
 		switch c.phase {
 		case phaseOpen:
-			if c.onTrial() {
-				f.review(c)
-			} else {
-				f.keepAlive(c)
-			}
+			f.review(c)
 		case phaseQueued:
 			f.refuse(c)
 		case phaseChallenged:

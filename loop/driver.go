@@ -58,11 +58,10 @@ type driver struct {
 	// wanted says that there may be work which no round has seen. Anybody may set it, but only
 	// the holder of busy clears it, and only just before a round. While it is set, some
 	// goroutine is in drive or request, or an event loop has a turn posted.
-	wanted   atomic.Bool
-	nextLoop atomic.Uint32 // spreads the rounds of request over the event loops
-	calls    callQueue
-	// overloaded is Output.Overloaded of the last round.
-	overloaded atomic.Bool
+	wanted     atomic.Bool
+	nextLoop   atomic.Uint32 // spreads the rounds of request over the event loops
+	calls      callQueue
+	overloaded atomic.Bool // Output.Overloaded of the last round
 
 	// The rest belongs to the holder of busy.
 
@@ -151,9 +150,7 @@ func (d *driver) round(self *mailbox) {
 	if len(d.unwritten) > 0 {
 		d.wanted.Store(true)
 	}
-	if d.overloaded.Load() != d.out.Overloaded {
-		d.overloaded.Store(d.out.Overloaded)
-	}
+	d.overloaded.Store(d.out.Overloaded)
 	d.wakeAt(d.out.Wake, now)
 	d.wakeAt(d.advanceDrain(now, frontendsFinished), now)
 	if t := d.transport; t != nil {

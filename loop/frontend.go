@@ -8,7 +8,6 @@ import (
 	"ticketing/internal/traffic"
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
-	"ticketing/proto"
 )
 
 // frontend serves the clients of one event loop. It authenticates them, keeps their deadlines,
@@ -27,8 +26,7 @@ type frontend struct {
 	drain       *drain
 	driver      *driver
 	traffic     *traffic.Meter
-	admissions  *admissionLog
-	takeSlot    func() proto.Reason // Server.takeSlot
+	takeSlot    func() bool // Server.takeSlot
 	box         *mailbox
 	// call runs a function on the frontend's loop, and any goroutine may use it. read handles the
 	// bytes that a connection has left unused. The loop sets both.
@@ -60,8 +58,7 @@ func (s *Server) newFrontend(wake func()) *frontend {
 	s.driver.boxes = append(s.driver.boxes, box)
 	f := &frontend{
 		clock: s.cfg.Clock, limits: &s.cfg.Limits, auth: &s.cfg.Auth, log: s.cfg.Log, misdirected: &s.misdirected,
-		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, driver: &s.driver,
-		admissions: &s.admissions, takeSlot: s.takeSlot,
+		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, driver: &s.driver, takeSlot: s.takeSlot,
 		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake), traffic: &s.traffic,
 	}
 	f.edge.MaxLeaseMillis = uint32(s.cfg.MaxLease.Milliseconds())
@@ -78,7 +75,6 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 	}
 	f.timer.ack()
 	f.now = f.clock()
-	f.edge.Now = f.now
 	phase := f.drain.phase() // before the answers are fetched: see continueDrain
 	f.fetchAnswers()
 	f.timing.submitting(f.edge)
@@ -110,15 +106,6 @@ func (f *frontend) respondToChanged() {
 	}
 }
 
-// fetchBetweenTurns is fetchAnswers for use outside a turn, where f.now may be old. It reads the clock, because the
-// edge would otherwise take the leases in the answers to end too early.
-func (f *frontend) fetchBetweenTurns() {
-	if f.box.hasDelivery.Load() {
-		f.edge.Now = f.clock()
-		f.fetchAnswers()
-	}
-}
-
 // fetchAnswers gives the edge what the sequencer has left in the mailbox: answers, and its
 // view of who leads. It touches no socket, so it cannot close a connection under its caller.
 func (f *frontend) fetchAnswers() {
@@ -128,5 +115,6 @@ func (f *frontend) fetchAnswers() {
 	if unblocked := f.box.takeDelivery(&f.delivery); unblocked {
 		f.driver.request()
 	}
+	f.edge.Now = f.clock() // f.now is old between turns, and would make the leases in the answers end too early
 	f.edge.Deliver(&f.delivery)
 }

@@ -21,7 +21,6 @@ type Auth struct {
 	// Rights restricts a client that has proved to know one of them. Nil: no restrictions.
 	Rights func(secret []byte, address string) edge.Rights
 	// Account says what a secret stands for now, and Loads rises whenever that may have changed.
-	// If both are nil, no secret has a name or is ever revoked.
 	Account func(secret []byte) Account
 	Loads   func() uint64
 }
@@ -42,17 +41,16 @@ func (f *frontend) connOpened(c *conn) {
 		return
 	}
 	c.frontend = f
-	if c.pending == nil || !c.pending.mustAsk {
+	if c.phase == phaseChallenged {
 		f.challenge(c)
 		return
 	}
-	f.admissions.refused(unknownName, c.link.remote())
 	f.enter(c, phaseRejected, trialTime)
 	f.write(c, c.protocol.rejected(proto.TooManyConnections))
 }
 
 func (f *frontend) challenge(c *conn) {
-	f.fetchBetweenTurns() // the challenge depends on which rules are active
+	f.fetchAnswers() // the challenge depends on which rules are active
 	c.handshake = c.protocol.newHandshake(f.edge, c.pending != nil)
 	if c.protocol.gateway && !f.edge.Extended() {
 		// This member has not yet applied the rules that a gateway needs, so it must try another.
@@ -91,7 +89,7 @@ func (f *frontend) handleFirstBytes(c *conn, b []byte) (used int) {
 	case c.phase == phaseChallenged:
 		return used + f.handleAuth(c, b[used:])
 	case bytes.Equal(b[used:], c.protocol.keepAlive): // from a rejected client
-		c.asksForReserve = true
+		c.entry.AsksForReserve = true
 		f.challenge(c)
 	case used < len(b):
 		f.finish(c, nil)
@@ -121,7 +119,7 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 			c.client.Rights = rights(secret, c.client.Address)
 		}
 		c.account = f.gate.registry.Identify(&c.entry, secret, hostOf(c.client.Address))
-		c.asksForReserve = c.asksForReserve || c.protocol.hasRenewals && bytes.HasPrefix(b[used:], c.protocol.keepAlive)
+		c.entry.AsksForReserve = c.entry.AsksForReserve || c.protocol.keepAlive != nil && bytes.HasPrefix(b[used:], c.protocol.keepAlive)
 		f.admit(c)
 	}
 	return used

@@ -190,13 +190,7 @@ func (l *ioLoop) unassign(c *conn) {
 	l.load.Add(-1)
 	if c.protocol.gateway {
 		l.gate.lent.release()
-		return
-	}
-	l.gate.registry.Remove(&c.entry)
-	if c.hasSlot {
-		l.gate.conns.release()
-	}
-	if c.pending != nil {
-		l.gate.release(c.pending, l.metrics)
+	} else {
+		l.gate.release(c)
 	}
 }

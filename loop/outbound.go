@@ -73,7 +73,7 @@ func (f *frontend) sendOutput(c *conn) {
 	}
 	c.edge.Sent()
 	c.queuedBytes = 0
-	if c.busy && c.link.buffered() == 0 && c.edge.Idle() {
+	if c.isBusy() && c.link.buffered() == 0 && c.edge.Idle() {
 		f.markIdle(c, f.now)
 	}
 	switch {

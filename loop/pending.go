@@ -16,8 +16,6 @@ import (
 // A full list does not always push out its oldest connection. In a storm that would end each
 // handshake just before it is finished, and nobody would get in.
 type pendingList struct {
-	clock func() consensus.MonotonicTime
-
 	mu    sync.Mutex
 	conns []*pendingConn // oldest first
 }
@@ -26,24 +24,21 @@ type pendingConn struct {
 	host     string
 	since    consensus.MonotonicTime
 	rejected atomic.Bool // it only waits to be told that it cannot get in
-	mustAsk  bool        // it cannot evict anybody, so it gets a challenge only if it asks for the reserve
-	close    func()      // guarded by the mutex; must not block; nil while the connection is on its way to a loop
+	close    func()      // guarded by the mutex; must not block; does nothing while the connection is on its way to a loop
 }
 
 // add adds a connection. If the list is full, it closes another one, or returns nil if all others may stay.
-func (l *pendingList) add(host string, rejected bool, close func()) *pendingConn {
+func (l *pendingList) add(host string, now consensus.MonotonicTime, rejected bool, close func()) *pendingConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p := &pendingConn{host: host, since: l.clock(), close: close}
+	p := &pendingConn{host: host, since: now, close: close}
 	p.rejected.Store(rejected)
 	if len(l.conns) == pendingMax {
 		i := l.toPushOut(p)
 		if i < 0 {
 			return nil
 		}
-		if close := l.conns[i].close; close != nil {
-			close()
-		}
+		l.conns[i].close()
 		l.conns = slices.Delete(l.conns, i, i+1)
 	}
 	l.conns = append(l.conns, p)

@@ -19,9 +19,8 @@ type protocol struct {
 
 	welcome, authFailed, authTimedOut, malformed, keepAlive []byte
 
-	gateway     bool // see protocolGateway
-	hasOwners   bool // its clients may send the acquire frame A
-	hasRenewals bool // its clients can renew, and so may ask for the reserve of a full server
+	gateway   bool // see protocolGateway
+	hasOwners bool // its clients may send the acquire frame A
 }
 
 // handshake authenticates one connection.
@@ -53,7 +52,6 @@ func protocolWire2(overTLS bool) *protocol {
 		malformed:    proto.AppendError(nil, proto.BadFrame),
 		keepAlive:    proto.AppendKeepAlive(nil),
 		hasOwners:    true,
-		hasRenewals:  true,
 	}
 }
 

@@ -22,7 +22,6 @@ type Server struct {
 	drain       drain
 	gate        gate
 	misdirected misdirectedLog
-	admissions  admissionLog
 	traffic     traffic.Meter
 	driver      driver
 	loops       []*ioLoop
@@ -80,7 +79,6 @@ func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg}
 	s.life.ctx, s.life.cancel = context.WithCancel(context.Background())
 	s.life.done = make(chan struct{})
-	s.gate.pending.clock = cfg.Clock
 	s.gate.registry = admission.Registry{HasRights: cfg.Rights != nil, Account: cfg.Account, Loads: cfg.Loads}
 	if cfg.MaxConns >= reserveMinSlots {
 		s.gate.registry.Reserve = reserveMax
@@ -90,7 +88,7 @@ func newServer(cfg Config) *Server {
 	s.gate.descriptors, s.gate.localGateway = max(descriptors, cfg.MaxConns), make(chan net.Conn)
 	s.metrics = newLoopMetrics(cfg.Metrics, s)
 	s.misdirected = misdirectedLog{log: cfg.Log, clock: cfg.Clock}
-	s.admissions = admissionLog{log: cfg.Log, metrics: s.metrics, registry: &s.gate.registry}
+	s.gate.log, s.gate.metrics = cfg.Log, s.metrics
 	s.driver = driver{
 		sequencer: cfg.Sequencer, clock: cfg.Clock, limits: &s.cfg.Limits, life: &s.life, drain: &s.drain,
 		metrics: &s.metrics.sequencer, disk: s.newDisk(), timer: newWakeTimer(s.driver.request),

@@ -48,6 +48,7 @@ func testConfig(r Sequencer) Config {
 		Log:       slog.New(slog.DiscardHandler),
 		Metrics:   metrics.NewSet(),
 		Clock:     BootClock,
+		Auth:      Auth{Account: func([]byte) Account { return Account{} }, Loads: func() uint64 { return 0 }},
 
 		Handshakes: handshakes.NewQueue(1, metrics.NewSet(), slog.New(slog.DiscardHandler)),
 	}

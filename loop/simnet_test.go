@@ -132,8 +132,10 @@ type simConn struct {
 // dial must be called while the server has no work.
 func (n *simNet) dial(secret string, host byte, waitsForAdmission bool) *simConn {
 	s := &simSocket{address: &net.TCPAddr{IP: net.IPv4(192, 0, 2, host), Port: 40000}}
-	s.conn = n.screen(s, protocolWire2(false))
-	if s.conn != nil {
+	s.conn = newConn(protocolWire2(false), nil)
+	if why := n.screen(s, s.conn, func() {}); why != "" {
+		reject(s, s.conn.protocol, why)
+	} else {
 		l := n.assign()
 		s.loop, s.conn.link.sock = l.turns.loop.(*simLoop), s
 		l.connOpened(s.conn)

@@ -16,14 +16,13 @@ import (
 // handshake too, or it could not read why. It is pending meanwhile, and has no slot.
 // If the list of pending connections is full of clients that may get in, it is closed without a handshake.
 func (s *Server) admitTLS(nc net.Conn, p *protocol) {
-	why := s.takeSlot()
-	closeSocket := func() { _ = nc.Close() }
-	if pending := s.addPending(nc, p, why, closeSocket); why == "" || pending != nil {
-		s.running.Go(func() { s.enrolTLS(nc, p, pending) })
+	c, closeSocket := newConn(p, nil), func() { _ = nc.Close() }
+	why := s.screen(nc, c, closeSocket)
+	if why == "" {
+		s.running.Go(func() { s.enrolTLS(nc, c) })
 		return
 	}
-	s.turnedAway(nc, why)
-	pending := s.gate.pending.add(hostOf(nc.RemoteAddr().String()), true, closeSocket)
+	pending := s.gate.pending.add(hostOf(nc.RemoteAddr().String()), s.cfg.Clock(), true, closeSocket)
 	if pending == nil {
 		closeSocket()
 		return
@@ -37,26 +36,26 @@ func (s *Server) admitTLS(nc net.Conn, p *protocol) {
 }
 
 // enrolTLS takes a client to an event loop. It has a slot, unless it is pending.
-func (s *Server) enrolTLS(nc net.Conn, p *protocol, pending *pendingConn) {
+func (s *Server) enrolTLS(nc net.Conn, c *conn) {
 	switch secure := s.handshakeTLS(nc); {
 	case secure == nil:
 	case s.drain.begun():
-		if pending == nil { // release counts a pending connection
+		if c.hasSlot { // release counts a pending connection
 			s.metrics.rejected(proto.ShuttingDown)
 		}
-		reject(secure, p, proto.ShuttingDown)
+		reject(secure, c.protocol, proto.ShuttingDown)
 	default:
 		s.gate.enrolments <- struct{}{}
 		defer func() { <-s.gate.enrolments }()
-		if pending == nil || s.gate.pending.setClose(pending, nil) {
+		if c.hasSlot || s.gate.pending.setClose(c.pending, func() {}) {
 			client := secure.RemoteAddr().String() // a proxy may have named it, which the socket does not know
-			c := newConn(p, secure)
-			c.pending, c.hasSlot, c.link.client = pending, pending == nil, client
+			c.link = newLink(secure)
+			c.link.client = client
 			s.enrolClient(nc, c)
 			return
 		}
 	}
-	s.gate.release(pending, s.metrics)
+	s.gate.release(c)
 }
 
 // handshakeTLS closes nc and returns nil if it fails.

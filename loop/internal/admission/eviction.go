@@ -2,9 +2,9 @@ package admission
 
 import (
 	"cmp"
+	"slices"
 
 	"ticketing/consensus"
-	"ticketing/lock"
 )
 
 // A server has a fixed number of slots for connections. When all are taken, two rules apply:
@@ -22,16 +22,10 @@ const (
 	sampleMax    = 1024 // bounds the connections that one search looks at, because the sequencer waits for it
 )
 
-// Newcomer is an identified connection that needs a slot.
-type Newcomer struct {
-	*Conn
-	AsksForReserve bool
-	HasLease       bool // it is in the reserve, and a lease that was granted or renewed on it is running
-}
-
 // Victim is a connection that was idle when it was chosen. It must be passed to Evict.
 type Victim struct {
 	*Conn
+	For                  *Conn // the newcomer that gets its slot; nil for a victim of Excess
 	Account              Account
 	Unwanted             bool // it is beyond its quota or has a wrong secret, so it would be closed anyway
 	NameConns, HostConns int  // how many its name and its host had
@@ -44,7 +38,7 @@ func FairShare(own int) int { return max(2*own, 1) }
 
 // compare returns how many connections the name of v has, and how many the name of n has. If they have the same name,
 // it compares their hosts instead. It counts only connections in the class of v.
-func (r *Registry) compare(v *Conn, n Newcomer) (theirs, own int) {
+func (r *Registry) compare(v, n *Conn) (theirs, own int) {
 	if v.name == n.account.Name {
 		return r.counts[v.owner], r.counts[owner{v.class, v.name, n.host}]
 	}
@@ -54,24 +48,21 @@ func (r *Registry) compare(v *Conn, n Newcomer) (theirs, own int) {
 // mayEnterReserve applies rule 2, with one exception for released clients, which cannot ask for the reserve. Release
 // 1.3.0 evicted a holder for a newcomer if the holder's name or host had over half of the slots, and over ten times as
 // many as the newcomer's. Such a newcomer must still be served, so it may enter while the reserve is less than half full.
-func (r *Registry) mayEnterReserve(n Newcomer) bool {
+func (r *Registry) mayEnterReserve(n *Conn) bool {
 	used := r.counts[owner{reserved, all, all}]
 	if n.AsksForReserve {
 		return used < r.Reserve
 	} else if r.atQuota(n.account) || used >= r.Reserve/2 {
 		return false
 	}
-	for v := range r.sample {
+	return slices.ContainsFunc(r.sample(), func(v *Conn) bool {
 		theirs, own := r.compare(v, n)
-		if v.class == admitted && v.IdleAt.Load() != InUse && theirs > max(r.counts[owner{admitted, all, all}]/2, 10*own) {
-			return true
-		}
-	}
-	return false
+		return v.class == admitted && v.IdleAt.Load() != InUse && theirs > max(r.counts[owner{admitted, all, all}]/2, 10*own)
+	})
 }
 
-// mayEvict reports whether n may take the slot of v, should v be idle.
-func (r *Registry) mayEvict(n Newcomer, v *Conn) bool {
+// mayEvict reports whether the newcomer n may take the slot of v, should v be idle.
+func (r *Registry) mayEvict(n, v *Conn) bool {
 	if v.class != admitted {
 		return v.class == unwanted || v.class == revoked
 	}
@@ -79,22 +70,24 @@ func (r *Registry) mayEvict(n Newcomer, v *Conn) bool {
 	return n.HasLease || !r.atQuota(n.account) && theirs > FairShare(own)
 }
 
-// sample yields all connections, or on a large server every nth. Raising r.searches selects the next sample.
-func (r *Registry) sample(yield func(*Conn) bool) {
+// sample returns all connections, or on a large server every nth. Raising r.searches selects the next sample.
+func (r *Registry) sample() (conns []*Conn) {
 	step := len(r.conns)/sampleMax + 1
-	for i := r.searches % step; i < len(r.conns) && yield(r.conns[i]); i += step {
+	for i := r.searches % step; i < len(r.conns); i += step {
+		conns = append(conns, r.conns[i])
 	}
+	return conns
 }
 
 // choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn. The leases of
 // a revoked secret do not protect its connections if it cannot renew them.
-func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
-	for c := range r.sample {
+func (r *Registry) choose(n *Conn, now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
+	for _, c := range r.sample() {
 		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights
 		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.chosen || !eligible(c) {
 			continue
 		}
-		v := Victim{c, *c.account, c.class == unwanted, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
+		v := Victim{c, n, *c.account, c.class == unwanted, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
 		if best.Conn == nil || cmp.Or(cmp.Compare(v.class, best.class), best.NameConns-v.NameConns,
 			best.HostConns-v.HostConns, cmp.Compare(v.idleAt, best.idleAt)) < 0 {
 			best = v
@@ -108,30 +101,28 @@ func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool
 }
 
 // HasChance reports whether a newcomer with that name and host could evict a connection if all were idle.
-func (r *Registry) HasChance(u lock.User) bool {
+func (r *Registry) HasChance(name, host string) bool {
 	r.lock()
 	defer r.mu.Unlock()
-	n := Newcomer{Conn: &Conn{owner: owner{host: u.Host}, account: &Account{Name: u.Name}}}
-	for v := range r.sample {
-		if r.mayEvict(n, v) {
-			return true // the sample stays, so that Place looks at it next
-		}
+	n := &Conn{owner: owner{host: host}, account: &Account{Name: name}}
+	found := slices.ContainsFunc(r.sample(), func(v *Conn) bool { return r.mayEvict(n, v) })
+	if !found { // or else the sample stays, so that Place looks at it next
+		r.searches++
 	}
-	r.searches++
-	return false
+	return found
 }
 
-// Place chooses the connection that n is to replace at a full server. If there is none, it lets n into the
-// reserve if it may, and reports whether n is there.
-func (r *Registry) Place(n Newcomer, now consensus.MonotonicTime, hasBoundLock func(*Conn) bool) (v Victim, inReserve bool) {
+// Place chooses the connection that the newcomer n is to replace at a full server. If there is none, it lets n into
+// the reserve if it may, and reports whether n is there.
+func (r *Registry) Place(n *Conn, now consensus.MonotonicTime, hasBoundLock func(*Conn) bool) (v Victim, inReserve bool) {
 	r.lock()
 	defer r.mu.Unlock()
 	if n.closed {
 		return v, false
 	}
-	v = r.choose(now, func(c *Conn) bool { return r.mayEvict(n, c) && !hasBoundLock(c) })
+	v = r.choose(n, now, func(c *Conn) bool { return r.mayEvict(n, c) && !hasBoundLock(c) })
 	if v.Conn == nil && r.mayEnterReserve(n) {
-		r.move(n.Conn, reserved)
+		r.move(n, reserved)
 	}
 	return v, n.class == reserved
 }
@@ -143,22 +134,22 @@ func (r *Registry) Excess(c *Conn, now consensus.MonotonicTime) Victim {
 	if r.counts[owner{unwanted, c.name, all}] <= overQuotaMax {
 		return Victim{}
 	}
-	return r.choose(now, func(v *Conn) bool { return v.class == unwanted && v.name == c.name })
+	return r.choose(nil, now, func(v *Conn) bool { return v.class == unwanted && v.name == c.name })
 }
 
-// Evict gives the slot of v to n, and the caller must then close v. For a victim of Excess, n is the zero Newcomer.
-// Evict reports false if v has been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
-func (r *Registry) Evict(v Victim, n Newcomer) bool {
+// Evict gives the slot of v to its newcomer, if it has one, and the caller must then close v. It reports false if v has
+// been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
+func (r *Registry) Evict(v Victim) bool {
 	r.lock()
 	defer r.mu.Unlock()
 	v.chosen = false
-	allowed := n.Conn == nil && v.class == unwanted || n.Conn != nil && !n.closed && r.mayEvict(n, v.Conn)
+	allowed := v.For == nil && v.class == unwanted || v.For != nil && !v.For.closed && r.mayEvict(v.For, v.Conn)
 	if !allowed || v.IdleAt.Load() != v.idleAt {
 		return false
 	}
 	r.move(v.Conn, unlisted)
-	if n.Conn != nil {
-		r.add(n.Conn, n.HasLease)
+	if v.For != nil {
+		r.add(v.For, v.For.HasLease)
 	}
 	return true
 }

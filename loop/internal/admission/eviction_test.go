@@ -3,11 +3,13 @@ package admission
 import (
 	"strconv"
 	"testing"
-
-	"ticketing/lock"
 )
 
 // The rules are tested with whole servers in package loop. These tests cover what needs a large or a stopped one.
+
+func newRegistry() *Registry {
+	return &Registry{Account: func([]byte) Account { return Account{} }, Loads: func() uint64 { return 0 }}
+}
 
 func identified(r *Registry, host string) *Conn {
 	c := new(Conn)
@@ -17,7 +19,7 @@ func identified(r *Registry, host string) *Conn {
 
 func TestASearchIsBoundedAndTheNextOnesFindWhatItMissed(t *testing.T) {
 	const samples = 10
-	r := new(Registry)
+	r := newRegistry()
 	var conns []*Conn
 	for i := range samples*sampleMax - 2 {
 		conns = append(conns, identified(r, strconv.Itoa(i/2)))
@@ -27,7 +29,7 @@ func TestASearchIsBoundedAndTheNextOnesFindWhatItMissed(t *testing.T) {
 		found := false
 		for range samples {
 			asked := 0
-			v, _ := r.Place(Newcomer{Conn: identified(r, "new")}, 1, func(c *Conn) bool {
+			v, _ := r.Place(identified(r, "new"), 1, func(c *Conn) bool {
 				asked++
 				return c != free
 			})
@@ -45,7 +47,7 @@ func TestASearchIsBoundedAndTheNextOnesFindWhatItMissed(t *testing.T) {
 // A real client's attempt makes several searches, and only the last of them chooses.
 func TestRepeatedAttemptsFindTheOnlyIdleConnection(t *testing.T) {
 	for idle := range 4 {
-		r := new(Registry)
+		r := newRegistry()
 		var conns []*Conn
 		for i := range 3*sampleMax + 1 {
 			conns = append(conns, identified(r, "old"))
@@ -53,8 +55,8 @@ func TestRepeatedAttemptsFindTheOnlyIdleConnection(t *testing.T) {
 		}
 		var v Victim
 		for range 4 {
-			if v.Conn == nil && r.HasChance(lock.User{Host: "new"}) {
-				v, _ = r.Place(Newcomer{Conn: identified(r, "new")}, 1, func(c *Conn) bool { return c != conns[idle] })
+			if v.Conn == nil && r.HasChance("", "new") {
+				v, _ = r.Place(identified(r, "new"), 1, func(c *Conn) bool { return c != conns[idle] })
 			}
 		}
 		if v.Conn != conns[idle] {
@@ -71,13 +73,13 @@ func TestAVictimStaysIfSomethingHasChangedSinceItWasChosen(t *testing.T) {
 		"it is its host's last": func(r *Registry, _, other, _ *Conn) { r.Remove(other) },
 		"the newcomer has gone": func(r *Registry, _, _, newcomer *Conn) { r.Remove(newcomer) },
 	} {
-		r := new(Registry)
+		r := newRegistry()
 		victim, other, newcomer := identified(r, "old"), identified(r, "old"), identified(r, "new")
 		r.Add(victim, false)
 		r.Add(other, false)
-		v, _ := r.Place(Newcomer{Conn: newcomer}, 1, func(c *Conn) bool { return c != victim })
+		v, _ := r.Place(newcomer, 1, func(c *Conn) bool { return c != victim })
 		apply(r, victim, other, newcomer)
-		if evicted := r.Evict(v, Newcomer{Conn: newcomer}); evicted != (change == "nothing") {
+		if evicted := r.Evict(v); evicted != (change == "nothing") {
 			t.Errorf("%s: evicted: %v", change, evicted)
 		}
 	}

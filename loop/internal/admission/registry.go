@@ -27,6 +27,9 @@ type Conn struct {
 	// IdleAt is the time from which the connection is idle, or InUse. It is the time of the last answer, unless a lease
 	// ends later that was granted or renewed on the connection and not released there. The caller keeps it up to date.
 	IdleAt atomic.Uint64
+	// The caller sets these two before Place, and leaves them alone until Evict has returned.
+	AsksForReserve bool
+	HasLease       bool // it is in the reserve, and a lease that was granted or renewed on it is running
 
 	// The Registry's mutex guards the rest.
 	owner
@@ -59,7 +62,7 @@ const (
 type Registry struct {
 	Reserve   int  // how many connections fit into the reserve
 	HasRights bool // there is a rights file, so a revoked secret cannot renew even on an open connection
-	// Account says what a secret stands for now, and Loads rises whenever that may have changed. Both may be nil.
+	// Account says what a secret stands for now, and Loads rises whenever that may have changed.
 	Account func(secret []byte) Account
 	Loads   func() uint64
 
@@ -78,7 +81,7 @@ func (r *Registry) lock() {
 	if r.counts == nil {
 		r.counts, r.accounts, r.overQuota = map[owner]int{}, map[string]*Account{}, map[string]uint64{}
 	}
-	if r.Loads == nil || r.Loads() == r.loads {
+	if r.Loads() == r.loads {
 		return
 	}
 	r.loads = r.Loads()
@@ -136,14 +139,10 @@ func (r *Registry) atQuota(a *Account) bool {
 func (r *Registry) Identify(c *Conn, secret []byte, host string) Account {
 	r.lock()
 	defer r.mu.Unlock()
-	c.account, c.host = r.accounts[string(secret)], host
-	if c.account == nil {
-		c.account = new(Account)
-		if r.Account != nil {
-			*c.account = r.Account(secret)
-		}
-		r.accounts[string(secret)] = c.account
+	if r.accounts[string(secret)] == nil {
+		r.accounts[string(secret)] = new(r.Account(secret))
 	}
+	c.account, c.host = r.accounts[string(secret)], host
 	return *c.account
 }
 

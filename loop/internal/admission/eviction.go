@@ -84,7 +84,7 @@ func (r *Registry) sample() (conns []*Conn) {
 func (r *Registry) choose(n *Conn, now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
 	for _, c := range r.sample() {
 		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights
-		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.chosen || !eligible(c) {
+		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.chosen || c.arriving || !eligible(c) {
 			continue
 		}
 		v := Victim{c, n, *c.account, c.class == unwanted, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
@@ -150,6 +150,7 @@ func (r *Registry) Evict(v Victim) bool {
 	r.move(v.Conn, unlisted)
 	if v.For != nil {
 		r.add(v.For, v.For.HasLease)
+		v.For.arriving = true
 	}
 	return true
 }

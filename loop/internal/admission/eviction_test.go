@@ -84,3 +84,24 @@ func TestAVictimStaysIfSomethingHasChangedSinceItWasChosen(t *testing.T) {
 		}
 	}
 }
+
+// The newcomer's loop hears of the slot a moment after Evict. Were the newcomer evicted in that moment, its slot would be
+// both passed on and released, and the server would exceed its limit from then on.
+func TestANewcomerIsNoVictimBeforeItHasTakenItsSlot(t *testing.T) {
+	r := newRegistry()
+	r.Add(identified(r, "old"), false)
+	r.Add(identified(r, "old"), false)
+	first, second := identified(r, "first"), identified(r, "second")
+	second.HasLease = true // so it may evict anybody
+	if v, _ := r.Place(first, 1, func(*Conn) bool { return false }); !r.Evict(v) {
+		t.Fatal("the first newcomer got no slot")
+	}
+	allButFirst := func(c *Conn) bool { return c != first }
+	if v, _ := r.Place(second, 1, allButFirst); v.Conn != nil {
+		t.Fatal("the first newcomer was chosen before it had taken its slot")
+	}
+	r.Add(first, false)
+	if v, _ := r.Place(second, 1, allButFirst); v.Conn != first {
+		t.Error("the first newcomer can never be evicted")
+	}
+}

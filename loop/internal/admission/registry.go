@@ -37,6 +37,8 @@ type Conn struct {
 	index   int  // in Registry.conns, unless it is unlisted
 	chosen  bool // it is a Victim, so no other newcomer may choose it
 	closed  bool
+	// arriving is set from Evict until Add. The connection has yet to hear of its new slot, so it could not pass that on.
+	arriving bool
 }
 
 // owner is a key of Registry.counts. A key whose host or name is the constant all has the total of all hosts or names.
@@ -152,6 +154,7 @@ func (r *Registry) Add(c *Conn, holdsLock bool) (overQuota bool) {
 	r.lock()
 	defer r.mu.Unlock()
 	r.add(c, holdsLock)
+	c.arriving = false
 	return c.class == unwanted
 }
 

@@ -392,7 +392,7 @@ ci: test-programs ## what CI runs, and how long each part took
 # has only two lanes: beside race-tools, the processes of a third stand still for seconds.
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
-	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
+	@.ci/install chromium tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore sim-canary" \

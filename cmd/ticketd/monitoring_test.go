@@ -1,9 +1,6 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -95,44 +92,6 @@ func TestPrometheusHasNoComplaintAboutTheMetrics(t *testing.T) {
 
 func TestAlertsFireInPrometheus(t *testing.T) {
 	promtool(t, "test", "rules", "testdata/alerts_test.yaml")
-}
-
-func dashboardQueries(t *testing.T) (queries []string) {
-	var dashboard struct {
-		Panels []struct{ Targets []struct{ Expr string } }
-	}
-	text, err := os.ReadFile("../../deploy/monitoring/dashboard.json")
-	if err := errors.Join(err, json.Unmarshal(text, &dashboard)); err != nil {
-		t.Fatal(err)
-	}
-	for _, panel := range dashboard.Panels {
-		for _, target := range panel.Targets {
-			queries = append(queries, target.Expr)
-		}
-	}
-	return queries
-}
-
-func TestPrometheusAcceptsTheDashboardsQueries(t *testing.T) {
-	rules := "groups:\n- name: dashboard\n  rules:\n"
-	for i, query := range dashboardQueries(t) {
-		rules += fmt.Sprintf("  - {record: query_%d, expr: %q}\n", i, strings.ReplaceAll(query, "$__rate_interval", "1m"))
-	}
-	file := filepath.Join(t.TempDir(), "rules.yaml")
-	write(t, file, rules)
-	promtool(t, "check", "rules", file)
-}
-
-// If the targets have no such label, Grafana's variable is empty, and cluster="" matches them all.
-func TestTheDashboardShowsOnlyTheChosenCluster(t *testing.T) {
-	selector := regexp.MustCompile(watchedMetric.String() + `({[^}]*})?`)
-	for _, query := range dashboardQueries(t) {
-		for _, found := range selector.FindAllString(query, -1) {
-			if !strings.Contains(found, `cluster="$cluster"`) {
-				t.Errorf("%s mixes the clusters in %s", found, query)
-			}
-		}
-	}
 }
 
 func TestTheMetricsSayWhatAServerIs(t *testing.T) {

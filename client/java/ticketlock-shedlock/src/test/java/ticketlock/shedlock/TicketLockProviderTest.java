@@ -11,6 +11,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -29,10 +30,12 @@ import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import ticketlock.Client;
 import ticketlock.ClientClosedException;
 import ticketlock.Holder;
 import ticketlock.LockHeldException;
+import ticketlock.test.LimitedServer;
 import ticketlock.test.LockServer;
 
 /** ShedLock's clock stands still in these tests, unless they move it. */
@@ -100,6 +103,24 @@ class TicketLockProviderTest {
         assertRemaining(ofDays(49));
         lock.extend(ofDays(365), ofDays(100)).orElseThrow().unlock();
         assertRemaining(ofDays(49));
+    }
+
+    @Test
+    void timesAboveMaxLeaseAreRefusedAndNeverShortened(@TempDir Path directory) throws Exception {
+        try (LockServer limited = LimitedServer.start(directory, HOUR)) {
+            TicketLockProvider bounded = new TicketLockProvider(limited.client());
+            for (Duration atLeast : List.of(ZERO, ofHours(2))) { // ShedLock allows no lockAtLeastFor above lockAtMostFor
+                String message = assertThrows(LockException.class, () -> bounded.lock(configuration("job", ofHours(2), atLeast)))
+                        .getMessage();
+                assertTrue(message.contains("\"job\"") && message.contains("3600 s (--max-lease)"), message);
+            }
+            SimpleLock lock = bounded.lock(configuration("job", HOUR, HOUR)).orElseThrow();
+            assertTrue(lock.extend(ofHours(2), ofHours(2)).isEmpty());
+            assertTrue(JobLock.current().isValid());
+            lock.unlock();
+            assertWarned("--max-lease");
+            assertTrue(bounded.lock(configuration("job", HOUR, ZERO)).isEmpty()); // the first lockAtLeastFor still counts
+        }
     }
 
     @Test

@@ -57,6 +57,7 @@ func TestSpring(t *testing.T) {
 			app := &springApplication{dir: t.TempDir()}
 			app.build(maven{t, repository}, strings.NewReplacer(
 				"BOOT_VERSION", with.boot, "SHEDLOCK_VERSION", with.shedLock, "TICKETLOCK_VERSION", version))
+			t.Run("a lease above the limit", app.testLeaseAboveTheLimit)
 			for _, server := range slices.Concat(database.SpringServers, with.moreServers) {
 				t.Run(server.Name, func(t *testing.T) {
 					app.useDatabase(t, server)
@@ -130,12 +131,29 @@ func (a *springApplication) waitsInDatabase(t *testing.T) bool {
 	return a.number(t, query) > 0
 }
 
+// These are words in the names of jars, for classPath.
+var (
+	jpaJars      = []string{"jpa", "hibernate", "persistence-api", "spring-orm", "spring-data", "boot-data", "aspect"}
+	databaseJars = slices.Concat(jpaJars, []string{"jdbc", "boot-sql", "Hikari"})
+)
+
+func (a *springApplication) testLeaseAboveTheLimit(t *testing.T) {
+	server := cluster.Serve(t, "--memory", "--max-lease", "1s")
+	cmd := exec.CommandContext(t.Context(), "java", "-cp", a.classPath(databaseJars...), "minimal.Minimal",
+		"--ticketlock.addresses="+server.Addr, "--ticketlock.lease=45s")
+	cmd.Dir = a.dir
+	got, err := cmd.CombinedOutput()
+	const want = "ticketlock.LeaseTooLongException: the lease of 45 s is longer than the server's limit of 1 s (--max-lease)"
+	if err == nil || !strings.Contains(string(got), want) {
+		t.Errorf("want the locked method to throw %q, got %v:\n%s", want, err, got)
+	}
+}
+
 func (a *springApplication) testFewerLibraries(t *testing.T) {
 	server := cluster.Serve(t, "--memory")
-	jpa := []string{"jpa", "hibernate", "persistence-api", "spring-orm", "spring-data", "boot-data", "aspect"}
 	for want, without := range map[string][]string{
-		"locked and fenced; beans: [ticketlockFence]": slices.Concat(jpa, []string{"shedlock"}),
-		"locked; beans: []":                           slices.Concat(jpa, []string{"jdbc", "boot-sql", "Hikari"}),
+		"locked and fenced; beans: [ticketlockFence]": slices.Concat(jpaJars, []string{"shedlock"}),
+		"locked; beans: []":                           databaseJars,
 	} {
 		got := run(t, a.dir, "java", "-cp", a.classPath(without...), "minimal.Minimal", "--ticketlock.addresses="+server.Addr)
 		if !strings.Contains(got, want+"\n") {

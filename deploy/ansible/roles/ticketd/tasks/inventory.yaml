@@ -13,12 +13,13 @@
   ansible.builtin.assert:
     that:
       - ticketd_package is defined and ticketd_package is abs and ticketd_package is file
-      - ticketd_grant_after is defined and ticketd_grant_after | string is match('([0-9.]+(ms|s|m|h))+$')
+      - ticketd_grant_after | string is match('([0-9.]+(ms|s|m|h))+$')
       - ticketd_settings is mapping and ticketd_settings | reject('match', '[A-Z][A-Z0-9_]*$') | list == []
       - ticketd_settings | select('in', ticketd_member_settings) | list == []
     fail_msg: >-
-      The group ticketd needs ticketd_package (the absolute path of a .deb file) and ticketd_grant_after (the longest
-      lease, such as 1m). ticketd_settings takes environment variables that the playbook does not set.
+      The group ticketd needs ticketd_package (the absolute path of a .deb file), and the longest lease, such as 1m,
+      as ticketd_grant_after or as TICKETD_MAX_LEASE in ticketd_settings. ticketd_settings takes environment
+      variables that the playbook does not set.
     quiet: true
   when: ticketd_with_upgrade
 

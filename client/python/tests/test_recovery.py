@@ -350,7 +350,7 @@ class IdleIsFree(SimulatedCase):
     def test_an_idle_client_has_nothing_and_remembers_the_leader(self):
         self.world.leader = C
         hold = self.hold()
-        self.wait(21)
+        self.wait(61)
         hold.stop()
         self.wait(19)
         self.assertEqual(len(self.world.open_links()), 3)

@@ -419,7 +419,7 @@ describe("Idle is free", () => {
     const client = world.client();
     world.leader = world.members[1];
     const held = await world.within(100, client.acquire("k"));
-    await world.pass(60_000);
+    await world.pass(61_000);
     assert.equal(world.open.length, 3);
     await world.within(10, held.release());
     await world.pass(19_900);

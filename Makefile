@@ -7,9 +7,10 @@ GO          ?= go
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
-# Installed once, because `go run` would ask the module proxy each time.
-CHECKER_DIR := $(CURDIR)/.cache/$(notdir $(STATICCHECK))
-CHECKER     := $(CHECKER_DIR)/staticcheck
+# Installed, because `go run` would ask the module proxy each time. It cannot check the code of a newer Go than
+# the one that built it, so each version of Go gets its own.
+CHECKER_DIR  = $(CURDIR)/.cache/$(notdir $(STATICCHECK))-$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))
+CHECKER      = $(CHECKER_DIR)/staticcheck
 # Test what is shipped: no cgo, no local paths. Exported, so that the programs that
 # tests build share one build cache with everything else.
 export CGO_ENABLED := 0

@@ -8,8 +8,8 @@ import (
 )
 
 // alarms serves all deadlines of a Client with one timer: those of calls, of connections and of
-// locks. Setting and cancelling an alarm allocates nothing, and touches the timer only if the
-// alarm is due before the timer fires anyway. So the timer may fire for nothing.
+// locks. The timer is replaced only for an alarm that is due before it fires anyway. Otherwise, setting
+// and cancelling an alarm allocates nothing and leaves the timer alone. So the timer may fire for nothing.
 //
 // Its mu comes last in the lock order.
 type alarms struct {

@@ -28,7 +28,7 @@ type doubt struct {
 var errOutdone = errors.New("another connection has been answered")
 
 // answerIsLate puts the connection in doubt, unless its server has decided some request within
-// patience. It reports whether the connection is in doubt, and when to ask again.
+// patience, or bytes wait in its socket. It reports whether the connection is in doubt, and when to ask again.
 func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, again time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -86,7 +86,8 @@ func (s *Server) screen(nc net.Conn, c *conn, close func()) (why proto.Reason) {
 // unknownName stands for the name of a client that has not authenticated. No secret has it.
 const unknownName = "(unknown)"
 
-// addPending returns nil if the client cannot get into the full server, or if too many connections are pending.
+// addPending adds a client of a full server to the pending connections. It returns nil if the client cannot get in, or
+// if too many are pending. A client that can evict nobody begins in phaseRejected, where it may ask for the reserve.
 func (s *Server) addPending(nc net.Conn, c *conn, close func()) *pendingConn {
 	peer := hostOf(nc.RemoteAddr().String())
 	name, host := "", peer

@@ -48,7 +48,7 @@ func (c *conn) checkIdleAt() consensus.MonotonicTime {
 
 func (f *frontend) hasLease(c *conn) bool { return c.edge != nil && c.edge.LeaseEnd() > f.clock() }
 
-// admit is called once a client has authenticated.
+// admit opens the connection of a client that has authenticated, or begins to look for a slot for it.
 func (f *frontend) admit(c *conn) {
 	c.hasSlot = c.hasSlot || f.takeSlot()
 	switch {
@@ -97,7 +97,7 @@ func (f *frontend) handOverSlot(v admission.Victim) {
 	})
 }
 
-// evict runs on the victim's loop, and closes the victim unless it may stay after all. If there is a newcomer,
+// evict runs on the victim's loop. It closes the victim, or reports false if that may stay after all. If there is a newcomer,
 // the slot passes to it without being released in gate.conns, so that no other client can take it.
 func (g *gate) evict(v admission.Victim) bool {
 	victim := connOf(v.Conn)
@@ -105,7 +105,7 @@ func (g *gate) evict(v admission.Victim) bool {
 	if !g.registry.Evict(v) {
 		return false
 	}
-	if !v.Unwanted { // or else it has been reported for its quota or its secret
+	if !v.Unwanted { // an unwanted one has been logged already, for its quota or its secret
 		const message = "--max-conns is reached: closed an idle connection to make room for another client"
 		g.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_evicted_total{name=%q}", v.Account.Name)).Inc()
 		g.warn(message, v.Account.Name, victim.link.remote(), func() []any {
@@ -138,7 +138,7 @@ func (f *frontend) endSearch(c *conn, hasSlot, mayStay bool) {
 	}
 }
 
-// refuse is for a client that has authenticated, and so has a name.
+// refuse closes a connection that has authenticated and gets no slot, and counts that for its name.
 func (f *frontend) refuse(c *conn) {
 	f.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_refused_total{name=%q}", c.account.Name)).Inc()
 	f.gate.logRefused(c.account.Name, c.link.remote())
@@ -195,8 +195,9 @@ func (f *frontend) checkQuota(c *conn) {
 // inReserve is only meaningful for an open connection.
 func (c *conn) inReserve() bool { return !c.hasSlot && !c.protocol.gateway }
 
-// review is called at the deadline of an open connection. Two kinds are on trial, since they may have come to renew a lock.
-// One in the reserve looks for a slot again, and one beyond its quota is closed once it has been idle for trialTime.
+// review is called at the deadline of an open connection, and sends a keep-alive if one is due. Two kinds of connections are
+// on trial: they are open only because they may have come to renew a lock. One in the reserve now looks for a slot again.
+// One beyond its name's quota is closed once it has been idle for trialTime.
 func (f *frontend) review(c *conn) {
 	f.checkQuota(c)
 	f.keepAlive(c)

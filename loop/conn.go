@@ -166,7 +166,7 @@ func (f *frontend) connClosed(c *conn) {
 // grants that were not sent and tells the sequencer of the disconnect.
 func (f *frontend) detach(c *conn) {
 	switch c.phase {
-	case phaseRejected: // only now is it known that the client does not ask for the reserve
+	case phaseRejected: // logged only now, because the client might have asked for the reserve and got in
 		f.gate.logRefused(unknownName, c.link.remote())
 	case phaseAuthFailed:
 		f.gate.delayedRejections.release()

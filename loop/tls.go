@@ -40,7 +40,7 @@ func (s *Server) enrolTLS(nc net.Conn, c *conn) {
 	switch secure := s.handshakeTLS(nc); {
 	case secure == nil:
 	case s.drain.begun():
-		if c.hasSlot { // release counts a pending connection
+		if c.hasSlot { // for a pending connection, gate.release counts the rejection
 			s.metrics.rejected(proto.ShuttingDown)
 		}
 		reject(secure, c.protocol, proto.ShuttingDown)

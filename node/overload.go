@@ -117,8 +117,8 @@ func (n *Node) disconnectFirst(commands []byte) {
 	}
 }
 
-// takeRun is queues.take, followed by what had to wait for the last run of a connection: its disconnect or newest
-// Identify, and the mark that the edge has asked for.
+// takeRun calls queues.take. If r was the last run of its connection, it then logs the connection's disconnect or newest
+// Identify. If the edge has asked to be told when the connection's commands are decided, it also arranges that.
 func (n *Node) takeRun(r *run, use func(*run) (rest []byte)) {
 	if !n.queues.take(r, use) {
 		return

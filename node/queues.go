@@ -37,7 +37,7 @@ type run struct {
 	queue      *share
 	conn       *connQueues
 	element    *list.Element // in conn.runs; nil once the run is removed from there
-	generation *generation
+	generation *generation   // see tombstones
 }
 
 type connToken struct {

@@ -27,7 +27,7 @@ type quotas struct {
 	refusals  map[string]QuotaRefusals // by tenant
 	unapplied []unappliedKey           // in the order of the log
 	byTenant  map[string]int           // how many keys each tenant has in unapplied
-	lastEnd   map[string]uint64        // for each key in unapplied, the end of its last acquire
+	lastEnd   map[string]uint64        // for each key in unapplied, the highest unappliedKey.end
 }
 
 // unappliedKey is a key of an acquire that has its place in the log.

@@ -106,7 +106,8 @@ func (t *turns) served(r *run, bytes int) {
 	}
 }
 
-// charge delays the next turn of s, as if it had been served so many bytes. A share that is not listed begins afresh in join.
+// charge delays the next turn of s, as if it had been served so many bytes. That has no effect on a share
+// that is not listed, because join resets its times.
 func (s *share) charge(bytes int) {
 	s.used, s.due = s.used+uint64(bytes), s.due+uint64(bytes)
 	heap.Init(&s.parent.children)

@@ -106,7 +106,7 @@ func (r *Registry) HasChance(name, host string) bool {
 	defer r.mu.Unlock()
 	n := &Conn{owner: owner{host: host}, account: &Account{Name: name}}
 	found := slices.ContainsFunc(r.sample(), func(v *Conn) bool { return r.mayEvict(n, v) })
-	if !found { // or else the sample stays, so that Place looks at it next
+	if !found { // a sample with a possible victim stays, so that Place looks at it next
 		r.searches++
 	}
 	return found

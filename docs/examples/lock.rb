@@ -7,6 +7,7 @@
 # It reads the secret only once, and does not get around a slow or failing name lookup.
 require "json"
 require "net/http"
+require "openssl" # net/http would load it during the first request, whose timeout could leave it half loaded
 require "securerandom"
 
 NODES = ARGV.map { |url| URI(url) }

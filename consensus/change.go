@@ -91,6 +91,9 @@ func (c *Core) CheckChange(wanted []Member) error {
 	if err := next.check(); err != nil {
 		return err
 	}
+	if err := c.checkPlaces(wanted); err != nil {
+		return err
+	}
 	stay := 0
 	for _, m := range wanted {
 		if err := checkSuccession(old, m); err != nil {

@@ -18,6 +18,9 @@ type Config struct {
 	// Join marks a store that replaces another. It is ignored once the store has a
 	// membership record.
 	Join bool
+	// InMemory says that the stores end with their processes (inmemory.go). All members must agree on it.
+	// The List of a founder then has the cluster's ID and all stores.
+	InMemory bool
 	// Start returns the payload of this node's LeaderStart entry in a slot.
 	// Nil: there is none.
 	Start func(Slot) []byte

@@ -117,7 +117,7 @@ func (c *Core) countApplied() {
 			applied++
 		}
 	}
-	if applied > newest.Voters()/2 {
+	if applied >= c.Quorum(newest) {
 		c.recordHearsay(newest, newest.Slot)
 	}
 }
@@ -126,6 +126,10 @@ func (c *Core) countApplied() {
 func (c *Core) strangerReason(h *Hello, theirs MemberList) error {
 	r := &c.membership.record
 	switch {
+	case c.cfg.InMemory && c.knowsRemoved(h, theirs):
+		return fmt.Errorf("node %d with store %x %s, and will apply again", h.Node, h.Store, removedFromCluster)
+	case c.cfg.InMemory:
+		return fmt.Errorf("the member list of this node does not name node %d with store %x", h.Node, h.Store)
 	case c.knowsRemoved(h, theirs):
 		return fmt.Errorf("node %d with store %x %s: the machine can join again with a new data directory", h.Node, h.Store, removedFromCluster)
 	case !theirs.exists() && h.Stores != [MaxMembers]StoreID{} && r.hasList() && !r.Newest.descendsFrom(h.Stores):

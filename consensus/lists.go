@@ -86,7 +86,7 @@ func (c *Core) effectiveEntries(from Slot, recovered []Entry) iter.Seq[*Entry] {
 // majorityOf returns what l demands of a quorum. An answer counts only if it comes from the
 // very store that l names, and not from another that has or had its number (rule 5).
 func (c *Core) majorityOf(l MemberList) majority {
-	m := majority{need: l.Voters()/2 + 1}
+	m := majority{need: c.Quorum(l)}
 	for _, member := range l.Members {
 		if member.Voter && member.Store == c.contacts.stores[member.Node-1] {
 			m.of.add(member.Node)

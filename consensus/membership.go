@@ -51,7 +51,10 @@ func firstRecord(cfg *Config) MembershipRecord {
 	case cfg.List.Slot != 0: // it has joined
 		r.State = MemberLearner
 		r.setNewest(cfg.List)
-	case cfg.List.Cluster != ClusterID{}: // it is the only founder, and has nobody to meet
+	case cfg.List.Cluster != ClusterID{}: // it has nobody to meet: it is the only founder, or was given all stores
+		for _, m := range cfg.List.Members {
+			r.Stores[m.Node-1] = m.Store
+		}
 		r.State, r.Stores[cfg.Node-1] = MemberVoter, cfg.Store
 		r.setNewest(cfg.List)
 	case cfg.Join:

@@ -48,6 +48,8 @@ type Config struct {
 	// WriteOnLoop makes the round wait for the store. That is faster, but only suits a
 	// standalone server: a member's heartbeats would be late.
 	WriteOnLoop bool
+	// StoreIsMemory says that Store.Write returns at once, so that a member too can write within the round.
+	StoreIsMemory bool
 
 	// IOLoops is the number of event loops, from 1 to IOLoopsMax.
 	IOLoops int

@@ -26,6 +26,8 @@ func (s *Server) newDisk() disk {
 	switch {
 	case s.cfg.Store == nil:
 		return &syncWriter{}
+	case s.cfg.StoreIsMemory:
+		return &syncWriter{w: newWriter(s), instant: true}
 	case s.cfg.WriteOnLoop:
 		return &syncWriter{w: newWriter(s)}
 	}
@@ -39,8 +41,9 @@ func lastSeq(ws []consensus.Write) uint64 { return ws[len(ws)-1].Seq }
 // syncWriter waits for the store within the round, which saves two thread switches for
 // each write. What arrives meanwhile becomes the next entry.
 type syncWriter struct {
-	w    *writer // nil if nothing has to survive the process
-	done uint64
+	w       *writer // nil if there is no store
+	instant bool    // the store is in memory
+	done    uint64
 }
 
 func (d *syncWriter) write(ws []consensus.Write) {
@@ -50,7 +53,7 @@ func (d *syncWriter) write(ws []consensus.Write) {
 }
 
 func (d *syncWriter) durable() uint64 { return d.done }
-func (d *syncWriter) blocks() bool    { return d.w != nil }
+func (d *syncWriter) blocks() bool    { return d.w != nil && !d.instant }
 func (d *syncWriter) hasQueued() bool { return false }
 func (d *syncWriter) stop()           {}
 

@@ -70,6 +70,8 @@ func (n *Node) CheckMembers(r MemberRequest) (Progress, error) {
 // plan returns the members that r asks for. They equal those of list if r is fulfilled.
 func (n *Node) plan(list consensus.MemberList, r MemberRequest) (wanted []consensus.Member, err error) {
 	switch {
+	case n.cfg.Consensus.InMemory && r.Lead == 0 && (r.Join == nil || !r.Join.InPlace):
+		err = consensus.ErrFixedPlaces // the core would refuse too, but only after a transfer of the leadership
 	case r.Join != nil:
 		wanted, err = n.planJoin(list, r.Join)
 	case r.Set != nil:
@@ -257,7 +259,7 @@ func (n *Node) checkQuorum(list consensus.MemberList, wanted []consensus.Member)
 	silent := numbers(wanted, func(m consensus.Member) bool {
 		return m.Voter && m.Node != n.cfg.Consensus.Node && !n.Up(m.Node) && !slices.Contains(moving, m.Node)
 	})
-	live, needed := voters-len(silent)-len(n.down(list, wanted)), voters/2+1
+	live, needed := voters-len(silent)-len(n.down(list, wanted)), n.core.Quorum(consensus.MemberList{Members: wanted})
 	if live >= needed {
 		return nil
 	}

@@ -98,7 +98,7 @@ func (n *Node) ownPace() Pace {
 		}
 	}
 	slices.Sort(roundTrips)
-	needed := n.list.Voters() / 2 // beside itself
+	needed := n.core.Quorum(n.list) - 1 // beside itself
 	if needed == 0 || len(roundTrips) < needed || roundTrips[0] == 0 || n.cfg.CPUWait == nil {
 		return Pace{}
 	}

@@ -23,6 +23,8 @@ func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID, force bool)
 	old, listed := list.Member(id)
 	proposed := replacement{n.lead.ballot, store}
 	switch m := n.member(id); {
+	case n.cfg.Consensus.InMemory:
+		return Progress{}, consensus.ErrFixedPlaces
 	case !listed:
 		return Progress{}, noSuchMember(id)
 	case old.Store == store:

@@ -28,7 +28,7 @@ type ApplicantPort struct {
 	lastDial map[peer.Dialler]time.Time
 }
 
-// ListenAsApplicant opens the port. It uses only Self, TLS, Listen and ElectionTimeout of cfg.
+// ListenAsApplicant opens the port. It uses only Self, TLS, Listen, ElectionTimeout, Meet and Dialled of cfg.
 func ListenAsApplicant(cfg *Config, log *slog.Logger) (*ApplicantPort, error) {
 	ln, err := socket.Listen(cfg.Listen, &tcpTimeouts)
 	if err != nil {
@@ -53,11 +53,16 @@ func (p *ApplicantPort) serve(ctx context.Context, nc net.Conn) {
 	defer p.lobby.Leave(nc)
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	_ = nc.SetDeadline(time.Now().Add(p.handshake))
-	_, dialler, err := serverHandshake(nc, p.cfg, peer.ApplicantHandshake)
+	secure, dialler, err := serverHandshake(nc, p.cfg, peer.ApplicantHandshake)
 	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
 	switch {
 	case err != nil && ctx.Err() == nil:
 		p.warnings.warn(rejectedConnection, err, slog.String("from", host))
+	case err == nil && dialler == nil && p.cfg.Meet != nil:
+		p.answerPresence(nc, secure)
+	case dialler != nil && p.cfg.Dialled != nil:
+		dialler.Host = host
+		p.cfg.Dialled(*dialler)
 	case dialler != nil:
 		dialler.Host = host
 		p.mu.Lock()

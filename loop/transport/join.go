@@ -30,6 +30,8 @@ type JoinConfig struct {
 	TLS     *tls.Config // nil if the members do not use TLS
 	// Self is the caller's number if it is a member already. It only shows in logs and to proxies.
 	Self consensus.NodeID
+
+	meetsApplicants bool // reaching one is no error
 }
 
 // Joined describes a cluster.
@@ -249,6 +251,9 @@ func tryEndpoint(ctx context.Context, cfg *JoinConfig, address, endpoint string)
 	v := &visiting{address: address, endpoint: endpoint, socket: nc}
 	v.conn, err = authenticate(nc, cfg.TLS, address, func(c net.Conn) (err error) {
 		v.host, err = peer.VisitHandshake(c, cfg.Secrets, cfg.Self)
+		if cfg.meetsApplicants && errors.As(err, new(*peer.ApplicantError)) {
+			return nil
+		}
 		return err
 	})
 	if err != nil {

@@ -52,6 +52,12 @@ type Config struct {
 	Safeguards peer.Safeguards
 	// AdoptSafeguards, if set, takes those of another founder. It is called inside a round.
 	AdoptSafeguards func(from consensus.NodeID, theirs peer.Safeguards)
+
+	// Meet is set in a cluster in memory, and answers the function Meet. A Transport calls it inside a round, and
+	// an ApplicantPort on any goroutine.
+	Meet func(theirs *peer.Presence) peer.Presence
+	// Dialled, if set, takes the place of ApplicantPort.Diallers. Any goroutine may call it.
+	Dialled func(peer.Dialler)
 }
 
 // tlsConfig returns nil if members do not use TLS.

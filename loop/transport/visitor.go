@@ -20,14 +20,17 @@ func (t *Transport) serveVisitor(conn net.Conn) error {
 	defer audit.abandon()
 	for {
 		_ = conn.SetDeadline(time.Now().Add(visitTimeout))
-		r, err := peer.ReadQuestion(conn)
+		q, err := peer.ReadQuestion(conn)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("read a request to join: %w", err)
 		}
-		a := t.answerAudited(r, &audit)
+		if q.Presence != nil && t.cfg.Meet != nil {
+			return t.answerPresence(conn, q.Presence)
+		}
+		a := t.answerAudited(q.Join, &audit)
 		if t.ctx.Err() != nil {
 			return nil
 		}
@@ -83,6 +86,10 @@ func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, a
 	a.List, a.Forming = t.driver.Sequencer.List(), t.driver.Sequencer.Forming()
 	a.Safeguards = t.cfg.Safeguards
 	if r == nil {
+		return a, false
+	}
+	if t.cfg.Meet != nil { // its own machines take their places through Meet, which compares their settings
+		a.Refusal = consensus.ErrFixedPlaces.Error()
 		return a, false
 	}
 	if err := memberaddr.Check(r.Addresses); err != nil {

@@ -7,7 +7,8 @@ import (
 
 // An applicant is a process of "ticketd serve --members" that has no store yet. It accepts
 // connections with a hello that has node 0, and the hash of its --members as the config. The
-// handshake says all that there is to know about it, so it then closes the connection.
+// handshake says all that there is to know about it, so it then closes the connection. Only one
+// with --memory goes on to answer a question (presence.go).
 
 const applicantHasNoStore = "that machine has no store yet, and waits to become a member"
 
@@ -39,5 +40,7 @@ func ApplicantHandshake(c net.Conn, self Identity) (*Dialler, error) {
 	if other.cluster != self.Cluster {
 		return nil, errors.New("it belongs to cluster " + other.cluster)
 	}
-	return other.dialler(), nil
+	dialler := other.dialler()
+	dialler.Config = other.config
+	return dialler, nil
 }

@@ -41,7 +41,7 @@ func TestAnApplicantNotesOnlyAuthenticatedMembersOfItsCluster(t *testing.T) {
 	}
 	noted, err := dial(member(1))
 	wantError(t, "member", err, "has no store yet")
-	if noted == nil || *noted != (Dialler{Node: 1, Store: member(1).Store, To: 3}) {
+	if noted == nil || *noted != (Dialler{Node: 1, Store: member(1).Store, To: 3, Config: member(1).Config}) {
 		t.Errorf("noted %+v", noted)
 	}
 	wrongSecret, otherCluster := member(1), member(1)

@@ -50,6 +50,8 @@ type Dialler struct {
 	Store consensus.StoreID
 	To    consensus.NodeID
 	Host  string // from which it has dialled; the handshake leaves that to its caller
+	// Config is that of its Identity. Only ApplicantHandshake sets it.
+	Config [32]byte
 }
 
 // Error returns the reason.

@@ -123,8 +123,8 @@ func FuzzQuestion(f *testing.F) {
 		if err != nil {
 			return
 		}
-		question, _, _ := askWith(r, nil)
-		if again, err := ReadQuestion(bytes.NewReader(question)); err != nil || !reflect.DeepEqual(again, r) || in.Len() != 1 {
+		question, _, _ := askWith(r.Join, nil)
+		if again, err := ReadQuestion(bytes.NewReader(question)); err != nil || !reflect.DeepEqual(again.Join, r.Join) || in.Len() != 1 {
 			t.Fatalf("%q is %+v, leaves %d bytes, and comes back as %+v, %v", body, r, in.Len(), again, err)
 		}
 	})

@@ -45,7 +45,8 @@ type Answer struct {
 // The wire forms are spelled out, so that renaming a Go field cannot change the protocol.
 type (
 	wireQuestion struct {
-		Join *wireJoin `json:"join,omitempty"`
+		Join     *wireJoin     `json:"join,omitempty"`
+		Presence *wirePresence `json:"presence,omitempty"`
 	}
 	wireJoin struct {
 		Store    consensus.StoreID `json:"store"`
@@ -67,6 +68,8 @@ type (
 
 		WaitingPeriodNanos int64  `json:"waiting_period_ns,omitempty"`
 		TokenFloor         uint64 `json:"token_floor,omitempty"`
+
+		Presence *wirePresence `json:"presence,omitempty"`
 	}
 )
 
@@ -91,22 +94,33 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 	}, err
 }
 
-// ReadQuestion returns what was passed to Ask. The error is io.EOF if the visitor has left.
-func ReadQuestion(c io.Reader) (*JoinRequest, error) {
+// Question has what was passed to Ask or to Meet.
+type Question struct {
+	Join     *JoinRequest
+	Presence *Presence
+}
+
+// ReadQuestion returns the next question. The error is io.EOF if the visitor has left.
+func ReadQuestion(c io.Reader) (q Question, err error) {
 	var question wireQuestion
-	if err := readJSON(c, &question); err != nil || question.Join == nil {
-		return nil, err
+	if err := readJSON(c, &question); err != nil {
+		return q, err
 	}
-	j := question.Join
-	at := consensus.Addresses{Client: j.Client, Peer: j.Peer, HTTP: j.HTTP, TLS: j.TLS, Wire3: j.Wire3}
-	return &JoinRequest{Store: j.Store, Addresses: at, Replaces: j.Replaces, InPlace: j.InPlace}, nil
+	if j := question.Join; j != nil {
+		at := consensus.Addresses{Client: j.Client, Peer: j.Peer, HTTP: j.HTTP, TLS: j.TLS, Wire3: j.Wire3}
+		q.Join = &JoinRequest{Store: j.Store, Addresses: at, Replaces: j.Replaces, InPlace: j.InPlace}
+	}
+	if question.Presence != nil {
+		q.Presence, err = question.Presence.decode()
+	}
+	return q, err
 }
 
 // WriteAnswer answers the question that was read last.
 func WriteAnswer(c io.Writer, a Answer) error {
 	return writeJSON(c, wireAnswer{
 		consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal, a.Forming,
-		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor,
+		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor, nil,
 	})
 }
 

@@ -57,7 +57,7 @@ func TestAVisitorsQuestionsAndAnswersArriveWhole(t *testing.T) {
 		}
 	}()
 	for _, want := range []*JoinRequest{nil, join} {
-		if got, err := ReadQuestion(w.acceptor); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := ReadQuestion(w.acceptor); err != nil || !reflect.DeepEqual(got, Question{Join: want}) {
 			t.Errorf("the question is %+v, %v; want %+v", got, err, want)
 		}
 		wantError(t, "member", WriteAnswer(w.acceptor, answer), "")

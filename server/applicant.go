@@ -29,14 +29,9 @@ const (
 	// joinTimeout ends an attempt to join, so that the applicant looks at the other machines again.
 	// The next attempt goes on where this one has ended.
 	joinTimeout = 5 * time.Second
-	// listenTime is longer than a member's longest pause between two dials.
-	listenTime = 4 * time.Second
 	// neighboursTimeout is the most by which neighbours that do not answer delay a founding.
 	neighboursTimeout = 4 * time.Second
 )
-
-// ReasonListening is the one reason to wait that every applicant may have, and that passes by itself.
-const ReasonListening = "listening for members that may know this machine"
 
 // applicant is a machine that has no store yet, and tries to become a member.
 type applicant struct {
@@ -136,14 +131,17 @@ func (a *applicant) open() error {
 	if err != nil && !errors.Is(err, storage.ErrExists) {
 		return err
 	}
-	self := func() peer.Identity {
-		return peer.Identity{Cluster: a.plan.Cluster, Config: a.plan.Hash(), Secrets: c.Credentials.ClusterSecrets.Get()}
-	}
-	a.port, err = transport.ListenAsApplicant(&transport.Config{
-		Self: self, TLS: configOf(c.Credentials.PeerTLS), Listen: c.Addresses.Peer, ElectionTimeout: c.ElectionTimeout,
-	}, c.Log.Logger)
+	a.port, err = transport.ListenAsApplicant(c.applicantTransport(a.plan.Cluster, a.plan.Hash()), c.Log.Logger)
 	a.opened = time.Now()
 	return portError(err)
+}
+
+// applicantTransport configures the peer port of an applicant, whose settings have that hash.
+func (c *Config) applicantTransport(cluster string, hash [32]byte) *transport.Config {
+	self := func() peer.Identity {
+		return peer.Identity{Cluster: cluster, Config: hash, Secrets: c.Credentials.ClusterSecrets.Get()}
+	}
+	return &transport.Config{Self: self, TLS: configOf(c.Credentials.PeerTLS), Listen: c.Addresses.Peer, ElectionTimeout: c.ElectionTimeout}
 }
 
 // attempt creates the store, or says what it waits for. An error is one that waiting cannot mend.
@@ -151,8 +149,8 @@ func (a *applicant) attempt(ctx context.Context) (reason string, err error) {
 	switch d := a.plan.Decide(a.survey(ctx), a.port.Diallers()); {
 	case d.Wait != "" && !d.AwaitsDial:
 		return d.Wait, nil
-	case time.Since(a.opened) < listenTime && (d.Join == nil || !d.Join.InPlace): // these decisions rest on not being dialled
-		return ReasonListening, nil
+	case time.Since(a.opened) < bootstrap.ListenTime && (d.Join == nil || !d.Join.InPlace): // these decisions rest on not being dialled
+		return bootstrap.ReasonListening, nil
 	case d.Wait != "":
 		return d.Wait, nil
 	case d.Found != nil:

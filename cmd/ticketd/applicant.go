@@ -47,7 +47,7 @@ func (f *serveFlags) readMembers() (err error) {
 
 // isApplicant reports whether this machine must first found or join a cluster.
 func (f *serveFlags) isApplicant(cfg *server.Config) bool {
-	return f.machines != nil && !f.RequireStore && cfg.LacksStore()
+	return f.machines != nil && !f.RequireStore && (f.Memory || cfg.LacksStore())
 }
 
 // awaitStore lets a machine without a store found or join a cluster. It returns context.Canceled
@@ -68,11 +68,7 @@ func (f *serveFlags) awaitStore(cfg server.Config) error {
 
 	plan, err := f.awaitPlan(ctx, &cfg, status)
 	if err == nil {
-		var others []string
-		for _, m := range plan.Others() {
-			others = append(others, m.Peer)
-		}
-		check := loopbackCheck{realNetwork(), cfg.Own, others, cfg.Addresses, func() bool { return false }, cfg.Log.Logger}
+		check := newLoopbackCheck(&cfg, plan, func() bool { return false })
 		jobs.Go(func() { check.run(ctx) })
 		err = server.Apply(ctx, cfg, plan, func() []string { return f.clientAddresses(cfg.Log.Logger) }, status.set)
 	}
@@ -80,6 +76,15 @@ func (f *serveFlags) awaitStore(cfg server.Config) error {
 		return context.Canceled
 	}
 	return err
+}
+
+// newLoopbackCheck is for a machine that knows the others only from --members.
+func newLoopbackCheck(cfg *server.Config, plan *bootstrap.Plan, ready func() bool) loopbackCheck {
+	var others []string
+	for _, m := range plan.Others() {
+		others = append(others, m.Peer)
+	}
+	return loopbackCheck{realNetwork(), cfg.Own, others, cfg.Addresses, ready, cfg.Log.Logger}
 }
 
 // clientAddresses returns those in --secrets-dir. A server needs no such file, so a faulty one does not stop it.
@@ -196,7 +201,7 @@ func (s *waitStatus) set(reason string) {
 	if age := time.Since(s.loggedAt); age >= reasonReminder || age >= reasonInterval && reason != s.logged {
 		s.logged, s.loggedAt = reason, time.Now()
 		level := slog.LevelWarn
-		if reason == server.ReasonListening {
+		if reason == bootstrap.ReasonListening {
 			level = slog.LevelInfo
 		}
 		s.log.Log(context.Background(), level, "waiting to become a member", "reason", reason)

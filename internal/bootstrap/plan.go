@@ -11,11 +11,18 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"ticketing/consensus"
 	"ticketing/internal/memberaddr"
 	"ticketing/internal/memberlist"
 )
+
+// ListenTime is longer than a member's longest pause between two dials. A new process founds nothing for that long.
+const ListenTime = 4 * time.Second
+
+// ReasonListening is the one reason to wait that every applicant may have, and that passes by itself.
+const ReasonListening = "listening for members that may know this machine"
 
 // Machine is one entry of --members.
 type Machine struct {
@@ -114,6 +121,14 @@ func (m Machine) in(list consensus.MemberList) (consensus.Member, bool) {
 	return consensus.Member{}, false
 }
 
+// CheckFounders returns why these machines cannot be all members of a new cluster, or nil.
+func (ms Machines) CheckFounders() error {
+	if len(ms) != 3 && len(ms) != 5 {
+		return fmt.Errorf("a new cluster needs three or five machines, not %d", len(ms))
+	}
+	return (&Plan{Machines: ms}).founders().CheckOptionalAddresses()
+}
+
 // String returns the list as --members takes it.
 func (ms Machines) String() string {
 	var names []string
@@ -138,12 +153,15 @@ func (p *Plan) Others() Machines {
 	return slices.DeleteFunc(slices.Clone(p.Machines), func(m Machine) bool { return m == p.Own })
 }
 
+// Node returns this machine's number in a cluster that the machines found.
+func (p *Plan) Node() consensus.NodeID { return consensus.NodeID(slices.Index(p.Machines, p.Own) + 1) }
+
 // Hash is equal for plans with the same cluster and machines, and for the stores that they found.
 func (p *Plan) Hash() [32]byte { return p.founders().Hash() }
 
 // founders returns the list that "ticketd init --member" would make of the machines.
 func (p *Plan) founders() *memberlist.List {
-	list := &memberlist.List{Cluster: p.Cluster, Self: consensus.NodeID(slices.Index(p.Machines, p.Own) + 1)}
+	list := &memberlist.List{Cluster: p.Cluster, Self: p.Node()}
 	for i, m := range p.Machines {
 		list.Members = append(list.Members, consensus.Member{Node: consensus.NodeID(i + 1), Voter: true, Addresses: m.Addresses})
 	}

@@ -1,0 +1,182 @@
+package memorycluster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ticketing/node/edge"
+	"ticketing/node/exchange"
+	"ticketing/proto"
+)
+
+// users are the clients, and what they have seen. No partition keeps a client from a machine, so if two clusters
+// ever serve, the clients use both.
+type users struct {
+	clients []*client
+	keeper  *client
+	highest uint64 // of all tokens so far
+	// servedFrom is when the latest request that got a grant was sent.
+	servedFrom time.Duration
+	// mustKeep says that the faults so far must not cost the keeper its lock.
+	mustKeep bool
+}
+
+// errUnsafe marks the violations that no fault excuses.
+var errUnsafe = errors.New("unsafe")
+
+type habit int
+
+const (
+	keeps    habit = iota // renews its lock for ever
+	contends              // renews, releases or abandons its lock, and may ask for too long a lease
+	probes                // takes a new key each time
+)
+
+type client struct {
+	habit habit
+	key   string
+
+	token      uint64 // of its grant; 0: none
+	validUntil time.Duration
+	renewedAt  time.Duration // when the latest request that got a lease was sent
+
+	at     *replica
+	conn   *edge.Conn
+	open   *request
+	nextAt time.Duration
+}
+
+// request has what was true when it was sent.
+type request struct {
+	sent, lease time.Duration
+	highest     uint64
+}
+
+func (w *world) addClients() {
+	w.keeper = &client{habit: keeps, key: "kept"}
+	w.clients = []*client{w.keeper, {habit: probes}}
+	for _, key := range []string{"shared", "shared", "shared", "other", "other"} {
+		w.clients = append(w.clients, &client{habit: contends, key: key})
+	}
+}
+
+// addRival adds a client that wants the keeper's key.
+func (w *world) addRival() { w.clients = append(w.clients, &client{habit: keeps, key: w.keeper.key}) }
+
+func (w *world) sendRequests() {
+	if w.mustKeep && w.now >= w.keeper.validUntil {
+		w.fail("a lock is lost: its holder could not renew it")
+	}
+	for _, c := range w.clients {
+		if c.conn != nil && (!c.at.isRunning() || c.conn.State() != edge.Open || c.open != nil && w.now > c.open.sent+2*time.Second) {
+			c.disconnect()
+		}
+		if c.open != nil || w.now < c.nextAt {
+			continue
+		}
+		c.nextAt = w.now + w.upTo(time.Second)
+		if serving := slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return !w.serves(h) }); len(serving) > 0 {
+			w.sendRequest(c, pick(w, serving).process.replica)
+		}
+	}
+}
+
+func (c *client) disconnect() {
+	if c.conn != nil {
+		c.at.edge.Close(c.conn)
+	}
+	c.at, c.conn, c.open = nil, nil, nil
+}
+
+func (w *world) sendRequest(c *client, to *replica) {
+	if c.at != to {
+		c.disconnect()
+		c.at, c.conn = to, to.edge.Open(edge.V2{}, edge.Client{})
+		c.conn.Context = c
+	}
+	lease := to.process.cfg.MaxLease
+	switch c.habit {
+	case contends:
+		lease = pick(w, []time.Duration{time.Second, lease, lease, 4 * lease})
+	case probes:
+		lease, c.key, c.token = time.Second, fmt.Sprint(w.now), 0
+	case keeps:
+	}
+	key, seconds := []byte(c.key), uint16(lease.Seconds())
+	var frame []byte
+	switch whim := w.rng.IntN(10); {
+	case c.token == 0 || w.now >= c.validUntil:
+		c.token, frame = 0, proto.AppendAcquire(nil, 0, seconds, 1, key)
+	case c.habit == contends && whim == 0:
+		frame = proto.AppendRelease(nil, c.token, key)
+		c.token = 0
+	case c.habit == contends && whim == 1:
+		c.nextAt = c.validUntil
+		return
+	default:
+		frame = proto.AppendKeep(nil, c.token, seconds, key)
+		c.validUntil = min(c.validUntil, w.now+trusted(lease)) // a renewal may shorten the lease
+	}
+	c.open = &request{w.now, lease, w.highest}
+	to.edge.Receive(c.conn, frame)
+	to.hasWork = true
+}
+
+// trusted returns the part of a lease that is sure to last on any member's clock.
+func trusted(lease time.Duration) time.Duration { return time.Duration(float64(lease) / (1 + drift)) }
+
+// submitRequests comes before a replica's round.
+func (w *world) submitRequests(r *replica) {
+	var submission exchange.Submission
+	r.edge.TakeSubmission(&submission)
+	r.Submit(0, &submission)
+}
+
+// receiveReplies follows a replica's round.
+func (w *world) receiveReplies(r *replica) {
+	if d := &r.out.Deliveries[0]; !d.Empty() {
+		r.edge.Deliver(d)
+	}
+	r.edge.VisitChanged(func(conn *edge.Conn) {
+		var reply proto.Reply
+		if n, _ := proto.ParseReply(conn.Output(), &reply); n > 0 && conn.Context.(*client).open != nil {
+			w.judge(conn.Context.(*client), &reply, r.process.host)
+		}
+		conn.Sent()
+	})
+}
+
+func (w *world) judge(c *client, reply *proto.Reply, by *host) {
+	asked := c.open
+	c.open = nil
+	switch reply.Op {
+	case proto.ReplyAcquired:
+		if c.habit == keeps {
+			w.note("%s grants %s with token %d", by.Name, c.key, reply.Token)
+		}
+		if reply.Token <= asked.highest {
+			w.fail("%w: token %d comes after %d", errUnsafe, reply.Token, asked.highest)
+		}
+		c.token, w.highest, w.servedFrom = reply.Token, max(w.highest, reply.Token), max(w.servedFrom, asked.sent)
+		w.hold(c, asked)
+	case proto.ReplyKept:
+		w.hold(c, asked)
+	case proto.ReplyNotHeld:
+		if c == w.keeper && w.mustKeep {
+			w.fail("a lock is lost: %s does not know it", by.Name)
+		}
+		c.nextAt = c.validUntil // a holder that has not asked yet would go on working
+	}
+}
+
+// hold counts a lease from its request, as the real clients do.
+func (w *world) hold(c *client, asked *request) {
+	c.validUntil, c.renewedAt = asked.sent+trusted(asked.lease), asked.sent
+	for _, o := range w.clients {
+		if o != c && o.key == c.key && o.token != 0 && w.now < min(o.validUntil, c.validUntil) {
+			w.fail("%w: %s has two holders, with the tokens %d and %d", errUnsafe, c.key, o.token, c.token)
+		}
+	}
+}

@@ -1,0 +1,363 @@
+package memorycluster
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/node"
+	"ticketing/test/need"
+)
+
+// In every run, no key may have two holders and no token may go back. Each kind adds what else is promised under its faults.
+var kinds = []struct {
+	name string
+	run  func(*world)
+}{
+	{"any faults", (*world).runAnyFaults},
+	{"loss of a minority", (*world).runMinorityLosses},
+	{"loss of a majority", (*world).runMajorityLosses},
+	{"stops", (*world).runStops},
+	{"slow clocks", (*world).runSlowClocks},
+	{"new settings", (*world).runNewSettings},
+}
+
+func TestSimulatedClustersKeepTheirPromises(t *testing.T) {
+	first := need.Seed(t)
+	for i := range need.Size[uint64](36, 2400) {
+		if w := run(first + i); w.err != nil {
+			t.Fatalf("%s\nTEST_SEED=%d: %v", strings.Join(w.trace, "\n"), first+i, w.err)
+		}
+	}
+}
+
+func TestASeedRepeatsItsRun(t *testing.T) {
+	if seed := need.Seed(t); !slices.Equal(run(seed).trace, run(seed).trace) {
+		t.Error("two runs differ")
+	}
+}
+
+// run takes the kinds in turn, each with three and with five machines.
+func run(seed uint64) *world {
+	w, kind := newWorld(seed, 3+2*int(seed%2)), kinds[seed/2%uint64(len(kinds))]
+	w.note("%s, with %d machines", kind.name, len(w.listed))
+	w.addClients()
+	kind.run(w)
+	return w
+}
+
+// longLease outlasts a founding, so that only the waiting period can protect its holder.
+const longLease = 20 * time.Second
+
+// grace is what the manual allows for the service to resume, beyond the leases, and for a vote to come back.
+const grace = 10 * time.Second
+
+func (w *world) runAnyFaults() {
+	w.setMaxLease(pick(w, []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}))
+	w.addRival()
+	w.lateOneIn = pick(w, []int{0, 1000, 100})
+	for range 20 + w.rng.IntN(60) {
+		w.injectAnyFault()
+		w.pass(w.upTo(pick(w, []time.Duration{3 * tick, time.Second, 3 * time.Second, w.maxLease + 5*time.Second})))
+	}
+	w.expectRepair()
+}
+
+func (w *world) injectAnyFault() {
+	h := pick(w, w.listed)
+	switch fault := w.rng.IntN(20); {
+	case fault < 3:
+		w.kill(h)
+	case fault < 4:
+		w.restart(w.some(1 + w.rng.IntN(len(w.listed))))
+	case fault < 5:
+		w.terminate(h)
+	case fault < 9:
+		w.disturb(2 * w.maxLease)
+	case fault < 12:
+		w.heal()
+	case fault < 13:
+		h.wallError = pick(w, []time.Duration{-w.maxLease / 2, w.maxLease / 2})
+	case fault < 14:
+		w.tryRemoving(h)
+	default:
+		w.startAll(w.some(1 + w.rng.IntN(len(w.listed))))
+	}
+}
+
+// disturb is a fault that ends no process. A pause lasts up to longest, and the others until the network heals.
+func (w *world) disturb(longest time.Duration) {
+	h, other := pick(w, w.listed), pick(w, w.listed)
+	switch w.rng.IntN(5) {
+	case 0:
+		w.note("cut %s from %s", h.Name, other.Name)
+		w.cut[[2]*host{h, other}], w.cut[[2]*host{other, h}] = true, w.rng.IntN(3) > 0
+	case 1:
+		w.note("the name %s leads to %s", h.Name, other.Name)
+		w.stale.name, w.stale.leadsTo = h, other
+	case 2:
+		for _, h := range w.some(1 + w.rng.IntN(len(w.listed))) {
+			h.pausedUntil = max(h.pausedUntil, w.now+w.upTo(longest))
+			w.note("pause %s until %v", h.Name, h.pausedUntil)
+		}
+	default:
+		w.split(w.some(1 + w.rng.IntN(len(w.listed)/2)))
+	}
+}
+
+// tryRemoving is an operator who takes the cluster for one on disk.
+func (w *world) tryRemoving(h *host) {
+	for _, leader := range w.where(w.serves) {
+		request := node.MemberRequest{Remove: []consensus.NodeID{consensus.NodeID(slices.Index(w.listed, h) + 1)}}
+		if _, err := leader.process.replica.RequestMembers(request); err == nil {
+			w.note("%s has not refused to remove %s", leader.Name, h.Name)
+		}
+	}
+}
+
+func (w *world) some(n int) []*host {
+	hosts := slices.Clone(w.listed)
+	w.rng.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
+	return hosts[:n]
+}
+
+func (w *world) startAll(hosts []*host) {
+	for _, h := range hosts {
+		w.start(h)
+	}
+}
+
+func (w *world) restart(hosts []*host) {
+	for _, h := range hosts {
+		w.kill(h)
+	}
+	w.startAll(hosts)
+}
+
+func (w *world) majority() int { return len(w.listed)/2 + 1 }
+
+// expectRepair ends the faults for a majority of the machines, and then for all.
+func (w *world) expectRepair() {
+	sound := w.some(w.majority() + w.rng.IntN(len(w.listed)-w.majority()+1))
+	w.note("the faults end for %s", names(sound))
+	w.heal()
+	w.lateOneIn = 0
+	w.pass(3 * time.Second) // for the messages that are late
+	restarted := 0
+	for _, h := range w.listed {
+		h.pausedUntil = 0
+		switch isSound := slices.Contains(sound, h); {
+		case isSound && (h.process == nil || h.process.stop.until != 0):
+			w.restart([]*host{h})
+			restarted++
+		case isSound:
+		case w.rng.IntN(2) == 0 || h.process != nil && h.process.stop.until != 0:
+			w.kill(h)
+		default:
+			w.split([]*host{h})
+		}
+	}
+	if len(sound) == len(w.listed) || restarted >= w.majority() {
+		w.expectService(w.maxLease + grace)
+	} else {
+		w.expectService(2*w.maxLease + grace)
+	}
+	w.heal()
+	w.startAll(w.listed)
+	w.expectWhole()
+}
+
+func (w *world) expectService(within time.Duration) {
+	if from := w.now; !w.await(within, func() bool { return w.servedFrom > from }) {
+		w.noteStates()
+		w.fail("no service within %v", within)
+	}
+}
+
+func (w *world) expectWhole() {
+	if !w.await(grace, w.isWhole) {
+		w.noteStates()
+		w.fail("not all machines have their votes within %v", grace)
+	}
+}
+
+func (w *world) noteStates() {
+	for _, h := range w.listed {
+		if p := h.process; p != nil && p.replica != nil {
+			w.note("%s: %+v, %+v, list of slot %d", h.Name, p.Status(w.clock(h)), p.replica.Consensus(), p.replica.List().Slot)
+		} else if p != nil {
+			w.note("%s waits: %s", h.Name, p.Status(w.clock(h)).WaitsFor)
+		}
+	}
+}
+
+// begin starts all machines, and returns when they serve and the keeper has its lock.
+func (w *world) begin(maxLease time.Duration) {
+	w.setMaxLease(maxLease)
+	w.startAll(w.listed)
+	w.expectService(maxLease + grace)
+	w.expectWhole()
+	w.expectRenewal()
+	w.addRival()
+}
+
+func (w *world) expectRenewal() {
+	if from := w.now; !w.await(grace, func() bool { return w.keeper.renewedAt > from }) {
+		w.noteStates()
+		w.fail("no renewal within %v", grace)
+	}
+}
+
+// canLose reports whether the machines without a vote would be a minority, if h lost its own.
+func (w *world) canLose(h *host) bool {
+	lost := w.where(func(o *host) bool { return o == h || !w.hasVote(o) || o.process.stop.until != 0 })
+	return len(lost) < w.majority()
+}
+
+// runMinorityLosses must keep all locks. Each outage ends well before the leases do.
+func (w *world) runMinorityLosses() {
+	w.begin(longLease)
+	w.mustKeep = true
+	for range 4 + w.rng.IntN(8) {
+		w.lateOneIn = pick(w, []int{0, 300})
+		for end := w.now + w.upTo(longLease/4); w.now < end && w.err == nil; w.pass(w.upTo(min(time.Second, end-w.now))) {
+			switch h, fault := pick(w, w.listed), w.rng.IntN(5); {
+			case fault == 0:
+				w.disturb(end - w.now)
+			case fault == 1:
+				w.startAll(w.listed)
+			case fault == 2:
+				w.tryRemoving(h)
+			case w.canLose(h):
+				w.kill(h)
+			}
+		}
+		w.heal()
+		w.lateOneIn = 0
+		w.expectRenewal()
+		if h := pick(w, w.listed); w.rng.IntN(3) == 0 && w.canLose(h) {
+			w.split([]*host{h})
+			w.pass(w.upTo(2 * longLease))
+			w.heal()
+			w.pass(grace)
+		}
+	}
+	w.startAll(w.listed)
+	w.expectWhole()
+}
+
+// runMajorityLosses ends majorities while leases are long, and at the worst moments: behind a partition, and while
+// members are being replaced.
+func (w *world) runMajorityLosses() {
+	w.begin(longLease)
+	for range 2 {
+		victims := w.some(w.majority() + w.rng.IntN(3)/2)
+		for _, h := range victims[:pick(w, []int{0, 1, w.majority() - 1})] { // these stay on the list as learners
+			w.restart([]*host{h})
+			w.await(grace, func() bool { return h.process.entering != nil })
+			w.kill(h)
+		}
+		if w.rng.IntN(2) == 0 {
+			w.pass(time.Second)
+			w.split(victims)
+		}
+		for _, h := range w.listed {
+			h.wallError = pick(w, []time.Duration{-longLease / 2, longLease / 2})
+		}
+		w.restart(victims)
+		w.expectService(longLease + grace)
+		w.pass(pick(w, []time.Duration{time.Second, longLease + grace}))
+		w.heal()
+		w.expectWhole()
+	}
+	for _, h := range w.some(w.majority() - 1 + w.rng.IntN(2)) {
+		w.kill(h)
+	}
+	w.expectRepair()
+}
+
+// runStops tells members to stop without regard to the cluster's health, also several at once. No lock may be lost.
+func (w *world) runStops() {
+	w.begin(pick(w, []time.Duration{10 * time.Second, longLease}))
+	w.mustKeep = true
+	for _, h := range w.listed {
+		h.restarts = true
+	}
+	for range 10 {
+		if h := pick(w, w.listed); w.rng.IntN(3) == 0 && w.canLose(h) {
+			w.kill(h)
+		}
+		var told []*process
+		for _, h := range w.some(pick(w, []int{1, 1, 2, len(w.listed)})) {
+			if h.process != nil {
+				told = append(told, h.process)
+				w.terminate(h)
+				w.pass(w.upTo(pick(w, []time.Duration{0, 5 * tick})))
+			}
+		}
+		isRunning := func(p *process) bool { return p.host.process == p }
+		if !w.await(StopDelayMax, func() bool { return !slices.ContainsFunc(told, isRunning) }) {
+			w.fail("a stop is held back for as long as it may be")
+		}
+	}
+	w.expectWhole()
+}
+
+// runSlowClocks sets wall clocks back by far more than tokens can bear, but leaves one founder that knows better.
+func (w *world) runSlowClocks() {
+	w.begin(time.Second)
+	hosts := w.some(len(w.listed))
+	witness, victims := hosts[0], hosts[1:]
+	if w.rng.IntN(2) == 0 { // its clock is right
+		victims = hosts
+		witness.wallError += time.Hour
+	} else if w.rng.IntN(2) == 0 { // it has seen tokens, but not the latest
+		w.split(hosts[:1])
+	}
+	w.pass(w.upTo(grace))
+	for _, h := range hosts {
+		h.wallError -= time.Hour
+	}
+	w.restart(victims)
+	w.heal()
+	w.expectService(w.maxLease + grace)
+	w.expectWhole()
+}
+
+// runNewSettings changes --members or --max-lease without stopping all members first, which the manual asks for. That
+// costs the locks, but nothing more as long as the machines reach each other.
+func (w *world) runNewSettings() {
+	w.begin(longLease)
+	before := w.listed
+	switch h := w.hosts; w.rng.IntN(3) {
+	case 0:
+		w.setMaxLease(pick(w, []time.Duration{time.Second, 30 * time.Second}))
+	case 1:
+		w.list([]*host{h[0], h[1], h[5]}) // of five machines, a quorum is left that only dials the new ones
+	default:
+		w.list(h[:8-len(before)])
+	}
+	w.note("--members is %s", names(w.listed))
+	batches := slices.Collect(slices.Chunk(w.some(len(w.listed)), 1))
+	if len(before) == 5 && slices.Contains(w.listed, w.hosts[5]) && w.rng.IntN(2) == 0 {
+		batches = [][]*host{w.listed}
+	}
+	for _, batch := range batches {
+		for _, h := range batch {
+			w.kill(h)
+		}
+		w.pass(w.upTo(grace)) // the others dial them more and more rarely
+		w.startAll(batch)
+		w.pass(time.Second + w.upTo(pick(w, []time.Duration{time.Second, 2 * longLease})))
+	}
+	w.pass(w.upTo(2 * longLease))
+	for _, h := range before {
+		if !slices.Contains(w.listed, h) {
+			w.kill(h)
+		}
+	}
+	w.expectService(w.maxLease + grace)
+	w.expectWhole()
+}

@@ -1,0 +1,61 @@
+package memorycluster
+
+import "ticketing/proto/peer"
+
+// A member that stops loses its vote until it has been started and promoted again. So it goes only once enough others
+// have answered that they stay.
+//
+// Several members may be told to stop at the same time, and must not count on each other in a circle. A member
+// therefore counts only answers to questions that it has asked since it wanted to stop. Among those that want to, the
+// lower address goes first: it counts on the higher ones, which discard their answers whenever it asks them. So whoever
+// is counted on decides by later answers than whoever counts, and the last to go has counted only members that stay.
+
+type stop struct {
+	phase peer.StopPhase
+	until instant // when the member goes in any case
+}
+
+// BeginStop says that the process has been told to stop. Step.Stop says when it may.
+func (p *Process) BeginStop(now instant) {
+	if p.stop.phase == peer.StopNotWanted {
+		p.stop = stop{peer.StopWanted, now + instant(StopDelayMax)}
+		p.survey.restart()
+	}
+}
+
+// ForceStop says that the process stops now, so that no other member counts on it.
+func (p *Process) ForceStop() { p.stop.phase = peer.StopBegun }
+
+// yieldStop handles the question of a member with the same settings.
+func (p *Process) yieldStop(from *other, theirs *peer.Presence) {
+	if p.stop.phase == peer.StopWanted && theirs.Stop == peer.StopWanted && from.place < p.place {
+		p.survey.restart()
+	}
+}
+
+// tryStopping reports whether the process may stop.
+func (p *Process) tryStopping(now instant) bool {
+	if p.stop.phase == peer.StopWanted && (now >= p.stop.until || !p.isNeeded(now)) {
+		p.stop.phase = peer.StopBegun
+	}
+	return p.stop.phase == peer.StopBegun
+}
+
+// isNeeded reports whether the end of this process could cost the locks. That it has no leader at the moment shows
+// nothing, since each replacement of a member changes the leader twice.
+func (p *Process) isNeeded(now instant) bool {
+	m := p.member
+	if m == nil || m.ledAt == 0 || m.leaving != "" || now >= m.ledAt+p.limits.election || p.reasonToLeave(now) != "" {
+		return false
+	}
+	list, staying := p.newestList(now), 0
+	for o := range p.survey.answering(now) {
+		theirs := &o.answer
+		listed, _ := list.Member(o.node())
+		stays := theirs.Stop == peer.StopNotWanted || theirs.Stop == peer.StopWanted && o.place > p.place
+		if stays && o.failure == "" && theirs.Votes && theirs.HasLeader && theirs.Store == listed.Store {
+			staying++
+		}
+	}
+	return staying < p.majority()
+}

@@ -90,7 +90,7 @@ func ServeProbes(cfg Config) (*Probes, error) {
 		return nil, err
 	}
 	set, log := metrics.NewSet(), cfg.Log.Logger
-	b := backend.New(backend.Config{Version: cfg.Version, Log: cfg.Log, Metrics: set, Clients: cfg.Credentials.Clients})
+	b := backend.New(backend.Config{Version: cfg.Version, Log: cfg.Log, Metrics: set, Clients: cfg.Credentials.Clients, Memory: cfg.inMemory.backend()})
 	p := &Probes{web: newWeb(&cfg, b, set, handshakes.NewQueue(cfg.HandshakeSlots, set, log)), stop: make(chan struct{})}
 	go cfg.Credentials.watcher(set, log).Run(p.stop, cfg.Reload)
 	if err := p.web.listen(); err != nil {

@@ -90,6 +90,10 @@ type Config struct {
 	// Exit ends the process after the store has failed, because the disk's state is unknown until
 	// a restart reads it. If Exit is nil, the server stays up and acknowledges nothing more.
 	Exit func()
+	// Waiting, if set, is told again and again why a MemoryMember is an applicant.
+	Waiting func(reason string)
+
+	inMemory *inMemory // nil unless a MemoryMember runs this server
 }
 
 // DefaultConfig returns the defaults of "ticketd serve", but with no addresses, no data
@@ -125,8 +129,8 @@ func (c *Config) complete() (err error) {
 	switch {
 	case c.Log == nil || c.FS == nil || c.Clock == nil:
 		return ConfigError{errors.New("the configuration lacks Log, FS or Clock: start from DefaultConfig")}
-	case c.Memory && c.Member != nil:
-		return ConfigError{errors.New("a cluster member needs a store, so Memory must not be set")}
+	case c.Memory && c.Member != nil && c.inMemory == nil:
+		return ConfigError{errors.New("a cluster member needs a store, so Memory must not be set; see StartInMemory")}
 	case c.Credentials.TLS == nil && (c.TLSOnly || c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" || c.Addresses.HTTPS != ""):
 		return ConfigError{errors.New("an address for TLS needs Credentials.TLS")}
 	}

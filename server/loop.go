@@ -10,6 +10,7 @@ import (
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
 	"ticketing/proto/wire3"
+	"ticketing/storage/memstore"
 )
 
 // loopConfig configures the event loops and the ports for clients and members.
@@ -37,6 +38,8 @@ func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queu
 	}
 	if r.store != nil {
 		cfg.Store = r.store
+	} else if c.Member != nil {
+		cfg.Store, cfg.StoreIsMemory = new(memstore.Store), true
 	}
 	return cfg
 }
@@ -65,10 +68,16 @@ func (s *Server) transportConfig() *transport.Config {
 	if m == nil {
 		return nil
 	}
+	hash := m.Hash()
+	var meet func(*peer.Presence) peer.Presence
+	if c.inMemory != nil {
+		hash = c.inMemory.owner.settings
+		meet = func(theirs *peer.Presence) peer.Presence { return c.inMemory.owner.meet(s.replica.node, theirs) }
+	}
 	return &transport.Config{
 		Self: func() peer.Identity {
 			return peer.Identity{
-				Cluster: m.Cluster, Node: m.Self, Store: m.Store, Config: m.Hash(), Secrets: c.Credentials.ClusterSecrets.Get(),
+				Cluster: m.Cluster, Node: m.Self, Store: m.Store, Config: hash, Secrets: c.Credentials.ClusterSecrets.Get(),
 				Program: peer.Program{Rules: lock.Version, Stay: c.StayOnVersion},
 			}
 		},
@@ -81,5 +90,6 @@ func (s *Server) transportConfig() *transport.Config {
 		RecordClaim:     s.recordClaim,
 		Safeguards:      c.safeguards(),
 		AdoptSafeguards: s.adoptSafeguards,
+		Meet:            meet,
 	}
 }

@@ -17,7 +17,8 @@ import (
 )
 
 // renewalGap gives routine renewals 20 entries a second. It is a quarter of the shortest time after
-// which a client doubts its connection. Without a store an entry costs next to nothing, so there is no gap.
+// which a client doubts its connection. On a standalone server without a store an entry costs next to
+// nothing, so there is no gap.
 const renewalGap = 50 * time.Millisecond
 
 // commitNoticesMax keeps the followers' listings current while there are few entries, as when somebody tries
@@ -137,7 +138,11 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 	if c.Member != nil {
 		cfg.PingInterval, cfg.TLSOnClientPort = cfg.Consensus.ElectionTimeout, c.TLSOnly
 	}
-	if !c.Memory {
+	if c.inMemory != nil {
+		c.inMemory.Configure(&cfg)
+		cfg.Consensus.Limits.CatchUpRate = catchUpRateInMemory
+	}
+	if !c.Memory || c.Member != nil { // a member cuts its log only at a snapshot, and each entry costs it messages
 		cfg.RenewalGap = consensus.MonotonicTime(renewalGap)
 		cfg.Consensus.SnapshotBytes = snapshotBytes
 		cfg.Consensus.SnapshotPause = consensus.MonotonicTime(snapshotPause)

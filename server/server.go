@@ -6,7 +6,8 @@
 // files to the hard one.
 //
 // Start reading at [Start], which opens the HTTP ports (web.go), recovers the node from its store
-// (replica.go) and hands it to package loop (loop.go).
+// (replica.go) and hands it to package loop (loop.go). A member of a cluster in memory begins at
+// [StartInMemory], which runs one such server after another.
 //
 // This package is not part of the Go API, and may change in any release. To run a server in a
 // test, use ticketing/server/servertest.
@@ -53,7 +54,7 @@ func Start(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, stopJobs: stopJobs}
 	s.stop = sync.OnceValue(s.shutDown)
 	s.backend = backend.New(backend.Config{Version: cfg.Version, Member: cfg.Member, Durable: !cfg.Memory, DataDir: cfg.DataDir,
-		Log: cfg.Log, Metrics: set, Describe: s.describe, Clients: cfg.Credentials.Clients})
+		Log: cfg.Log, Metrics: set, Describe: s.describe, Clients: cfg.Credentials.Clients, Memory: cfg.inMemory.backend()})
 	s.jobs.Go(func() { s.backend.Monitor(ctx) })
 	// Stop does not wait for this one, because it may be reading a file on a disk that hangs.
 	go cfg.Credentials.watcher(set, cfg.Log.Logger).Run(ctx.Done(), cfg.Reload)
@@ -69,8 +70,10 @@ func Start(cfg Config) (*Server, error) {
 		s.historyLog = s.backend.HistoryLog()
 		s.jobs.Go(func() { s.historyLog.Follow(ctx) })
 	}
-	if cfg.Member != nil {
+	if cfg.Member != nil && !cfg.Memory { // a member in memory applies again instead
 		s.jobs.Go(func() { s.stopWhenRetired(ctx) })
+	}
+	if cfg.Member != nil {
 		s.jobs.Go(func() { s.replica.cpu.run(ctx) })
 	}
 	return s, nil

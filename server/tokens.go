@@ -10,6 +10,9 @@ import (
 
 // tokenSeed returns the seed that this node logs whenever it begins to lead.
 func (c *Config) tokenSeed(recovered consensus.Recovered, chunks [][]byte, log *slog.Logger) (uint64, error) {
+	if c.inMemory != nil {
+		return c.inMemory.Founding.TokenFloor, nil
+	}
 	floor, err := c.usableFloor(recovered, chunks, log)
 	if err != nil {
 		return 0, err

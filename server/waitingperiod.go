@@ -20,7 +20,7 @@ func (c *Config) waitingPeriod(recovered consensus.Recovered) lock.Time {
 		length = max(length, c.Member.GrantAfter)
 	}
 	switch joined := c.Member != nil && (c.Member.Join || c.Member.Slot > 0); {
-	case length == 0:
+	case length == 0, c.inMemory != nil: // its founders have agreed on one
 	case isEmpty(recovered) && !joined:
 		c.Log.Warn("the log is new, so nothing is granted until old leases must have ended", "grant_after", length)
 	case c.GrantAfter != 0:

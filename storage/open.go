@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ticketing/consensus"
 )
@@ -66,6 +67,12 @@ func Identify(dir string, opt Options) (Identity, error) {
 		return Identity{}, err
 	}
 	return checkIdentity(dir, opt)
+}
+
+// IsIn reports whether dir is known to have a store, whether that can be opened or not.
+func IsIn(fsys vfs.FS, dir string) bool {
+	what, _, _ := inspectDir(fsys, dir)
+	return what == present || what == superseding
 }
 
 // ensureStore checks that dir holds a store, and creates one if that is allowed.

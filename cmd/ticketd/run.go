@@ -40,16 +40,12 @@ func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) 
 	cfg.Reload = reload
 	signal.Notify(reload, syscall.SIGHUP) // before the wait, which a reload must not end
 	signal.Ignore(syscall.SIGPIPE)        // the server outlives the reader of its log
-	err := f.awaitStore(*cfg)
-	if err == nil {
-		err = f.configureAddresses(cfg)
+	serve := f.awaitAndServe
+	if f.isMemberInMemory() {
+		serve = f.serveInMemory
 	}
-	if err == nil {
-		err = f.awaitAddresses(cfg, realNetwork(), log.Logger)
-	}
-	if err == nil {
-		err = f.serve(cfg)
-	} else if errors.Is(err, context.Canceled) {
+	err := serve(cfg)
+	if errors.Is(err, context.Canceled) {
 		err = nil // stopped while it waited
 	}
 	switch {
@@ -77,16 +73,37 @@ func flagValues(parsed *kong.Context) map[string]string {
 	return values
 }
 
-// serve tunes the process, and runs a server in it until a signal comes or the server fails.
-func (f *serveFlags) serve(cfg *server.Config) error {
-	defer allocGCBallast()()
+// awaitAndServe returns context.Canceled if it is stopped before it has its store and its addresses.
+func (f *serveFlags) awaitAndServe(cfg *server.Config) error {
+	if err := f.awaitStore(*cfg); err != nil {
+		return err
+	}
+	if err := f.configureAddresses(cfg); err != nil {
+		return err
+	}
+	if err := f.awaitAddresses(cfg, realNetwork(), cfg.Log.Logger); err != nil {
+		return err
+	}
+	return f.serve(cfg)
+}
+
+// prepareProcess logs the start and tunes the runtime. Call done once the server has stopped.
+func (f *serveFlags) prepareProcess(ctx context.Context, cfg *server.Config) (done func()) {
+	done = allocGCBallast()
 	log := cfg.Log.Logger
-	ctx, stop := stopContext(cfg.Log)
-	defer stop()
 	slog.SetDefault(log) // for libraries that use package log
 	f.logStartup(cfg, log)
 	limitHeap(ctx, orMemoryHigh(memlimit.FromCgroup, os.DirFS("/")), log)
 	raiseProcs(wantedProcs(cfg.IOLoops, cfg.Memory))
+	return done
+}
+
+// serve runs a server until a signal comes or the server fails.
+func (f *serveFlags) serve(cfg *server.Config) error {
+	log := cfg.Log.Logger
+	ctx, stop := stopContext(cfg.Log)
+	defer stop()
+	defer f.prepareProcess(ctx, cfg)()
 	s, err := server.Start(*cfg)
 	if err != nil {
 		return err
@@ -140,7 +157,7 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	switch {
 	case f.Insecure && f.AuthTokenFile == "":
 		log.Warn("running with --insecure and no --auth-token-file: anyone who can reach this server can acquire and release any lock")
-	case f.Insecure && m != nil && f.ClusterSecretFile == "":
+	case f.Insecure && f.Cluster != "" && f.ClusterSecretFile == "":
 		log.Warn("running with --insecure and no --cluster-secret-file: anyone who can reach the peer port can pose as a member")
 	case f.RightsFile != "" && f.AuthTokenFile != "":
 		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too", "file", f.AuthTokenFile)
@@ -155,9 +172,13 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	if f.Peer != nil {
 		log.Warn("--peer overrides the member list until that changes: correct the list with \"ticket member set\", then remove the flag", "peer", strings.Join(f.Peer, " "))
 	}
-	if f.Memory {
+	switch {
+	case f.isMemberInMemory():
+		log.Info("running as a cluster member with --memory: all locks are lost if a majority of the members ends at once",
+			"cluster", f.Cluster, "members", f.machines.String(), "max_lease", f.MaxLease)
+	case f.Memory:
 		log.Warn("running with --memory: all locks are lost when the process exits")
-	} else {
+	default:
 		log.Info("using data directory", "dir", f.DataDir)
 	}
 	if f.ReleaseOnDisconnect {

@@ -47,6 +47,9 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	}
 	f.copySettings(cfg)
 	cfg.Version, cfg.Built = version, build.Date()
+	if f.isMemberInMemory() {
+		return f.checkInMemory(cfg)
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
@@ -23,6 +24,12 @@ const echoWindow = 500 * time.Millisecond
 // stopContext returns a context that ends on SIGTERM, SIGINT or a call of stop. From
 // then on the process has five seconds to live, whatever it is waiting for.
 func stopContext(log *logqueue.Logger) (ctx context.Context, stop func()) {
+	return stopContextAfter(log, nil)
+}
+
+// stopContextAfter is stopContext, but a signal first runs holdBack, unless that is nil. A second signal ends
+// holdBack's context, so it then takes a third to exit at once.
+func stopContextAfter(log *logqueue.Logger, holdBack func(context.Context)) (ctx context.Context, stop func()) {
 	ctx, stop = context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -31,12 +38,18 @@ func stopContext(log *logqueue.Logger) (ctx context.Context, stop func()) {
 		select {
 		case <-ctx.Done():
 		case first = <-signals:
+			if holdBack != nil {
+				first = runUntilNextSignal(ctx, holdBack, signals, first)
+			}
 			log.Info("shutting down: finishing in-flight requests (signal again to exit immediately)", "signal", first.String())
 			stop()
 		}
-		if sig := awaitSecondSignal(signals, first); sig != nil {
+		switch sig := awaitSecondSignal(signals, first); {
+		case holdBack != nil: // a member in memory has no disk, and no data that would be safe
+			log.Warn("exiting before the shutdown is complete", "signal", sig)
+		case sig != nil:
 			log.Warn("forced exit on second signal; acknowledged data is safe", "signal", sig.String())
-		} else {
+		default:
 			log.Error("shutdown timed out, probably because the disk is not responding; exiting (acknowledged data is safe)")
 		}
 		time.AfterFunc(lastLineTimeout, func() { os.Exit(exitFailure) })
@@ -45,11 +58,25 @@ func stopContext(log *logqueue.Logger) (ctx context.Context, stop func()) {
 	return ctx, stop
 }
 
+// runUntilNextSignal returns the last signal that has come, once f has returned or is told to.
+func runUntilNextSignal(ctx context.Context, f func(context.Context), signals <-chan os.Signal, first os.Signal) os.Signal {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		defer cancel()
+		f(ctx)
+	}()
+	return cmp.Or(awaitSignal(signals, first, ctx.Done()), first)
+}
+
 // awaitSecondSignal returns the next signal that is not an echo of first, or nil after
 // stopTimeout. first is nil if the server stops by itself.
 func awaitSecondSignal(signals <-chan os.Signal, first os.Signal) os.Signal {
-	began, timeout := time.Now(), time.After(stopTimeout)
-	for {
+	return awaitSignal(signals, first, time.After(stopTimeout))
+}
+
+func awaitSignal[T any](signals <-chan os.Signal, first os.Signal, timeout <-chan T) os.Signal {
+	for began := time.Now(); ; {
 		select {
 		case sig := <-signals:
 			if sig != first || time.Since(began) >= echoWindow {

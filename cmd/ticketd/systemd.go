@@ -67,10 +67,12 @@ func systemdSender(log *slog.Logger) func(state string) {
 }
 
 func (n *notifier) run(ctx context.Context) {
-	defer n.send(daemon.SdNotifyStopping + "\nSTATUS=stopping")
+	defer n.reportStop()
 	n.reportStart(ctx)
 	n.reportHealth(ctx)
 }
+
+func (n *notifier) reportStop() { n.send(daemon.SdNotifyStopping + "\nSTATUS=stopping") }
 
 // reportWait is run for a machine that waits to become a member. It reports the start at once, or
 // a tool that starts one machine after the other would never get to the second.

@@ -50,6 +50,8 @@ type Status struct {
 	GrantsApplied uint64 `json:"-"`
 	// Durable is false with --memory.
 	Durable bool `json:"durable"`
+	// Memory is nil except in a cluster in memory.
+	Memory *Memory `json:"memory"`
 	// Fingerprint identifies the server or cluster to clients of wire 3:
 	// 64 hexadecimal digits.
 	Fingerprint string `json:"fingerprint"`

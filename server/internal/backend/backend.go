@@ -35,6 +35,8 @@ type Config struct {
 	Describe func(*api.Status)
 	// Clients has the names and their quotas.
 	Clients *credentials.Clients
+	// Memory is nil except in a cluster in memory.
+	Memory *Memory
 }
 
 // Backend answers the questions of the HTTP handlers about one node. It is safe for concurrent

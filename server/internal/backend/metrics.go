@@ -142,7 +142,12 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 		if b.cfg.Member != nil {
 			writeClusterMetrics(w, &v.node, &status)
 		}
+		if status.Memory != nil {
+			writeMemoryMetrics(w, status.Memory)
+		}
 		b.writeLimitMetrics(ctx, w, status)
+	} else if b.cfg.Memory != nil { // an applicant has no node, and may have just lost its cluster
+		writeMemoryMetrics(w, b.cfg.Memory.describe(new(api.Status)))
 	}
 	if store := b.store(); store != nil {
 		writeStoreMetrics(w, store)

@@ -83,6 +83,8 @@ func (b *Backend) readiness(n *node.Status) error {
 		return errStarting
 	case b.cfg.Member == nil:
 		return nil
+	case b.cfg.Memory != nil:
+		return b.cfg.Memory.ready(n)
 	case n.Claim != nil:
 		return b.ClaimError(n.Claim)
 	}
@@ -197,6 +199,9 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 		status.Change, status.Redirected = showMemberChange(v.list, v.change), showRedirected(v.redirected)
 	}
 	status.Members = b.members(&status, v)
+	if b.cfg.Memory != nil {
+		status.Memory = b.cfg.Memory.describe(&status)
+	}
 	for _, d := range n.Digests {
 		status.Digests = append(status.Digests, api.Digest{Index: uint64(d.Slot), Hash: fmt.Sprintf("%016x", d.Hash)})
 	}

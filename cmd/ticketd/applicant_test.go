@@ -128,7 +128,7 @@ func (r *rack) awaitVoters() {
 	}
 }
 
-func (r *rack) tryLock(key string) error {
+func (r *rack) client() *lockclient.Client {
 	var addresses []string
 	for _, m := range r.machines {
 		addresses = append(addresses, m.Client)
@@ -136,7 +136,11 @@ func (r *rack) tryLock(key string) error {
 	c, err := lockclient.New(addresses, lockclient.WithLeaderTimeout(patience))
 	require.NoError(r.t, err)
 	r.t.Cleanup(c.Close)
-	_, err = c.TryAcquire(r.t.Context(), key, lockclient.WithLease(time.Hour))
+	return c
+}
+
+func (r *rack) tryLock(key string) error {
+	_, err := r.client().TryAcquire(r.t.Context(), key, lockclient.WithLease(time.Hour))
 	return err
 }
 

@@ -47,10 +47,10 @@ type serveFlags struct {
 	AllowPlainHTTP bool   `group:"security" name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
 
 	DataDir       string        `group:"store" default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
-	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but a restart loses every lock."`
+	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but a restart loses every lock. A cluster loses them only if a majority ends at once, and then repairs itself; it requires --members and --max-lease."`
 	RequireStore  bool          `group:"store" help:"Fail if --data-dir contains no store instead of creating one."`
 	TokenFloor    uint64        `group:"store" placeholder:"N" help:"Lowest token for a new cluster, which takes the highest that any founder has, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
-	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use; if --max-lease is longer, that counts instead. It does nothing to a store that has been used, so it can stay set. A new cluster takes the longest that any founder has (default: no wait)."`
+	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use; if --max-lease is longer, that counts instead. It does nothing to a store that has been used, so it can stay set, except with --memory. A new cluster takes the longest that any founder has (default: no wait)."`
 	StayOnVersion bool          `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
 	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster. Without --members, the store must exist."`

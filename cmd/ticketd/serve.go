@@ -131,8 +131,6 @@ func (f *serveFlags) checkCluster() error {
 		return usage("--listen-peer, --cluster-secret-file and --peer-tls-... require --cluster")
 	case f.Cluster == "" && f.Peer != nil:
 		return usage("--peer requires --cluster")
-	case f.Cluster != "" && f.Memory:
-		return usage("--cluster cannot be combined with --memory: cluster members need durable storage")
 	case f.Heartbeat < heartbeatMin || f.ElectionTimeout > electionTimeoutMax:
 		return usage("--heartbeat must be at least %v, and --election-timeout at most %v", heartbeatMin, electionTimeoutMax)
 	case f.ElectionTimeout < 3*f.Heartbeat:

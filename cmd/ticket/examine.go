@@ -213,11 +213,11 @@ func (e *examination) visitMembers(n network, given []*patient, first *serverSta
 			if why := whyNotForHere(first, m, v.listed); why != "" {
 				p.err = fmt.Errorf("%s; add an address that leads to it to --http (%w)", why, p.err)
 			} else {
-				e.judgeFailure(m, v.listed)
+				e.judgeFailure(first, m, v.listed)
 			}
 		}
 		if v.clientErr != nil {
-			e.Findings = append(e.Findings, checkup.UnreachableFromHere(m.Node, "client", cmp.Or(m.TLS, m.Client), v.clientErr))
+			e.Findings = append(e.Findings, checkup.UnreachableFromHere(&first.Status, m.Node, "client", cmp.Or(m.TLS, m.Client), v.clientErr))
 		}
 		// The listed address is preferred, because one from --http may lead to another member each time.
 		if j := slices.IndexFunc(given, func(g *patient) bool { return g.status != nil && g.node == m.Node }); j >= 0 && p.status == nil {
@@ -266,7 +266,7 @@ func whyNotForHere(first *serverStatus, m *api.Member, p *patient) string {
 }
 
 // judgeFailure says nothing about a member that the others know to be down or sick.
-func (e *examination) judgeFailure(m *api.Member, p *patient) {
+func (e *examination) judgeFailure(first *serverStatus, m *api.Member, p *patient) {
 	why, unready := whyUnready(p.err)
 	switch {
 	case responseCode(p.err) == http.StatusUnauthorized:
@@ -278,7 +278,7 @@ func (e *examination) judgeFailure(m *api.Member, p *patient) {
 		if failed, ok := errors.AsType[*url.Error](cause); ok {
 			cause = failed.Err // without the URL
 		}
-		e.Findings = append(e.Findings, checkup.UnreachableFromHere(m.Node, "HTTP", m.HTTP, cause))
+		e.Findings = append(e.Findings, checkup.UnreachableFromHere(&first.Status, m.Node, "HTTP", m.HTTP, cause))
 	}
 }
 

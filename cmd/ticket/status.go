@@ -169,7 +169,7 @@ func checkReady(a *adminClient, out *output) error {
 
 // verdict says in one line whether all is well.
 func (s *serverStatus) verdict() (textStyle, string) {
-	cluster, full := api.Assess(s.Members, s.Change), checkup.FullTable(&cmp.Or(s.leaderView(), s).Status)
+	cluster, full := api.Assess(&s.Status), checkup.FullTable(&cmp.Or(s.leaderView(), s).Status)
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
@@ -177,6 +177,8 @@ func (s *serverStatus) verdict() (textStyle, string) {
 		return red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
 	case s.GrantsInS > 0:
 		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that any leases of an earlier cluster or store can end"
+	case checkup.AtRisk(&s.Status):
+		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s; %s", s.Cluster, cluster.Summary(), checkup.RestartRisk)
 	case s.Cluster != "" && cluster.Summary() != "":
 		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
 	case full != "" && s.Cluster != "": // raising the limit takes a rolling restart
@@ -253,6 +255,9 @@ func (s *serverStatus) details() *table {
 	}
 	add("uptime", time.Duration(s.UptimeS)*time.Second)
 	add("durable", s.Durable)
+	if m := s.Memory; m != nil {
+		add("quorum", fmt.Sprintf("%d of the %d members", m.Quorum, len(s.Members)))
+	}
 	if s.MaxLeaseS > 0 {
 		add("max lease", time.Duration(s.MaxLeaseS*float64(time.Second)).Round(time.Millisecond))
 	}

@@ -76,6 +76,14 @@ type incident struct {
 
 var ownInfo = info("prod", "1d", "1.5.0")
 
+const (
+	spareVotes  = "ticketd_memory_spare_votes"
+	tokensAhead = "ticketd_memory_tokens_ahead_seconds"
+)
+
+// foundedAnew is a cluster in memory that has another ID from the sixth minute.
+var foundedAnew = series{spareVotes: steady(1), ownInfo: "1x9 stale", info("prod", "2d", "1.5.0"): "_x12 1x128"}
+
 var incidents = []incident{
 	{name: "nothing", minutes: 65},
 	{name: "nothing, with release 1.1.0", all: series{ownInfo: "", "ticketd_cluster_faults": ""}, minutes: 65},
@@ -96,6 +104,19 @@ var incidents = []incident{
 	{name: "a learner", alerts: "LearnerStuck", minutes: 35,
 		all: series{`ticketd_members{kind="voter"}`: steady(2), `ticketd_members{kind="learner"}`: steady(1)}},
 	{name: "a waiting period", alerts: "WaitingPeriod", all: series{"ticketd_waiting_period_seconds": steady(60)}},
+	{name: "nothing, in memory", all: series{spareVotes: steady(1), tokensAhead: steady(0)}},
+	{name: "a rolling restart in memory", all: series{spareVotes: "1x22 0 0 1x100", "ticketd_leader_changes_total": "1x20 4 7 10x100"}},
+	{name: "elections in memory", alerts: "LeaderChangesOften", all: series{spareVotes: steady(1), "ticketd_leader_changes_total": growing(1)}},
+	{name: "no spare vote", alerts: "NoSpareVote", all: series{spareVotes: steady(0)}, one: series{spareVotes: steady(-2)}},
+	{name: "a learner in memory", alerts: "Degraded", minutes: 35, all: series{spareVotes: steady(1), "ticketd_cluster_faults": steady(1),
+		`ticketd_members{kind="voter"}`: steady(2), `ticketd_members{kind="learner"}`: steady(1)}},
+	{name: "a loss", alerts: "LocksLost", all: foundedAnew},
+	{name: "an old loss, and a member that has missed it", minutes: 25, all: foundedAnew,
+		one: series{ownInfo: steady(1), info("prod", "2d", "1.5.0"): "", "ticketd_leader_node": "1x9 0x130"}},
+	{name: "a recovery on disk", all: series{ownInfo: "1x9 stale", info("prod", "2d", "1.5.0"): "_x12 1x128"}},
+	{name: "tokens ahead of a clock", alerts: "TokensAhead", one: series{tokensAhead: steady(30)}},
+	{name: "a clock that catches up in the waiting period", alerts: "WaitingPeriod",
+		all: series{tokensAhead: steady(30), "ticketd_waiting_period_seconds": steady(60)}},
 	{name: "1.1.0 dials", alerts: "MemberKeepsDialling", one: series{"ticketd_cluster_faults": "", "ticketd_peer_dials_total": growing(5)}},
 	{name: "1.1.0 lacks a link", alerts: "MemberNotConnected", one: series{"ticketd_cluster_faults": "", "ticketd_peers_connected": steady(1)}},
 	{name: "a hung disk", alerts: "DiskHung", one: series{"ticketd_disk_hung": steady(1), "ticketd_keys": ""}},

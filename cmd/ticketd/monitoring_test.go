@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
@@ -27,8 +28,10 @@ func names(e *regexp.Regexp, text string) map[string]bool {
 	return found
 }
 
-// metricsOfEachKindOfServer returns the pages of a standalone server, a leader and its followers.
+// metricsOfEachKindOfServer returns the pages of a standalone server, a leader and its followers, and a member in memory.
 func metricsOfEachKindOfServer(t *testing.T) []string {
+	inMemory := newMemoryRack(t, time.Second)
+	inMemory.start(0, 1)                           // first, because a founding takes seconds
 	secret := filepath.Join(t.TempDir(), "secret") // so that its age is there
 	write(t, secret, "right\n")
 	byTLS := append(issue(t, authority(), certtest.Options{}).args(), "--listen-tls", "127.0.0.1:0")
@@ -43,7 +46,9 @@ func metricsOfEachKindOfServer(t *testing.T) []string {
 	for n := 1; n <= trio.Size(); n++ {
 		pages = append(pages, trio.metrics(n))
 	}
-	return pages
+	inMemory.awaitReady(0)
+	_, page := inMemory.get(0, "/metrics")
+	return append(pages, page)
 }
 
 // What the alerts and the dashboard ask for is there, from a standalone server or

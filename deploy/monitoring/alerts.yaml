@@ -76,8 +76,8 @@ groups:
           runbook: docs/OPERATIONS.md#cluster-health
       - alert: TicketdLearnerStuck
         # A learner is no fault, because the cluster does not depend on it. One that has caught
-        # up is a spare, and is not counted here.
-        expr: min by (cluster) (ticketd_members{kind="learner"}) > 0
+        # up is a spare, and is not counted here. In a cluster in memory, TicketdDegraded reports both.
+        expr: min by (cluster) (ticketd_members{kind="learner"}) > 0 unless on (cluster) ticketd_memory_spare_votes
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -120,7 +120,10 @@ groups:
           summary: "{{ $labels.instance }} answers HTTP but decides no requests: see in its /readyz whether it waits to become a member, or check its disk, its CPU and its log"
           runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdLeaderChangesOften
-        expr: max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 5
+        # In a cluster in memory, each step of a rolling restart costs up to three planned changes.
+        expr: >-
+          (max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 5 unless on (cluster) ticketd_memory_spare_votes)
+          or max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 20
         labels: {severity: warning}
         annotations:
           summary: "frequent leader changes: check for a slow disk, an overloaded CPU or an unreliable network"
@@ -240,6 +243,34 @@ groups:
         annotations:
           summary: "node {{ $labels.peer }} takes {{ $value | humanizeDuration }} to answer {{ $labels.instance }}: leaders may not last"
           runbook: docs/SIZING.md#election-timeout
+  # Only clusters with --memory raise these.
+  - name: ticketd-memory
+    rules:
+      - alert: TicketdNoSpareVote
+        # A member that sees no quorum reports less than 0. It is cut off, or TicketdNoLeader fires.
+        expr: max by (cluster) (ticketd_memory_spare_votes == 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "one more restart could cost all locks: run ticket status, and restart no healthy member"
+          runbook: docs/OPERATIONS.md#cluster-health
+      - alert: TicketdLocksLost
+        # Each founding makes a new ID. ticketd_memory_losses_total would miss the restart of all members.
+        expr: >-
+          count by (cluster, cluster_name) (group by (cluster, cluster_name, cluster_id) (last_over_time((ticketd_info{cluster_id!=""}
+          and on (cluster, instance) ticketd_memory_spare_votes and on (cluster, instance) ticketd_leader_node > 0)[15m:30s]))) > 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster_name }} has lost its majority and all locks, and was founded anew: grants resume after --max-lease, and ticket status says when"
+          runbook: docs/OPERATIONS.md#cluster-health
+      - alert: TicketdTokensAhead
+        # A new cluster starts at the seed of the fastest clock, and the others catch up during its waiting period.
+        expr: ticketd_memory_tokens_ahead_seconds > ticketd_waiting_period_seconds
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the tokens are {{ $value | humanizeDuration }} ahead of the clock of {{ $labels.instance }}, and could repeat if all members restart: check the clocks and --token-floor"
+          runbook: docs/OPERATIONS.md#clocks
   # These thresholds depend on what your locks protect. Adjust them.
   - name: ticketd-locks
     rules:

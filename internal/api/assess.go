@@ -52,21 +52,31 @@ func (m *Member) state() string {
 		return m.Condition // it may be why the member does not answer
 	case !m.Up:
 		return FaultDown
-	case m.Role == "learner":
+	case m.Role == "learner", !m.IsVoter():
 		return ConditionLearner
 	}
 	return m.Condition
 }
 
-// Assess judges a cluster by what one of its members knows. Only voters count: no learner or
-// spare can cost the majority, or save it. change may be nil.
-func Assess(members []Member, change *Change) Assessment {
-	members = Voters(members)
+// Electorate returns the members of which a quorum is needed, and the size of that quorum. On disk these are the voters:
+// no learner or spare can cost the majority, or save it. In memory, a member counts also while it has no vote.
+func (s *Status) Electorate() (members []Member, quorum int) {
+	if s.Memory != nil {
+		return slices.Clone(s.Members), s.Memory.Quorum
+	}
+	members = Voters(s.Members)
+	return members, len(members)/2 + 1
+}
+
+// Assess judges a cluster by what one of its members knows.
+func Assess(s *Status) Assessment {
+	members, quorum := s.Electorate()
+	change := s.Change
 	// During a change, a majority of two lists is needed, and this looks at only one of them.
 	a := Assessment{Faults: slices.Concat(faultsOfMembers(members), faultsOfLinks(members), faultsOfList(members, change)), SurvivesLoss: change == nil}
 	var unreported []Member
 	for _, m := range members {
-		a.SurvivesLoss = a.SurvivesLoss && survivesWithout(members, m.Node)
+		a.SurvivesLoss = a.SurvivesLoss && survivesWithout(members, quorum, m.Node)
 		if m.Unreported {
 			unreported = append(unreported, m)
 		}
@@ -135,7 +145,7 @@ func separated(a, b *Member) bool {
 }
 
 // survivesWithout reports whether some healthy member is known to reach a healthy majority.
-func survivesWithout(members []Member, lost int) bool {
+func survivesWithout(members []Member, quorum, lost int) bool {
 	voters := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Node == lost || m.state() != "" })
 	return slices.ContainsFunc(voters, func(leader Member) bool {
 		votes := 0
@@ -144,7 +154,7 @@ func survivesWithout(members []Member, lost int) bool {
 				votes++
 			}
 		}
-		return votes > len(members)/2
+		return votes >= quorum
 	})
 }
 

@@ -38,13 +38,17 @@ const (
 	NearQuota       = "quota"
 	LeaseTooLong    = "lease_too_long"
 	Redirects       = "redirects"
+	NoSpareVote     = "no_spare_vote"
+	StopHeldBack    = "stop_held_back"
+	LocksLost       = "locks_lost"
+	TokensAhead     = "tokens_ahead"
 )
 
 // Examine returns the findings in the statuses of some members of one cluster, worst first. The
 // cluster's health is judged by the first status, and the others add what only they know.
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
-	found := slices.Concat(health(views), staleStores(views), addresses(views), roundTrips(views), slowLeader(views),
-		settings(views), maxLeases(views), certificates(now, views))
+	found := slices.Concat(health(views), inMemory(views), staleStores(views), addresses(views), roundTrips(views),
+		slowLeader(views), settings(views), maxLeases(views), certificates(now, views))
 	for _, s := range views {
 		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {

@@ -56,10 +56,14 @@ func SplitBrain(servers []Server) []api.Finding {
 			continue
 		}
 		slices.Sort(others)
+		advice := `Find out which one has your locks, and stop the other. Keep all stores, and read "Two clusters of one name" in the manual`
+		if !slices.ContainsFunc(servers, func(s Server) bool { return s.Memory == nil }) {
+			advice = "Find out which one has your locks, and stop the other. Give all machines the same --members, and run one process for each entry"
+		}
 		found := []api.Finding{finding(TwoClusters, api.Critical, nil,
 			fmt.Sprintf("two clusters are named %s, so a key can have two holders: %s is not in one cluster with %s",
 				one.Cluster, one.describe(), strings.Join(slices.Compact(others), " and ")),
-			`Find out which one has your locks, and stop the other. Keep all stores, and read "Two clusters of one name" in the manual`)}
+			advice)}
 		if i := slices.IndexFunc(servers, func(s Server) bool { return s.ClaimedBy != nil && s.isRivalOf(servers[0]) }); i >= 0 {
 			found = append(found, claim(servers[i].Status, "the server at "+servers[i].Address)...)
 		}
@@ -69,6 +73,10 @@ func SplitBrain(servers []Server) []api.Finding {
 }
 
 func (s Server) isRivalOf(other Server) bool {
+	// A member in memory that was cut off during a loss stays in the old cluster until it hears of the new one, and grants nothing.
+	if s.Memory != nil && other.Memory != nil && s.Fingerprint == other.Fingerprint && !(s.Ready && other.Ready) {
+		return false
+	}
 	return s.Cluster != "" && s.Cluster == other.Cluster && DifferentClusters(s.Status, other.Status)
 }
 

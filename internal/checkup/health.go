@@ -36,9 +36,12 @@ func health(views []*api.Status) (found []api.Finding) {
 	if s.Cluster == "" {
 		return found
 	}
-	a := api.Assess(s.Members, s.Change)
+	a := api.Assess(s)
 	for _, f := range a.Faults {
 		if advice, ok := faultAdvice[f.Kind]; ok {
+			if s.Memory != nil {
+				advice.text = cmp.Or(faultAdviceInMemory[f.Kind], advice.text)
+			}
 			found = append(found, finding(f.Kind, advice.severity, f.Nodes, f.What, advice.text))
 		}
 	}
@@ -83,6 +86,9 @@ func staleStores(views []*api.Status) []api.Finding {
 	stale := staleNodes(views...)
 	if stale == nil {
 		return nil
+	}
+	if views[0].Memory != nil {
+		return []api.Finding{staleMemory(stale)}
 	}
 	advice := `If it is a second process on a copy, stop it. Otherwise stop that member, and read "Replace a machine" in the manual`
 	voters := api.Voters(views[0].Members)
@@ -132,25 +138,35 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 	if dialError != "" {
 		advice += " (" + dialError + ")"
 	}
-	if fallback != "" {
+	inMemory := views[0].Memory != nil
+	switch {
+	case fallback != "" && inMemory:
+		advice += fmt.Sprintf(". It is dialled at %s instead. Correct its name in DNS, or it cannot come back after a restart", fallback)
+	case inMemory:
+		advice += ". If it runs, read its log, which says what it waits for; you may have to open its port, or correct its name in DNS. " +
+			"Otherwise start it, and it takes back its place by itself"
+	case fallback != "":
 		advice += fmt.Sprintf(". It is dialled at %s instead. Correct its name in DNS, or its address with \"ticket member set %d\"", fallback, m.Node)
-	} else {
+	default:
 		advice += fmt.Sprintf(`. If it runs, read its log, which says what it waits for; you may have to open its port, or correct its address `+
 			`with "ticket member set %d". Otherwise start it, or read "Replace a machine" in the manual`, m.Node)
 	}
 	severity := api.Warning
-	if m.IsVoter() && !m.Up {
+	if (m.IsVoter() || inMemory) && !m.Up {
 		severity = api.Critical
 	}
 	return finding(PeerAddress, severity, []int{m.Node}, what, advice), true
 }
 
-// UnreachableFromHere is about an address of a member that the others reach. kind is "HTTP" or "client".
-func UnreachableFromHere(node int, kind, address string, why error) api.Finding {
+// UnreachableFromHere is about an address of a member that the others in the cluster of s reach. kind is "HTTP" or "client".
+func UnreachableFromHere(s *api.Status, node int, kind, address string, why error) api.Finding {
+	remedy := "Check DNS, the firewall and where it listens"
+	if s.Memory == nil {
+		remedy += fmt.Sprintf(`, or correct the address with "ticket member set %d"`, node)
+	}
 	return finding(FromHere, api.Warning, []int{node},
 		fmt.Sprintf("node %d cannot be reached from this machine at its listed %s address %s (%v)", node, kind, address, why),
-		fmt.Sprintf("Callers here fail when they are sent there. Check DNS, the firewall and where it listens, or correct the address with "+
-			"\"ticket member set %d\". If this machine is not meant to reach it, run this command on one that is", node))
+		"Callers here fail when they are sent there. "+remedy+". If this machine is not meant to reach it, run this command on one that is")
 }
 
 // redirects can only guess: a host that starts many short-lived clients looks the same, and is served.

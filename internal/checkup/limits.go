@@ -27,5 +27,9 @@ const (
 	// nearPercent of a limit count as nearly reaching it.
 	nearPercent = 90
 
+	// The loss of a cluster in memory is a warning for lossWarning, as long as its alert fires, and then a note until lossNote.
+	lossWarning = 15 * time.Minute
+	lossNote    = day
+
 	day = 24 * time.Hour
 )

@@ -19,7 +19,7 @@ func Problem(s *api.Status) *api.Problem {
 	if s.Mode == "single" {
 		return tableFull(s)
 	}
-	a := api.Assess(s.Members, s.Change)
+	a := api.Assess(s)
 	switch {
 	case a.Doubt != "":
 		return &api.Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
@@ -32,6 +32,8 @@ func Problem(s *api.Status) *api.Problem {
 	p := &api.Problem{Title: capitalize(a.Faults[0].Title), What: capitalize(a.Summary()), ForS: a.Faults[0].ForS,
 		Meaning: "locks still work, but not if another node fails."}
 	switch {
+	case AtRisk(s):
+		p.Meaning = "locks still work, but " + RestartRisk + "."
 	case s.Change != nil:
 		p.Meaning = "locks still work; stop no node until the change is done."
 	case a.SurvivesLoss:
@@ -50,12 +52,19 @@ func tableFull(s *api.Status) *api.Problem {
 }
 
 func waitingPeriod(s *api.Status) *api.Problem {
-	return &api.Problem{Title: "Waiting period", What: "No lock is granted yet", Meaning: "the store is new, " +
-		"so any leases of an earlier cluster or store must end first. Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
+	why := "the store is new, so any leases of an earlier cluster or store must end first."
+	if s.Memory != nil {
+		why = "the cluster has just been founded, at its first start or because a majority had ended, so any earlier leases must end first."
+	}
+	return &api.Problem{Title: "Waiting period", What: "No lock is granted yet",
+		Meaning: why + " Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
 }
 
 // outage calls the node that gave s by the name self.
 func outage(s *api.Status, self string) *api.Problem {
+	if s.Memory != nil {
+		return outageInMemory(s, self)
+	}
 	voters := api.Voters(s.Members)
 	silent := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return m.Up || m.Node == s.Node })
 	p := &api.Problem{Title: "Not ready", What: self + " is not ready (" + s.NotReady + ")", ForS: s.Self().DownS}

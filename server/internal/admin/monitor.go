@@ -132,7 +132,7 @@ func (m *Monitor) Status(ctx context.Context) (api.Status, error) {
 			m.downSince[member.Node] = time.Now()
 		}
 	}
-	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(s.Members, s.Change).SurvivesLoss, checkup.Problem(&s)
+	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(&s).SurvivesLoss, checkup.Problem(&s)
 	s.Findings = checkup.Examine(time.Now(), &s)
 	m.date(s.Problem)
 	return s, nil

@@ -44,7 +44,7 @@ func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
 			m := &s.Members[link[0]-1]
 			m.Unreached = append(m.Unreached, link[1])
 		}
-		if a := api.Assess(s.Members, nil); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
+		if a := api.Assess(&s); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
 			t.Errorf("%s with %v cut: %q, survives: %v", c.members, c.cut, a.Summary(), a.SurvivesLoss)
 		}
 		if p := checkup.Problem(&s); (p == nil) != (c.summary == "") || p != nil && !strings.EqualFold(p.What, c.summary) {
@@ -56,7 +56,7 @@ func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
 func TestProblemsWhileTheMembersChange(t *testing.T) {
 	changing, recovered := clusterStatus("uuuSS"), clusterStatus("u")
 	changing.Change, recovered.GrantsInS = &api.Change{What: "node 4 gets a vote"}, 89.2
-	if api.Assess(changing.Members, changing.Change).SurvivesLoss {
+	if api.Assess(&changing).SurvivesLoss {
 		t.Error("a cluster is said to survive a loss in the middle of a change")
 	}
 	for want, s := range map[string]api.Status{

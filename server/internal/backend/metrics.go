@@ -57,7 +57,7 @@ func writeInfo(w io.Writer, s *api.Status, id consensus.ClusterID) {
 
 // writeClusterMetrics writes the metrics that only cluster members have.
 func writeClusterMetrics(w io.Writer, n *node.Status, s *api.Status) {
-	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(api.Assess(s.Members, s.Change).Faults)))
+	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(api.Assess(s).Faults)))
 	writeMemberMetrics(w, s)
 	metrics.WriteGaugeUint64(w, "ticketd_ballot_round", n.Consensus.Ballot.Round)
 	metrics.WriteGaugeUint64(w, "ticketd_leader_node", uint64(n.Consensus.Leader))

@@ -10,6 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"ticketing/internal/memorycluster"
+	"ticketing/test/require"
 )
 
 // serviceScript is a copy of the script of ticketd.service whose paths lead into dir, and
@@ -124,5 +128,31 @@ func TestTheServiceRequiresAStoreOnceOneHasAppeared(t *testing.T) {
 		if stdout, _ := s.run("serve"); strings.Contains(stdout, "--require-store") != appears {
 			t.Errorf("a store appeared: %v, and the next start ran %q", appears, stdout)
 		}
+	}
+}
+
+func TestTheServiceRunsAClusterInMemoryUnlessAStoreCouldComeBack(t *testing.T) {
+	s, member := newServiceScript(t), []string{"TICKETD_MEMORY=true", "TICKETD_CLUSTER=prod"}
+	plain := "serve --data-dir " + s.dir + "/data\n"
+	s.run("record-start", append(member, "MAINPID="+strconv.Itoa(os.Getpid()))...)
+	if stdout, stderr := s.run("serve", member...); stdout != plain || stderr != "" {
+		t.Errorf("a member ran %q and warned %q", stdout, stderr)
+	}
+
+	s.write("data.started", "")
+	code, stdout, stderr := outcome(t, withEnv(exec.Command("sh", s.dir+"/script", "serve"), append(member, "PATH="+os.Getenv("PATH"))...))
+	if code != exitUsage || stdout != "" || !strings.Contains(stderr, "would repeat tokens") {
+		t.Errorf("without the store that it once had: exit code %d, ran %q and warned %q", code, stdout, stderr)
+	}
+	if stdout, stderr := s.run("serve", "TICKETD_MEMORY=true"); stdout != plain || stderr != "" {
+		t.Errorf("a standalone server ran %q and warned %q", stdout, stderr)
+	}
+}
+
+func TestTheServiceLetsAMemberHoldBackItsStop(t *testing.T) {
+	unit := require.Value(os.ReadFile("../../deploy/systemd/ticketd.service"))
+	seconds := regexp.MustCompile(`(?m)^TimeoutStopSec=(\d+)$`).FindSubmatch(unit)[1]
+	if given, needed := require.Value(time.ParseDuration(string(seconds)+"s")), memorycluster.StopDelayMax+stopTimeout; given <= needed {
+		t.Errorf("systemd kills the server after %v, and a stop can take %v", given, needed)
 	}
 }

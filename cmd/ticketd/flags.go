@@ -19,7 +19,7 @@ type cli struct {
 	Certs   certsFlags   `cmd:"" help:"Make the CA, certificates and secrets: one folder for each host, and one for clients. Run it again to add a host or to renew."`
 	Init    initFlags    `cmd:"" help:"Convert a standalone server's data directory, or create that of a new cluster's member by hand (run once). \"serve --members\" creates it automatically."`
 	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster by hand, and create its data directory. \"serve --members\" does that automatically."`
-	Recover recoverFlags `cmd:"" help:"Begin a cluster anew on one surviving member, after the loss of a majority. All locks are lost."`
+	Recover recoverFlags `cmd:"" help:"Begin a cluster anew on one surviving member, after the loss of a majority. All locks are lost. A cluster with --memory has no store to recover, and repairs itself."`
 	Version versionFlags `cmd:"" help:"Print the version and, with --data-dir, the identity of that store."`
 	Help    help.Command `cmd:"" help:"Show help for a command."`
 
@@ -50,11 +50,11 @@ type serveFlags struct {
 	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but a restart loses every lock. A cluster loses them only if a majority ends at once, and then repairs itself; it requires --members and --max-lease."`
 	RequireStore  bool          `group:"store" help:"Fail if --data-dir contains no store instead of creating one."`
 	TokenFloor    uint64        `group:"store" placeholder:"N" help:"Lowest token for a new cluster, which takes the highest that any founder has, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
-	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use; if --max-lease is longer, that counts instead. It does nothing to a store that has been used, so it can stay set, except with --memory. A new cluster takes the longest that any founder has (default: no wait)."`
+	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, or a server or cluster with --memory starts afresh, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use; if --max-lease is longer, that counts instead. It does nothing to a store that has been used, so it can stay set, except with --memory. A new cluster takes the longest that any founder has (default: no wait)."`
 	StayOnVersion bool          `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
 	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster. Without --members, the store must exist."`
-	Members           string        `group:"cluster" placeholder:"HOST,..." help:"All machines of the cluster, this one included. A machine without a store joins them, or takes back its place. If all three or five answer and belong to no cluster, they found one, so set --max-lease or --grant-after too. Once there is a store, its list wins. For other ports than 5225, 5226 and 5280, give entries of the form CLIENT,PEER[,http=A][,tls=A][,wire3=A] with spaces between them (default: none)."`
+	Members           string        `group:"cluster" placeholder:"HOST,..." help:"All machines of the cluster, this one included. A machine without a store joins them, or takes back its place. If all three or five answer and belong to no cluster, they found one, so set --max-lease or --grant-after too; with --memory, a majority is enough. Once there is a store, its list wins. For other ports than 5225, 5226 and 5280, give entries of the form CLIENT,PEER[,http=A][,tls=A][,wire3=A] with spaces between them (default: none)."`
 	Address           string        `group:"cluster" placeholder:"HOST" help:"This machine's entry in --members (default: the one that resolves to an address of this machine)."`
 	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
 	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. Once the list gives N another address, that comes first. May be repeated (default: none)."`
@@ -71,7 +71,7 @@ type serveFlags struct {
 	WaitZero            string `group:"locks" enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
 	ReleaseOnDisconnect bool   `group:"locks" help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`
 
-	MaxLease time.Duration `group:"limits" placeholder:"DURATION" help:"Refuse every lease, renewal and delayed release that is longer than this. Shorten the clients' leases first: their default is 30s. A new store, and every start with --memory, grants nothing for this long, as with --grant-after. In a cluster, set it on all members (default: no limit)."`
+	MaxLease time.Duration `group:"limits" placeholder:"DURATION" help:"Refuse every lease, renewal and delayed release that is longer than this. Shorten the clients' leases first: their default is 30s. A new store grants nothing for this long, as with --grant-after, and so does a server or cluster with --memory that starts afresh. In a cluster, set it on all members (default: no limit)."`
 
 	MaxKeys          uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of held keys (default ${default})."`
 	MaxWaiters       uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys (default ${default})."`
@@ -111,8 +111,10 @@ func (*serveFlags) Help() string {
     ticketd serve --data-dir ./data --secrets-dir ./a.example
     ticketd serve --data-dir ./data --secrets-dir ./a.example --cluster prod \
         --members a.example,b.example,c.example --grant-after 1m
+    ticketd serve --secrets-dir ./a.example --cluster prod \
+        --members a.example,b.example,c.example --memory --max-lease 1m
 
-The first serves this machine only. The second also serves other machines, over TLS, with the folder that "ticketd certs a.example" has made. The third runs a cluster member: start each machine with this line and its own folder, in any order.`
+The first serves this machine only. The second also serves other machines, over TLS, with the folder that "ticketd certs a.example" has made. The third runs a cluster member: start each machine with this line and its own folder, in any order. The fourth runs a member of a cluster in memory, which uses no disk, and loses all locks if a majority ends at once.`
 }
 
 type versionFlags struct {

@@ -93,7 +93,7 @@ type Config struct {
 	// Waiting, if set, is told again and again why a MemoryMember is an applicant.
 	Waiting func(reason string)
 
-	inMemory *inMemory // nil unless a MemoryMember runs this server
+	inMemory *memoryRole // nil unless a MemoryMember runs this server
 }
 
 // DefaultConfig returns the defaults of "ticketd serve", but with no addresses, no data

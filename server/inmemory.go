@@ -196,7 +196,7 @@ func (m *MemoryMember) meet(n *node.Node, theirs *peer.Presence) (own peer.Prese
 
 func (m *MemoryMember) openApplicant() (err error) {
 	c := m.cfg
-	c.inMemory = &inMemory{owner: m}
+	c.inMemory = &memoryRole{owner: m}
 	if m.probes, err = ServeProbes(c); err != nil {
 		return err
 	}
@@ -242,8 +242,8 @@ func (m *MemoryMember) explainWait() {
 	}
 }
 
-// inMemory is the part of a Config that only a MemoryMember sets.
-type inMemory struct {
+// memoryRole is the part of a Config that only a MemoryMember sets.
+type memoryRole struct {
 	*memorycluster.Membership // nil for an applicant
 
 	owner *MemoryMember
@@ -251,7 +251,7 @@ type inMemory struct {
 
 func (m *MemoryMember) enter(as *memorycluster.Membership) (err error) {
 	cfg := m.cfg
-	cfg.inMemory, cfg.Listed = &inMemory{as, m}, as.List
+	cfg.inMemory, cfg.Listed = &memoryRole{as, m}, as.List
 	if cfg.Member, err = memberlist.FromList(m.plan.Cluster, m.plan.Hash(), as.Node, as.List); err != nil {
 		return err
 	}
@@ -289,7 +289,7 @@ func (m *MemoryMember) status() (s memorycluster.Status) {
 }
 
 // backend returns nil for a server that is no member in memory.
-func (c *inMemory) backend() *backend.Memory {
+func (c *memoryRole) backend() *backend.Memory {
 	if c == nil {
 		return nil
 	}

@@ -157,7 +157,7 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	switch {
 	case f.Insecure && f.AuthTokenFile == "":
 		log.Warn("running with --insecure and no --auth-token-file: anyone who can reach this server can acquire and release any lock")
-	case f.Insecure && f.Cluster != "" && f.ClusterSecretFile == "":
+	case f.Insecure && (m != nil || f.isMemberInMemory()) && f.ClusterSecretFile == "":
 		log.Warn("running with --insecure and no --cluster-secret-file: anyone who can reach the peer port can pose as a member")
 	case f.RightsFile != "" && f.AuthTokenFile != "":
 		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too", "file", f.AuthTokenFile)

@@ -65,7 +65,12 @@ class SparesTest extends Scene {
         awaitConnections(2);
         pass(Timers.FURTHER_SPARE_DELAY_MIN - 1);
         assertEquals(3, count("dial"));
-        passAlive(Timers.FURTHER_SPARE_DELAY_MAX - Timers.FURTHER_SPARE_DELAY_MIN + 1, a, b);
+        // The clock stops at the dial, which would otherwise run out of time before c accepts it.
+        long range = Timers.FURTHER_SPARE_DELAY_MAX - Timers.FURTHER_SPARE_DELAY_MIN;
+        for (long passed = 0; passed <= range && count("dial") == 3; passed += SECOND) {
+            passAlive(SECOND, a, b);
+        }
+        assertEquals(4, count("dial"));
         c.awaitConnection();
     }
 

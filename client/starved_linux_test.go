@@ -87,7 +87,8 @@ func TestAClientThatReadsLateDialsNobody(t *testing.T) {
 }
 
 func TestAClientThatReadsLateLooksAtAnAnnouncementBeforeItDials(t *testing.T) {
-	withStarvedHolder(t, time.Second, func(t *testing.T, c *playedCluster) {
+	// The read falls between two of the search's looks at the socket.
+	withStarvedHolder(t, 9*dialHeadStart/2, func(t *testing.T, c *playedCluster) {
 		c.believe(1)
 		for _, s := range c.open(1) {
 			s.send(proto.AppendLeader(nil, c.names[1]))

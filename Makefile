@@ -1,4 +1,4 @@
-# Everything a person or CI does here is a target; bare `make` prints them.
+# Everything a person or CI does here is a target; bare `make` prints them, under the headings that begin with ##@.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
@@ -65,12 +65,15 @@ BENCH       ?=
 PARTS       ?=
 
 .PHONY: help
-help: ## print the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' Makefile
+help:
+	@echo 'Usage: make TARGET. Begin with `make run`, and run `make test lint` before you commit.'
+	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' Makefile
 
 .PHONY: need-go
 need-go:
 	@command -v $(GO) >/dev/null || { echo "this target needs Go 1.26 or newer (go.dev/dl)" >&2; exit 1; }
+
+##@ Build and try
 
 .PHONY: build
 build: need-go ## build the programs into bin/, static, version stamped
@@ -88,6 +91,16 @@ run: build ## build and run one server: locks 127.0.0.1:5225, HTTP 127.0.0.1:528
 	@echo 'Who holds what, live: http://127.0.0.1:5280 (for scripts: /status, /locks, /metrics)'
 	@echo
 	@exec bin/ticketd serve --listen 127.0.0.1:5225 --http 127.0.0.1:5280 --data-dir ./data
+
+.PHONY: demo
+demo: build ## one server grows to three under load, and then loses its first machine
+	$(TEMP_DIR) $(GO) run ./test/demo bin/ticketd
+
+.PHONY: demo-fencing
+demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
+	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEMP_DIR) $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
+
+##@ Test
 
 .PHONY: test
 test: need-go ## all tests that need only Go and this machine
@@ -113,6 +126,8 @@ compat: need-go ## check today's programs against the released ones: fixtures, u
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
 	$(TEST) -count=1 -tags compat ./test/compat
 	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/membership
+
+##@ Lint
 
 .PHONY: modules
 modules: need-go ## download the Go modules and staticcheck, and check the module files
@@ -151,6 +166,8 @@ actionlint: need-go ## check the workflow for GitHub Actions
 govulncheck: need-go ## look for known vulnerabilities in the Go code that the product calls; needs the internet
 	$(GO) run $(GOVULNCHECK) $(SHIPPED)
 
+##@ Fuzz
+
 .PHONY: fuzz
 fuzz: fuzz-go fuzz-clients ## run every fuzz target
 
@@ -168,6 +185,8 @@ fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=100000x inputs each)
 	  echo "== $$folder $$target"; \
 	  $(TEST) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) ./$$folder; \
 	done
+
+##@ Test the clients and their integrations
 
 .PHONY: interop
 interop: build ## the published Python and Rust clients against our server; with NIGHTLY=1, also their own tests
@@ -222,6 +241,14 @@ typescript: build ## compile, lint and test our npm package
 java: build ## lint, compile and test our Java artifacts
 	client/java/check
 
+.PHONY: fencing
+fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
+	$(TEMP_DIR) test/fencing/recipes/run
+
+.PHONY: fencing-all
+fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 too, and with more mutations
+	NIGHTLY=1 test/fencing/recipes/run
+
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
 	$(CONFORMANCE) -seed $(SIM_SEED)
@@ -240,6 +267,8 @@ portable: build modules ## run the conformance suite and servertest's tests on L
 	$(GO) build -tags portable -o bin/portable/ ./cmd/ticketd
 	$(CONFORMANCE) -ticketd bin/portable/ticketd -both -schedules 0
 
+##@ Measure
+
 .PHONY: bench
 bench: build ## compare with Redis, etcd and ZooKeeper, and record results and charts (BENCH=short: a quick trial run)
 	benchmarks/run $(BENCH)
@@ -256,6 +285,8 @@ bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real se
 	@.ci/install redis-server
 	CGO_ENABLED=1 $(TEST) -race -count=1 -tags benchparts ./benchmarks/compare -run TestThePartsWithRealServers
 
+##@ Simulate, and plant bugs
+
 .PHONY: sim
 sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), and a quarter as many with load
 	$(TEST) ./test/sim -count=1 -run TestRegressionScenariosPass
@@ -265,22 +296,6 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), a
 .PHONY: explore
 explore: build ## try every order of events in the replicated log, within small bounds; with NIGHTLY=1, large ones
 	bin/ticketsim --explore $(if $(filter 1,$(NIGHTLY)),large,small)
-
-.PHONY: demo
-demo: build ## one server grows to three under load, and then loses its first machine
-	$(TEMP_DIR) $(GO) run ./test/demo bin/ticketd
-
-.PHONY: demo-fencing
-demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
-	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEMP_DIR) $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
-
-.PHONY: fencing
-fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
-	$(TEMP_DIR) test/fencing/recipes/run
-
-.PHONY: fencing-all
-fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 too, and with more mutations
-	NIGHTLY=1 test/fencing/recipes/run
 
 .PHONY: mutants
 mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs of test/mutation and clock faults
@@ -295,6 +310,8 @@ sim-canary: build mutants ## check that the simulator catches every mutation; RE
 random-mutants: need-go ## list which of MUTANTS (300) random small changes no test notices; SEED draws them
 	rm -rf .cache/random-mutants
 	$(TEMP_DIR) $(GO) run ./test/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
+
+##@ Inject faults into real processes
 
 .PHONY: jepsen
 jepsen: build mutants ## real processes, real faults, a verdict, and a report in .cache/jepsen (SEED=1)
@@ -318,8 +335,10 @@ bank: build mutants ## the shipped clients move money in PostgreSQL under faults
 jepsen-canary: build mutants ## check that runs with real processes catch mutations
 	test/mutation/jepsen
 
+##@ Test in a browser
+
 .PHONY: report-browser
-report-browser: need-go ## test the web page and jepsen's reports in Chromium; screenshots go to .cache/pages
+report-browser: need-go ## test the web UI and jepsen's reports in Chromium; screenshots go to .cache/pages
 	@.ci/install chromium
 	mkdir -p .cache/pages
 	$(TEST) -count=1 -tags browser ./test/browser
@@ -330,6 +349,8 @@ report-browser: need-go ## test the web page and jepsen's reports in Chromium; s
 cross-site: need-go ## check in Chromium that a page of another site cannot take or release locks
 	@.ci/install chromium
 	$(TEST) -count=1 -tags browser -run TestAnotherSite ./cmd/ticketd
+
+##@ Package and release
 
 .PHONY: packages
 packages: need-go ## build an archive, a .deb and a container image for this machine, and the clients' packages, into dist/
@@ -343,6 +364,8 @@ release: need-go ## build all packages, SBOMs, notes and checksums into dist/; w
 .PHONY: release-check
 release-check: need-go ## check that two builds of a release are identical
 	deploy/release-check $(RELEASE)
+
+##@ Test the deployments
 
 .PHONY: deploy-check
 deploy-check: need-go ## install, run, upgrade and purge the package under systemd (Debian, root)
@@ -375,6 +398,8 @@ kubernetes-check: need-go ## check the Kubernetes files against a real API serve
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/manifests
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/kubernetes
 	deploy/trials/control-plane deploy/trials/rollout
+
+##@ Run many targets at once
 
 .PHONY: test-programs
 test-programs:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ticketing/internal/dial"
@@ -16,10 +17,11 @@ import (
 
 // attempt is a dial, up to the end of its handshakes, or the probe of a spare. A probe has neither cancel nor err.
 type attempt struct {
-	beganAt time.Duration
-	cancel  func()
-	done    chan struct{}
-	err     error // set before done is closed
+	beganAt   time.Duration
+	cancel    func()
+	done      chan struct{}
+	err       error       // set before done is closed
+	connected atomic.Bool // the dial has its TCP connection, and waits for the handshakes
 }
 
 func (e *endpoint) youngestDial() *attempt {
@@ -29,6 +31,15 @@ func (e *endpoint) youngestDial() *attempt {
 	return e.dials[len(e.dials)-1]
 }
 
+func (e *endpoint) connectedDials() (n int) {
+	for _, a := range e.dials {
+		if a.connected.Load() {
+			n++
+		}
+	}
+	return n
+}
+
 // startDial is called with mu held.
 func (p *pool) startDial(e *endpoint) *attempt {
 	ctx, cancel := context.WithTimeout(p.client.online, dialLimit)
@@ -36,7 +47,7 @@ func (p *pool) startDial(e *endpoint) *attempt {
 	e.dials, e.dialledAt = append(e.dials, a), a.beganAt
 	p.client.workers.Go(func() {
 		defer cancel()
-		cn, err := p.dial(ctx, e)
+		cn, err := p.dial(ctx, e, a)
 		if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) && !misconfigured(dial.Errors{err}) {
 			// The context is not the caller's, and should not look like it.
 			err = fmt.Errorf("could not connect to %s within %v: %v", e.server.addr, dialLimit, err)
@@ -72,7 +83,11 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 		return false
 	}
 	p.start(cn)
-	if current := p.current.Load(); current == nil || current.endpoint == e {
+	switch current, s := p.current.Load(), &p.search; {
+	case current == nil && s.leader != nil && s.leader != e && cn.takesProbe(s.keys):
+		// Requests would probably be redirected, which would close cn, and each round would need another handshake.
+		p.startProbe(cn, s.keys)
+	case current == nil, current.endpoint == e:
 		p.use(cn)
 	}
 	return true
@@ -169,7 +184,7 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // dial connects to e and does the handshakes. The caller starts the connection.
-func (p *pool) dial(ctx context.Context, e *endpoint) (*conn, error) {
+func (p *pool) dial(ctx context.Context, e *endpoint, a *attempt) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ErrClosed
 	}
@@ -178,6 +193,7 @@ func (p *pool) dial(ctx context.Context, e *endpoint) (*conn, error) {
 		return nil, err
 	}
 	p.client.keyring.reload(&p.client.log)
+	a.connected.Store(true)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	cn, err := p.handshake(ctx, e, raw)
 	if !stop() && err == nil {

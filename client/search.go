@@ -28,6 +28,7 @@ type search struct {
 
 	first  *endpoint // the presumed leader, which comes before the others; may be nil
 	named  *endpoint // first, if a server has said that it leads; otherwise nil
+	leader *endpoint // the latest that a server has named, also once it has been tried; may be nil
 	naming string    // a leader whose name is being looked up to find first, or ""
 	listed string    // the latest leader whose name has turned out to stand for one of the endpoints, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
@@ -36,6 +37,7 @@ type search struct {
 	dialAt time.Duration
 	usedAt time.Duration // when the current connection became that
 
+	keys        []string      // of the latest request that has taken a step, for probes
 	silentSince time.Duration // see passOverSilent; 0 if no answer has been late
 
 	news     *news
@@ -70,19 +72,43 @@ type pace struct {
 	pause      time.Duration // between the beginnings of two rounds, at most
 	headStart  time.Duration // before the next endpoint is tried beside a dial
 	secondDial time.Duration // before the same endpoint is
+
+	// The handshakes of a fleet wait in a queue at the server, which each needless dial makes longer.
+	leaderHeadStart time.Duration // of a dial to the leader that a server has named, if it is longer than headStart
+	backsOff        bool          // secondDial doubles with each further dial that has connected to the endpoint
+}
+
+// headStartEnd is when the search moves on from the dial or probe that has its head start.
+func (s *search) headStartEnd(pace pace) time.Duration {
+	if s.leader != nil && slices.Contains(s.leader.dials, s.dial) {
+		return s.dialAt + max(pace.headStart, pace.leaderHeadStart)
+	}
+	return s.dialAt + pace.headStart
+}
+
+// secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
+func (p pace) secondDialTo(e *endpoint) time.Duration {
+	if p.backsOff {
+		return p.secondDial << max(e.connectedDials()-1, 0)
+	}
+	return p.secondDial
 }
 
 // paceOf returns the pace of r. A caller is in a hurry. Work in the background has time until its
 // deadline, and takes it, so that a fleet of holders does not trample a new leader.
 func (p *pool) paceOf(r *request, now time.Duration) pace {
 	if r.patient {
-		return patientPace(r.deadline - now)
+		pace := patientPace(r.deadline - now)
+		if r.op == proto.OpKeep {
+			pace.leaderHeadStart = (r.deadline - now) / 3
+		}
+		return pace
 	}
 	pauses := p.search.round
 	if len(p.endpoints()) < 2 { // the first try was a whole round
 		pauses++
 	}
-	return pace{pause: backoff(pauses), headStart: dialHeadStart, secondDial: secondDialTime}
+	return pace{pause: backoff(pauses), headStart: dialHeadStart, secondDial: secondDialTime, backsOff: true}
 }
 
 // patientPace is the pace of work in the background that has so much time left.
@@ -157,6 +183,7 @@ func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 // advance takes the steps that are due, and returns when the next one is. keys are for probes. The caller holds mu.
 func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time.Duration) {
 	s := &p.search
+	s.keys = keys
 	for p.current.Load() == nil {
 		if !s.begun {
 			s.begun, s.beganAt = true, now
@@ -165,8 +192,8 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		if s.naming != "" {
 			return now + lookupPatience
 		}
-		if s.dial != nil && !isClosed(s.dial.done) && now < s.dialAt+pace.headStart {
-			return s.dialAt + pace.headStart
+		if s.dial != nil && !isClosed(s.dial.done) && now < s.headStartEnd(pace) {
+			return s.headStartEnd(pace)
 		}
 		s.dial = nil
 		e := p.nextEndpoint()
@@ -195,7 +222,7 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 			s.dial, s.dialAt = p.startProbe(cn, keys), now
 		case cn != nil:
 			p.use(cn)
-		case running == nil || now-running.beganAt >= pace.secondDial:
+		case running == nil || now-running.beganAt >= pace.secondDialTo(e):
 			s.dial, s.dialAt = p.startDial(e), now
 		case e == s.first:
 			s.dial, s.dialAt = running, now
@@ -294,7 +321,7 @@ func (p *pool) aimAt(leader string) {
 // naming a dead leader for a while. The caller holds mu.
 func (p *pool) prefer(e *endpoint) {
 	s := &p.search
-	s.first, s.named = e, e
+	s.first, s.named, s.leader = e, e, e
 	if p.youngestAttempt(e) != nil {
 		s.tried = slices.DeleteFunc(s.tried, func(tried *endpoint) bool { return tried == e })
 	}

@@ -79,7 +79,11 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 	f.fetchAnswers()
 	f.timing.submitting(f.edge)
 	drive = f.box.putSubmission(f.edge) // now, so that another goroutine's round can take them while we write
-	f.respondToChanged()
+	if phase < drainClosing {
+		f.respondToSome()
+	} else { // a server that is about to end has no later turns to count on
+		f.respondToChanged()
+	}
 	f.timing.responded(f.edge)
 	f.retryBacklog()
 	finished := f.continueDrain(phase)
@@ -96,6 +100,13 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 		return true // the driver notices it only in a round
 	}
 	return drive
+}
+
+// respondToSome is respondToChanged for at most writesPerTurn connections. The others get further turns.
+func (f *frontend) respondToSome() {
+	if f.edge.VisitSomeChanged(writesPerTurn, func(c *edge.Conn) { f.respond(c.Context.(*conn)) }) {
+		f.timer.set(f.now, f.now)
+	}
 }
 
 // respondToChanged writes to the connections that have new answers, and ends those that the

@@ -3,6 +3,7 @@ package loop
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"ticketing/consensus"
 	"ticketing/node"
@@ -60,5 +61,54 @@ func TestAnOverloadedServerReadsItsSocketsBetweenRounds(t *testing.T) {
 	}
 	if slices.Min(waited) > 1 { // a busy machine may add rounds to some
 		t.Errorf("the requests have waited in the socket for %v rounds", waited)
+	}
+}
+
+// announcingSequencer learns of a leader, and then wants one round after another, as if heartbeats were due, until
+// some clients have been told.
+type announcingSequencer struct {
+	*fakeSequencer
+	sentBytes func() uint64 // to all clients; nil unless the sequencer is waiting for the first announcement
+	before    uint64
+	meanwhile chan uint64 // gets the bytes that had been sent by the first round after that
+}
+
+func (s *announcingSequencer) announce(sentBytes func() uint64) {
+	s.view.Leader, s.view.LeaderAddress = 2, exchange.Address{Plain: "leader:5225"}
+	s.downs[0].View = new(s.view)
+	s.sentBytes, s.before = sentBytes, sentBytes()
+}
+
+func (s *announcingSequencer) EndRound(now consensus.MonotonicTime, out *node.Output) {
+	s.fakeSequencer.EndRound(now, out)
+	switch {
+	case s.sentBytes == nil:
+	case s.sentBytes() == s.before:
+		out.Wake = now
+	default:
+		s.meanwhile <- s.sentBytes() - s.before
+		s.sentBytes = nil
+	}
+}
+
+// Otherwise a member with many clients would miss heartbeats after each election, and so cause the next one.
+func TestTheSequencerRunsWhileALeaderIsAnnouncedToManyClients(t *testing.T) {
+	s := &announcingSequencer{fakeSequencer: newFakeReplica(), meanwhile: make(chan uint64, 1)}
+	ts := start(t, func(cfg *Config) { cfg.Sequencer, cfg.IOLoops, cfg.Limits.KeepAlive = s, 1, time.Hour })
+	clients := make([]*client, 700)
+	for i := range clients {
+		clients[i] = ts.connect(t)
+	}
+	require.Eventually(t, "all clients", func() bool { return look(s.fakeSequencer, func() int { return s.open }) == len(clients) })
+	if err := ts.Do(t.Context(), func() { s.announce(ts.metrics.sentBytes.Get) }); err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range clients {
+		if got := c.next(); got.Op != 'L' {
+			t.Fatalf("client %d got %+v", i, got)
+		}
+	}
+	if told := int(<-s.meanwhile) / len(proto.AppendLeader(nil, "leader:5225")); told >= len(clients) {
+		t.Errorf("no round ran until %d clients had been told", told)
 	}
 }

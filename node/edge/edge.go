@@ -12,6 +12,7 @@ package edge
 
 import (
 	"fmt"
+	"math"
 
 	"ticketing/consensus"
 	"ticketing/lock"
@@ -160,8 +161,17 @@ func (e *Edge) TakeSubmission(dst *exchange.Submission) bool {
 }
 
 // VisitChanged calls f for each connection that has new Output or a new State. f may close it.
-func (e *Edge) VisitChanged(f func(*Conn)) {
+func (e *Edge) VisitChanged(f func(*Conn)) { e.VisitSomeChanged(math.MaxInt, f) }
+
+// VisitSomeChanged is VisitChanged for at most n connections, those that have waited longest. It reports whether
+// any are left.
+func (e *Edge) VisitSomeChanged(n int, f func(*Conn)) (more bool) {
 	for i := 0; i < len(e.dirty); i++ {
+		if i == n {
+			clear(e.dirty[:n])
+			e.dirty = e.dirty[n:]
+			return true
+		}
 		if c := e.dirty[i]; c.dirty {
 			c.dirty = false
 			f(c)
@@ -169,6 +179,7 @@ func (e *Edge) VisitChanged(f func(*Conn)) {
 	}
 	clear(e.dirty)
 	e.dirty = e.dirty[:0]
+	return false
 }
 
 func (e *Edge) markDirty(c *Conn) {

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ticketing/internal/memberaddr"
 )
@@ -42,6 +43,9 @@ type Options struct {
 	SamePorts bool
 	// NoStores leaves it to the caller to create the stores, for example with Convert.
 	NoStores bool
+	// MaxLeaseInMemory, if not 0, makes it a cluster in memory with that --max-lease. Its members
+	// number themselves by their peer addresses, so Hosts and ProxyAddrs must be sorted as text.
+	MaxLeaseInMemory time.Duration
 	// AdminSecret goes with each HTTP request, for nodes that require one.
 	AdminSecret string
 }
@@ -97,14 +101,21 @@ func New(opt Options) (c *Cluster, err error) {
 			return nil, err
 		}
 	}
+	var machines []*Machine
 	for i := range opt.Nodes {
 		m, err := c.NewMachine(Site{Host: nth(opt.Hosts, i), ProxyAddr: nth(opt.ProxyAddrs, i), Dir: nth(opt.Dirs, i), Command: nth(opt.Commands, i)})
 		if err != nil {
 			return nil, err
 		}
+		machines = append(machines, m)
+	}
+	if c.inMemory() {
+		slices.SortFunc(machines, func(a, b *Machine) int { return strings.Compare(a.Peer, b.Peer) })
+	}
+	for i, m := range machines {
 		c.add(i+1, m)
 	}
-	for number := 1; number <= opt.Nodes && !opt.NoStores; number++ {
+	for number := 1; number <= opt.Nodes && !opt.NoStores && !c.inMemory(); number++ {
 		if err := c.Init(number, false); err != nil {
 			return nil, err
 		}

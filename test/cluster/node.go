@@ -32,6 +32,9 @@ func (n *node) at() *Machine { return n.machine.Load() }
 func (c *Cluster) ServeCommand(number int, args ...string) *exec.Cmd {
 	n := c.node(number)
 	serve := []string{"serve", "--cluster", Name, "--data-dir", n.at().Dir}
+	if c.inMemory() {
+		serve = append(serve, c.memoryFlags(n)...)
+	}
 	if n.at().Peer != n.at().PeerListen {
 		serve = append(serve, "--listen-peer", n.at().PeerListen)
 	}
@@ -57,19 +60,22 @@ func (c *Cluster) CopyCommand(number int, dir string) *exec.Cmd {
 	return c.ServeCommand(number, args...)
 }
 
-// Start starts a node and waits until it logs that it is ready. args follow the
-// node's own flags, for this start only.
+// Start starts a node and waits until it logs that it is ready, or in memory until it is alive.
+// args follow the node's own flags, for this start only.
 func (c *Cluster) Start(number int, args ...string) error {
 	if c.Running(number) {
 		return fmt.Errorf("node %d is already running", number)
 	}
 	n := c.node(number)
 	p, err := StartOn(n.at().Host, c.ServeCommand(number, args...), &n.log, readyLine.MatchString)
-	if err == nil {
-		n.process.Store(p)
-		err = p.AwaitReady()
+	if err != nil {
+		return nodeError(number, err)
 	}
-	return nodeError(number, err)
+	n.process.Store(p)
+	if c.inMemory() {
+		return nodeError(number, n.awaitAlive(p))
+	}
+	return nodeError(number, p.AwaitReady())
 }
 
 func nodeError(number int, err error) error {

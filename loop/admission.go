@@ -57,14 +57,14 @@ func (f *frontend) admit(c *conn) {
 	case f.drain.begun():
 		f.refuse(c)
 	default:
-		c.phase = phaseQueued // its deadline stays
+		c.phase = phaseQueued // the deadline of the handshake still applies
 		f.findSlot(c)
 	}
 }
 
 // findSlot is step 1, for a connection that is pending or in the reserve.
 func (f *frontend) findSlot(c *conn) {
-	if c.searching || c.phase > phaseOpen { // one that is ending needs no slot, or has one already
+	if c.searching || c.phase > phaseOpen { // a connection that is ending needs no slot
 		return
 	}
 	c.searching, c.entry.HasLease = true, f.hasLease(c)
@@ -147,16 +147,13 @@ func (f *frontend) refuse(c *conn) {
 
 // openClient opens a connection that has authenticated, and has a slot or is in the reserve.
 func (f *frontend) openClient(c *conn) {
-	welcome := c.protocol.welcome
 	if c.pending != nil {
-		if welcome == nil {
-			welcome = c.protocol.keepAlive
-		}
 		f.gate.pending.remove(c.pending)
 		c.pending = nil
 		f.metrics.connsTotal.Inc()
+		f.write(c, c.protocol.keepAlive) // a client of wire 2 waits for this, because it gets no welcome
 	}
-	if !f.write(c, welcome) {
+	if !f.write(c, c.protocol.welcome) {
 		return
 	}
 	f.openConn(c, c.handshake.codec(), c.client)

@@ -102,6 +102,8 @@ func (c *Config) check() error {
 		return errors.New("the limit on connections is below 1")
 	case c.IOLoops < 1 || c.IOLoops > IOLoopsMax:
 		return fmt.Errorf("the number of I/O loops is not between 1 and %d", IOLoopsMax)
+	case c.Account == nil || c.Loads == nil:
+		return errors.New("the functions Auth.Account and Auth.Loads are required")
 	case c.wantsTLS() != (c.TLS != nil):
 		return errors.New("a TLS address and a TLS certificate must be set together")
 	case c.Transport != nil && (c.Store == nil || c.WriteOnLoop):

@@ -20,7 +20,7 @@ type Auth struct {
 	Secrets func() [][]byte
 	// Rights restricts a client that has proved to know one of them. Nil: no restrictions.
 	Rights func(secret []byte, address string) edge.Rights
-	// Account says what a secret stands for now, and Loads rises whenever that may have changed.
+	// Account says what a secret stands for now, and Loads rises whenever that may have changed. Both are required.
 	Account func(secret []byte) Account
 	Loads   func() uint64
 }

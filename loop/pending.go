@@ -13,8 +13,8 @@ import (
 // pendingList bounds the pending connections: those that a full server has accepted beyond Config.MaxConns,
 // and has neither let in nor closed yet. Any goroutine may use it.
 //
-// A full list does not always push out its oldest connection. In a storm that would end each
-// handshake just before it is finished, and nobody would get in.
+// A full list does not always push out its oldest connection. If many clients dialled at once, each
+// would be pushed out just before the end of its handshake, and nobody would get in.
 type pendingList struct {
 	mu    sync.Mutex
 	conns []*pendingConn // oldest first
@@ -24,7 +24,7 @@ type pendingConn struct {
 	host     string
 	since    consensus.MonotonicTime
 	rejected atomic.Bool // it only waits to be told that it cannot get in
-	close    func()      // guarded by the mutex; must not block; does nothing while the connection is on its way to a loop
+	close    func()      // called under the list's mutex, so it must not block; see setClose
 }
 
 // add adds a connection. If the list is full, it closes another one, or returns nil if all others may stay.
@@ -65,7 +65,8 @@ func (l *pendingList) toPushOut(newcomer *pendingConn) int {
 	return slices.IndexFunc(l.conns, func(p *pendingConn) bool { return counts[p.host] == most })
 }
 
-// setClose says how p is closed from now on, and reports whether it is still in the list.
+// setClose says how p is closed from now on, and reports whether it is still in the list. While a connection is on its way
+// to an event loop, its close does nothing. The loop then learns from setClose whether it has been pushed out.
 func (l *pendingList) setClose(p *pendingConn, close func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

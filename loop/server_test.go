@@ -249,3 +249,15 @@ func TestAReplicaThatCantFollowTheLogEndsTheServer(t *testing.T) {
 		t.Errorf("its start ended with %v", err)
 	}
 }
+
+// Without these functions, the first client would crash the server.
+func TestAServerDoesNotStartWithoutTheAccountsOfSecrets(t *testing.T) {
+	for _, omit := range []func(*Auth){func(a *Auth) { a.Account = nil }, func(a *Auth) { a.Loads = nil }} {
+		cfg := testConfig(newFakeReplica())
+		omit(&cfg.Auth)
+		if s, err := Start(cfg); err == nil {
+			s.Drain(0)
+			t.Error("it has started")
+		}
+	}
+}

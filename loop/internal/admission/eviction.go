@@ -2,7 +2,6 @@ package admission
 
 import (
 	"cmp"
-	"slices"
 
 	"ticketing/consensus"
 )
@@ -55,10 +54,13 @@ func (r *Registry) mayEnterReserve(n *Conn) bool {
 	} else if r.atQuota(n.account) || used >= r.Reserve/2 {
 		return false
 	}
-	return slices.ContainsFunc(r.sample(), func(v *Conn) bool {
+	for v := range r.sample {
 		theirs, own := r.compare(v, n)
-		return v.class == admitted && v.IdleAt.Load() != InUse && theirs > max(r.counts[owner{admitted, all, all}]/2, 10*own)
-	})
+		if v.class == admitted && v.IdleAt.Load() != InUse && theirs > max(r.counts[owner{admitted, all, all}]/2, 10*own) {
+			return true
+		}
+	}
+	return false
 }
 
 // mayEvict reports whether the newcomer n may take the slot of v, should v be idle.
@@ -70,21 +72,22 @@ func (r *Registry) mayEvict(n, v *Conn) bool {
 	return n.HasLease || !r.atQuota(n.account) && theirs > FairShare(own)
 }
 
-// sample returns all connections, or on a large server every nth. Raising r.searches selects the next sample.
-func (r *Registry) sample() (conns []*Conn) {
+// sample yields all connections, or on a large server every nth. Raising r.searches selects the next sample.
+func (r *Registry) sample(yield func(*Conn) bool) {
 	step := len(r.conns)/sampleMax + 1
 	for i := r.searches % step; i < len(r.conns); i += step {
-		conns = append(conns, r.conns[i])
+		if !yield(r.conns[i]) {
+			return
+		}
 	}
-	return conns
 }
 
 // choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn. The leases of
 // a revoked secret do not protect its connections if it cannot renew them.
 func (r *Registry) choose(n *Conn, now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
-	for _, c := range r.sample() {
+	for c := range r.sample {
 		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights
-		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.chosen || c.arriving || !eligible(c) {
+		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.inHandOver || !eligible(c) {
 			continue
 		}
 		v := Victim{c, n, *c.account, c.class == unwanted, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
@@ -95,7 +98,7 @@ func (r *Registry) choose(n *Conn, now consensus.MonotonicTime, eligible func(*C
 	}
 	r.searches++
 	if best.Conn != nil {
-		best.chosen = true
+		best.inHandOver = true
 	}
 	return best
 }
@@ -105,11 +108,13 @@ func (r *Registry) HasChance(name, host string) bool {
 	r.lock()
 	defer r.mu.Unlock()
 	n := &Conn{owner: owner{host: host}, account: &Account{Name: name}}
-	found := slices.ContainsFunc(r.sample(), func(v *Conn) bool { return r.mayEvict(n, v) })
-	if !found { // a sample with a possible victim stays, so that Place looks at it next
-		r.searches++
+	for v := range r.sample {
+		if r.mayEvict(n, v) {
+			return true // r.searches stays, so that Place looks at the same sample
+		}
 	}
-	return found
+	r.searches++
+	return false
 }
 
 // Place chooses the connection that the newcomer n is to replace at a full server. If there is none, it lets n into
@@ -117,11 +122,8 @@ func (r *Registry) HasChance(name, host string) bool {
 func (r *Registry) Place(n *Conn, now consensus.MonotonicTime, hasBoundLock func(*Conn) bool) (v Victim, inReserve bool) {
 	r.lock()
 	defer r.mu.Unlock()
-	if n.closed {
-		return v, false
-	}
 	v = r.choose(n, now, func(c *Conn) bool { return r.mayEvict(n, c) && !hasBoundLock(c) })
-	if v.Conn == nil && r.mayEnterReserve(n) {
+	if v.Conn == nil && !n.closed && r.mayEnterReserve(n) {
 		r.move(n, reserved)
 	}
 	return v, n.class == reserved
@@ -142,7 +144,7 @@ func (r *Registry) Excess(c *Conn, now consensus.MonotonicTime) Victim {
 func (r *Registry) Evict(v Victim) bool {
 	r.lock()
 	defer r.mu.Unlock()
-	v.chosen = false
+	v.inHandOver = false
 	allowed := v.For == nil && v.class == unwanted || v.For != nil && !v.For.closed && r.mayEvict(v.For, v.Conn)
 	if !allowed || v.IdleAt.Load() != v.idleAt {
 		return false
@@ -150,7 +152,7 @@ func (r *Registry) Evict(v Victim) bool {
 	r.move(v.Conn, unlisted)
 	if v.For != nil {
 		r.add(v.For, v.For.HasLease)
-		v.For.arriving = true
+		v.For.inHandOver = true
 	}
 	return true
 }

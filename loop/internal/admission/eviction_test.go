@@ -44,6 +44,20 @@ func TestASearchIsBoundedAndTheNextOnesFindWhatItMissed(t *testing.T) {
 	}
 }
 
+// A full server asks this for every arrival, also in a storm of clients that it rejects.
+func TestTheGarbageOfAnArrivalDoesNotGrowWithTheServer(t *testing.T) {
+	allocations := func(conns int) float64 {
+		r := newRegistry()
+		for range conns {
+			r.Add(identified(r, "old"), false)
+		}
+		return testing.AllocsPerRun(10, func() { r.HasChance("", "old") })
+	}
+	if small, large := allocations(1), allocations(sampleMax-1); large > small {
+		t.Errorf("%v allocations on a large server, and %v on a small one", large, small)
+	}
+}
+
 // A real client's attempt makes several searches, and only the last of them chooses.
 func TestRepeatedAttemptsFindTheOnlyIdleConnection(t *testing.T) {
 	for idle := range 4 {

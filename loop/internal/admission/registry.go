@@ -34,11 +34,11 @@ type Conn struct {
 	// The Registry's mutex guards the rest.
 	owner
 	account *Account
-	index   int  // in Registry.conns, unless it is unlisted
-	chosen  bool // it is a Victim, so no other newcomer may choose it
+	index   int // in Registry.conns, unless it is unlisted
 	closed  bool
-	// arriving is set from Evict until Add. The connection has yet to hear of its new slot, so it could not pass that on.
-	arriving bool
+	// inHandOver keeps it from being chosen while its slot changes hands: from choose to Evict if it is the victim, and from
+	// Evict to Add if it is the newcomer. A newcomer's loop learns of the slot only then, and could not give it away before.
+	inHandOver bool
 }
 
 // owner is a key of Registry.counts. A key whose host or name is the constant all has the total of all hosts or names.
@@ -154,7 +154,7 @@ func (r *Registry) Add(c *Conn, holdsLock bool) (overQuota bool) {
 	r.lock()
 	defer r.mu.Unlock()
 	r.add(c, holdsLock)
-	c.arriving = false
+	c.inHandOver = false
 	return c.class == unwanted
 }
 

@@ -57,7 +57,8 @@ func newMember(t *testing.T, id consensus.NodeID, list consensus.MemberList, now
 // startLoop runs n on a loop that has no transport.
 func startLoop(t *testing.T, n *node.Node, clock func() consensus.MonotonicTime) *Replica {
 	l, err := loop.Start(loop.Config{Sequencer: n, IOLoops: 1, Listen: "127.0.0.1:0", MaxConns: 1, Limits: loop.DefaultLimits(),
-		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(), Clock: clock})
+		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(), Clock: clock,
+		Auth: loop.Auth{Account: func([]byte) loop.Account { return loop.Account{} }, Loads: func() uint64 { return 0 }}})
 	if err != nil {
 		t.Fatal(err)
 	}

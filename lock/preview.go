@@ -10,11 +10,11 @@ import (
 type Sent struct {
 	Answered   bool // a client waits for its outcome
 	Acquires   bool
-	Repeatable bool // it is an acquire that has tries, and can be withdrawn
+	Repeatable bool // it is an acquire that its client can retry or withdraw
 	Conn       Conn
-	Number     uint64 // or owner
+	Number     uint64 // the request's number, or its owner in older requests
 	Token      uint64 // of a release or a renewal
-	Try        uint16
+	Try        int    // a withdrawal counts as the highest try of its acquire
 	FirstKey   []byte
 	Keys       int
 
@@ -39,7 +39,10 @@ func Commands(batch []byte) iter.Seq2[*Sent, []byte] {
 			s.Answered = c.conn != 0 && c.keys.count > 0 && c.op != opRejection
 			s.Repeatable = c.op == opAcquireExtended
 			s.Acquires = s.Repeatable || c.op == opAcquire || c.op == opAcquireSet
-			s.Conn, s.Number, s.Token, s.Try, s.FirstKey, s.Keys = c.conn, c.owner, c.token, c.try, c.keys.first, c.keys.count
+			s.Conn, s.Number, s.Token, s.Try, s.FirstKey, s.Keys = c.conn, c.owner, c.token, int(c.try), c.keys.first, c.keys.count
+			if c.op == opWithdraw {
+				s.Try = math.MaxInt
+			}
 			if !yield(&s, rest[:n]) {
 				return
 			}

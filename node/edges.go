@@ -82,9 +82,6 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 		}
 	}
 	if !n.queues.empty() {
-		for _, superseded := range s.Superseded {
-			n.queues.tombstones.add(superseded)
-		}
 		n.boundMemory()
 	}
 	if p := &n.edges.progress[edge]; s.Draining {

@@ -78,6 +78,9 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 		}
 	}
 	c.latest = b.Identify
+	if b.Supersedes {
+		q.tombstones.add(commands)
+	}
 	if first := c.runs.Front(); !c.indexed && (b.Renewals || first != nil && first.Value.(*run).Name != b.Name) {
 		c.indexed = true
 		for e := first; e != nil; e = e.Next() {

@@ -1,9 +1,6 @@
 package node
 
-import (
-	"ticketing/lock"
-	"ticketing/node/exchange"
-)
+import "ticketing/lock"
 
 // tombstones record the acquires that were withdrawn or retried while commands were queued. An earlier try of such an
 // acquire may still be queued. It is void, because it would hold a key for nobody.
@@ -13,21 +10,32 @@ import (
 type tombstones struct{ older, newer *generation }
 
 type generation struct {
-	runs      int                      // how many of its runs are queued
-	voidBelow map[exchange.Acquire]int // its tombstones: tries below the value are void
+	runs      int               // how many of its runs are queued
+	voidBelow map[acquireID]int // its tombstones: tries below the value are void
 }
 
-func newGeneration() *generation { return &generation{voidBelow: map[exchange.Acquire]int{}} }
+// acquireID is what all tries of an acquire have in common.
+type acquireID struct {
+	number   uint64
+	firstKey string
+}
+
+func newGeneration() *generation { return &generation{voidBelow: map[acquireID]int{}} }
 
 func (t *tombstones) len() int { return len(t.older.voidBelow) + len(t.newer.voidBelow) }
 
-func (t *tombstones) add(s exchange.Supersession) {
-	t.newer.voidBelow[s.Acquire] = max(t.newer.voidBelow[s.Acquire], s.Below)
+// add records the retries and withdrawals among commands.
+func (t *tombstones) add(commands []byte) {
+	for r := range lock.Commands(commands) {
+		if a := (acquireID{r.Number, string(r.FirstKey)}); r.Try > t.newer.voidBelow[a] {
+			t.newer.voidBelow[a] = r.Try
+		}
+	}
 }
 
 func (t *tombstones) void(r *lock.Sent) bool {
-	a := exchange.Acquire{Number: r.Number, FirstKey: string(r.FirstKey)}
-	return r.Repeatable && int(r.Try) < max(t.older.voidBelow[a], t.newer.voidBelow[a])
+	a := acquireID{r.Number, string(r.FirstKey)}
+	return r.Repeatable && r.Try < max(t.older.voidBelow[a], t.newer.voidBelow[a])
 }
 
 // age forgets the tombstones that no queued run can need.

@@ -2,10 +2,8 @@ package edge
 
 import (
 	"fmt"
-	"math"
 
 	"ticketing/lock"
-	"ticketing/node/exchange"
 	"ticketing/proto"
 )
 
@@ -112,10 +110,8 @@ func (e *Edge) handle(c *Conn, r *Request) {
 			e.addExcess(c, len(e.submission.Commands)-before)
 		}
 		switch {
-		case r.Op == Withdraw:
-			e.supersede(r, math.MaxUint16+1)
-		case r.Op == AcquireExtended && r.Try > 0:
-			e.supersede(r, int(r.Try))
+		case r.Op == Withdraw || r.Op == AcquireExtended && r.Try > 0:
+			e.submission.Batches[len(e.submission.Batches)-1].Supersedes = true
 		case r.Op == Inspect:
 			e.submission.Batches[len(e.submission.Batches)-1].Inspects = true
 		case r.Op == Keep || r.Op == Renew:
@@ -140,13 +136,6 @@ func (e *Edge) addExcess(c *Conn, bytes int) {
 	heaviest.state = Overloaded
 	e.markDirty(heaviest)
 	e.excess -= excessStepBytes
-}
-
-// supersede tells the sequencer that r takes the place of the tries of its acquire below a number. They may
-// be queued with another connection.
-func (e *Edge) supersede(r *Request, below int) {
-	acquire := exchange.Acquire{Number: r.ID, FirstKey: string(r.Keys[0])}
-	e.submission.Superseded = append(e.submission.Superseded, exchange.Supersession{Acquire: acquire, Below: below})
 }
 
 // identify tells the table who the client of c is, for listings and the history. The table

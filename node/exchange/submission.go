@@ -12,28 +12,14 @@ type Submission struct {
 	Batches  []Batch
 	// Marks are connections that want the answer Settled once their commands so far, and all that
 	// are not queued, are applied or given up.
-	Marks []lock.Conn
-	// Superseded tells the sequencer which of the queued acquires are void.
-	Superseded []Supersession
-	Counts     Counts
+	Marks  []lock.Conn
+	Counts Counts
 	// Redirected has the client's address for each of the first Counts.Redirects that named a leader.
 	Redirected []string
 	// Draining says that the edge admits no more requests, and has dealt with its
 	// first Answered answers.
 	Draining bool
 	Answered uint64
-}
-
-// Acquire names all tries of an acquire that can be repeated.
-type Acquire struct {
-	Number   uint64
-	FirstKey string
-}
-
-// Supersession is a retry or a withdrawal, which takes the place of the tries below a number.
-type Supersession struct {
-	Acquire
-	Below int
 }
 
 // Batch is a run of whole commands.
@@ -44,6 +30,8 @@ type Batch struct {
 	Inspects bool
 	// Renewals says that there is a renewal among them, which may go first under overload.
 	Renewals bool
+	// Supersedes says that there is a retry or a withdrawal among them, which voids the earlier tries that are queued.
+	Supersedes bool
 }
 
 // Origin is what all commands of a Batch have in common: the ballot under which they were admitted, their
@@ -103,7 +91,6 @@ func (s *Submission) MoveTo(dst *Submission) {
 	move(&dst.Commands, &s.Commands)
 	move(&dst.Batches, &s.Batches)
 	move(&dst.Marks, &s.Marks)
-	move(&dst.Superseded, &s.Superseded)
 	if s.Redirected != nil {
 		dst.AddRedirected(s.Redirected...)
 		s.Redirected = nil
@@ -121,8 +108,5 @@ func (s *Submission) MoveTo(dst *Submission) {
 
 // Reset empties s for reuse.
 func (s *Submission) Reset() {
-	*s = Submission{
-		Commands: recycle(s.Commands), Batches: recycle(s.Batches), Marks: s.Marks[:0],
-		Superseded: recycle(s.Superseded),
-	}
+	*s = Submission{Commands: recycle(s.Commands), Batches: recycle(s.Batches), Marks: s.Marks[:0]}
 }

@@ -73,8 +73,6 @@ func (n *Node) fillEntry() (renewalBytes int) {
 		q.served(r, size-len(r.commands))
 		if r.queue.isForRenewals() {
 			renewalBytes += size
-		} else {
-			q.others.charge(n.expiry.throttle.surcharge(size - len(r.commands)))
 		}
 	}
 	q.tombstones.age()

@@ -55,7 +55,7 @@ func (n *Node) propose() {
 	renewalBytes := n.fillEntry()
 	expires := n.collectExpires(overloaded)
 	if overloaded && expires > 0 {
-		n.expiry.throttle.uncharged = len(n.expiry.commands)
+		n.queues.others.debt = len(n.expiry.commands)
 	}
 	n.findRoutineRenewals()
 	if at, ok := n.commandsDue(); (!ok || at > n.now) && expires == 0 && !n.timeIsDue() {

@@ -28,7 +28,6 @@ type expiryThrottle struct {
 
 	fullSlices   int // how many in a row had no room for all that was due
 	commandBytes int // proposed since the last slice was collected, without those from the renewals' share
-	uncharged    int // bytes of the last slice that have not been charged to the other commands yet
 }
 
 // sliceSize is how many Expires the next slice may have.
@@ -43,15 +42,6 @@ func (p *expiryThrottle) sliceBytes(overloaded bool) int {
 		return min(most, p.entry/4+p.commandBytes)
 	}
 	return most
-}
-
-// surcharge returns how many bytes of the last slice to charge for a turn of the other commands, which had so many
-// bytes. Their turns count double until the slice is paid for. If it were charged at once, a light client would have to
-// wait until the renewals had been served as many bytes as the whole slice.
-func (p *expiryThrottle) surcharge(bytes int) int {
-	bytes = min(bytes, p.uncharged)
-	p.uncharged -= bytes
-	return bytes
 }
 
 // collected notes a new slice, which may be empty. It is full if it may have left some that are due.

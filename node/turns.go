@@ -29,6 +29,9 @@ type share struct {
 	due    uint64 // the time at which that run ends
 	listed bool   // the share is in parent.children
 	paused bool   // the share is in turns.paused
+	// debt is the bytes of Expires that the share has yet to pay for. Its turns count double until it has. If they were
+	// charged at once, a light client would wait until the renewals had been served as many bytes.
+	debt int
 
 	clock    uint64 // how many bytes a child would have been served by now, if it had always had runs
 	children shareHeap
@@ -60,7 +63,8 @@ func (t *turns) queue(tenant string, token uint64, conn lock.Conn) *share {
 
 func (s *share) hasRuns() bool { return len(s.runs) > 0 || len(s.children) > 0 }
 
-// isForRenewals reports whether the queue s is in the renewals' share. Only there has a queue's parent a number.
+// isForRenewals reports whether the queue s is in the renewals' share. There its parent is a grant,
+// whose number is a token. Elsewhere its parent is a tenant, whose number is 0.
 func (s *share) isForRenewals() bool { return s.parent.number != 0 }
 
 // next returns the run whose turn it is within s, which must have one.
@@ -92,7 +96,8 @@ func (t *turns) served(r *run, bytes int) {
 		// If the children were served at once, each would get an equal part of the bytes, so the clock advances by
 		// that part. It advances at least to the beginning of this run, and at most to its end.
 		p.clock = max(p.clock, min(s.due, max(s.used, p.clock+uint64(bytes/len(p.children))+1)))
-		s.used += uint64(bytes)
+		repaid := min(bytes, s.debt)
+		s.used, s.debt = s.used+uint64(bytes+repaid), s.debt-repaid
 		s.listed = s.hasRuns() && !s.paused
 		if s.listed {
 			s.due = s.used + uint64(len(s.next().commands))
@@ -104,13 +109,6 @@ func (t *turns) served(r *run, bytes int) {
 			delete(t.shares, s.shareID)
 		}
 	}
-}
-
-// charge delays the next turn of s, as if it had been served so many bytes. That has no effect on a share
-// that is not listed, because join resets its times.
-func (s *share) charge(bytes int) {
-	s.used, s.due = s.used+uint64(bytes), s.due+uint64(bytes)
-	heap.Init(&s.parent.children)
 }
 
 // pause takes s out of the turns until the next entry is applied.

@@ -64,31 +64,15 @@ func (s *Server) takeSlot() bool { return !s.drain.begun() && s.gate.conns.acqui
 
 // screen gives a new connection a slot, or makes it pending. If it can do neither, it says why the client must be
 // rejected. close is called if c is pushed out of the pending connections.
-func (s *Server) screen(nc net.Conn, c *conn, close func()) (why proto.Reason) {
+func (s *Server) screen(nc net.Conn, c *conn, close func()) proto.Reason {
 	c.hasSlot = s.takeSlot()
-	switch {
-	case c.hasSlot:
+	if c.hasSlot {
 		return ""
-	case s.drain.begun():
-		why = proto.ShuttingDown
-	default:
-		c.pending = s.addPending(nc, c, close)
-		if c.pending != nil {
-			return ""
-		}
-		why = proto.TooManyConnections
-		s.gate.logRefused(unknownName, nc.RemoteAddr().String())
 	}
-	s.metrics.rejected(why)
-	return why
-}
-
-// unknownName stands for the name of a client that has not authenticated. No secret has it.
-const unknownName = "(unknown)"
-
-// addPending adds a client of a full server to the pending connections. It returns nil if the client cannot get in, or
-// if too many are pending. A client that can evict nobody begins in phaseRejected, where it may ask for the reserve.
-func (s *Server) addPending(nc net.Conn, c *conn, close func()) *pendingConn {
+	if s.drain.begun() {
+		s.metrics.rejected(proto.ShuttingDown)
+		return proto.ShuttingDown
+	}
 	peer := hostOf(nc.RemoteAddr().String())
 	name, host := "", peer
 	if s.cfg.Rights != nil {
@@ -98,13 +82,21 @@ func (s *Server) addPending(nc net.Conn, c *conn, close func()) *pendingConn {
 		host = "" // the proxy names the host later
 	}
 	if !s.gate.registry.HasChance(name, host) {
-		if c.protocol.keepAlive == nil || s.gate.registry.Reserve == 0 { // it cannot ask for the reserve
-			return nil
-		}
-		c.phase = phaseRejected
+		c.phase = phaseRejected // it can evict nobody, so it is pending only if it can ask for the reserve
 	}
-	return s.gate.pending.add(peer, s.cfg.Clock(), false, close)
+	if c.phase != phaseRejected || c.protocol.keepAlive != nil && s.gate.registry.Reserve > 0 {
+		c.pending = s.gate.pending.add(peer, s.cfg.Clock(), false, close)
+	}
+	if c.pending != nil {
+		return ""
+	}
+	s.gate.logRefused(unknownName, nc.RemoteAddr().String())
+	s.metrics.rejected(proto.TooManyConnections)
+	return proto.TooManyConnections
 }
+
+// unknownName stands for the name of a client that has not authenticated. No secret has it.
+const unknownName = "(unknown)"
 
 // hostOf must name a host as the table does, or "ticket top" would show its connections and its keys in two rows.
 func hostOf(address string) string { return lock.UserOf("", address).Host }

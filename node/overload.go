@@ -17,7 +17,7 @@ import (
 //
 //   - A request with the same token on its connection, because clients match answers by that order. So all such
 //     requests are in one queue. See queues.add.
-//   - The Identify of its caller, because the table checks the name. See identify.
+//   - The Identify of its caller, because the table checks the name of the caller's secret. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
 
 // admit gives an edge's commands their place in the log, or queues them. Commands without a connection are never

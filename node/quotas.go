@@ -85,7 +85,11 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 			return rest // an unapplied acquire may make r a waiter beyond the overshoot, so r is judged after that one
 		default:
 			n.pending.add(command)
-			qs.accept(r, b.Name, n.pending.added)
+			qs.byTenant[b.Name] += r.Keys
+			for i := range r.Keys {
+				u := unappliedKey{string(r.Key(i)), b.Name, n.pending.added}
+				qs.unapplied, qs.lastEnd[u.key] = append(qs.unapplied, u), u.end
+			}
 		}
 		rest = rest[len(command):]
 	}
@@ -100,15 +104,6 @@ func (qs *quotas) wanted(r *lock.Sent) bool {
 		}
 	}
 	return false
-}
-
-// accept counts r as unapplied until the commands up to the offset end are settled.
-func (qs *quotas) accept(r *lock.Sent, tenant string, end uint64) {
-	for i := range r.Keys {
-		key := string(r.Key(i))
-		qs.unapplied, qs.lastEnd[key] = append(qs.unapplied, unappliedKey{key, tenant, end}), end
-	}
-	qs.byTenant[tenant] += r.Keys
 }
 
 // forget drops the acquires that are applied or given up.

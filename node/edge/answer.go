@@ -63,10 +63,8 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 	case exchange.NoEffect:
 		e.redirect(c, a.ID, noEffect)
 	case lock.Granted:
-		c.Surplus = false
 		c.undelivered.add(a.Token, key)
-		c.leases.started(a, e.Now)
-		e.respond(c, a, key)
+		fallthrough
 	case lock.Kept:
 		c.Surplus = false
 		c.leases.started(a, e.Now)

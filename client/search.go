@@ -73,25 +73,28 @@ type pace struct {
 	headStart  time.Duration // before the next endpoint is tried beside a dial
 	secondDial time.Duration // before the same endpoint is
 
-	// The handshakes of a fleet wait in a queue at the server, which each needless dial makes longer.
-	leaderHeadStart time.Duration // of a dial to the leader that a server has named, if it is longer than headStart
-	backsOff        bool          // secondDial doubles with each further dial that has connected to the endpoint
+	// A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
+	handshake time.Duration // replaces headStart and secondDial for such a dial, if it is longer
+	backsOff  bool          // secondDial doubles with each further such dial to the endpoint
 }
 
-// headStartEnd is when the search moves on from the dial or probe that has its head start.
-func (s *search) headStartEnd(pace pace) time.Duration {
-	if s.leader != nil && slices.Contains(s.leader.dials, s.dial) {
-		return s.dialAt + max(pace.headStart, pace.leaderHeadStart)
+// headStartOf is how long the search waits for the dial or probe a.
+func (p pace) headStartOf(a *attempt) time.Duration {
+	if a.connected.Load() {
+		return max(p.headStart, p.handshake)
 	}
-	return s.dialAt + pace.headStart
+	return p.headStart
 }
 
 // secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
 func (p pace) secondDialTo(e *endpoint) time.Duration {
-	if p.backsOff {
-		return p.secondDial << max(e.connectedDials()-1, 0)
+	switch connected := e.connectedDials(); {
+	case connected == 0:
+		return p.secondDial
+	case p.backsOff:
+		return p.secondDial << (connected - 1)
 	}
-	return p.secondDial
+	return max(p.secondDial, p.handshake)
 }
 
 // paceOf returns the pace of r. A caller is in a hurry. Work in the background has time until its
@@ -100,7 +103,7 @@ func (p *pool) paceOf(r *request, now time.Duration) pace {
 	if r.patient {
 		pace := patientPace(r.deadline - now)
 		if r.op == proto.OpKeep {
-			pace.leaderHeadStart = (r.deadline - now) / 3
+			pace.handshake = (r.deadline - now) / 3
 		}
 		return pace
 	}
@@ -192,8 +195,8 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		if s.naming != "" {
 			return now + lookupPatience
 		}
-		if s.dial != nil && !isClosed(s.dial.done) && now < s.headStartEnd(pace) {
-			return s.headStartEnd(pace)
+		if s.dial != nil && !isClosed(s.dial.done) && now < s.dialAt+pace.headStartOf(s.dial) {
+			return s.dialAt + pace.headStartOf(s.dial)
 		}
 		s.dial = nil
 		e := p.nextEndpoint()

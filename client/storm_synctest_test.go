@@ -42,6 +42,17 @@ func TestAHolderDialsNobodyElseWhileItWaitsForTheLeadersHandshake(t *testing.T) 
 	})
 }
 
+func TestAHolderWaitsForASlowHandshakeAlsoIfNoServerHasNamedALeader(t *testing.T) {
+	withSlowLeader(t, 8*time.Second, func(t *testing.T, c *playedCluster) {
+		c.kill(1)
+		pass(3 * time.Second)
+		c.start(1)
+		pass(5 * time.Second)
+		c.wantDials(-1, 1, 1)
+		pass(time.Minute)
+	})
+}
+
 func TestACallerKeepsAFollowersConnectionWhileItWaitsForTheLeadersHandshake(t *testing.T) {
 	withSlowLeader(t, 5500*time.Millisecond, func(t *testing.T, c *playedCluster) {
 		_, err := c.env.client.TryAcquire(t.Context(), "other")

@@ -12,10 +12,10 @@ const (
 	never time.Duration = math.MaxInt64
 
 	// These are the timers of docs/internals/RECOVERY.md.
-	callerPause          = time.Second
-	callerSecondDial     = 2 * time.Second
-	backgroundSecondDial = 5 * time.Second
-	keepAliveMissing     = 12 * time.Second
+	callerPause       = time.Second
+	callerSecondDial  = 2 * time.Second
+	backlogSecondDial = 5 * time.Second
+	keepAliveMissing  = 12 * time.Second
 	// deadConnectionCost is the time until an answer is late, and the grace after that.
 	deadConnectionCost = lateAnswer + 500*time.Millisecond
 
@@ -27,6 +27,7 @@ const (
 type pace struct {
 	pause      time.Duration // between two rounds
 	secondDial time.Duration // until it dials beside a dial that hangs
+	handshake  time.Duration // until it moves on from a handshake that hangs, if that is longer than deadConnectionCost
 	unnoticed  time.Duration // for how long it may rest on a dead connection before any answer is due
 	trips      int           // to the leader
 }
@@ -35,12 +36,12 @@ var (
 	// A call needs a handshake, a probe, its acquire, and a renewal if the grant was slow.
 	singleTryPace = pace{pause: callerPause, secondDial: callerSecondDial, trips: 4}
 	waiterPace    = pace{pause: callerPause, secondDial: callerSecondDial, unnoticed: keepAliveMissing, trips: 4}
-	backlogPace   = pace{pause: backlogPause, secondDial: backgroundSecondDial, trips: 3}
+	backlogPace   = pace{pause: backlogPause, secondDial: backlogSecondDial, trips: 3}
 )
 
 // holderPace is that of a renewal with so much of its lease left. It is repeated without a probe.
 func holderPace(left time.Duration) pace {
-	return pace{pause: min(backlogPause, left/10), secondDial: min(backgroundSecondDial, left/3), trips: 2}
+	return pace{pause: min(backlogPause, left/10), secondDial: left / 3, handshake: left / 3, trips: 2}
 }
 
 type oracle struct {
@@ -94,6 +95,8 @@ func (o oracle) margin(begin time.Duration, last int, p pace) time.Duration {
 				unnoticed = max(unnoticed, min(p.unnoticed, o.starts[i]+p.unnoticed-begin))
 				if m == leader && phase.length > 0 {
 					hangingDial = max(0, p.secondDial-since)
+				} else {
+					deadConnection = max(deadConnectionCost, p.handshake-max(0, since))
 				}
 			case since < state.latency:
 				latency = max(latency, state.latency)

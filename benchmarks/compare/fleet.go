@@ -134,6 +134,9 @@ func (f *fleetRun) createNodes() (nodes, error) {
 		return nil, err
 	}
 	commands := options.Commands
+	for i := range commands { // like the clients' processes; otherwise the three together would get the share of one of those
+		commands[i].OwnSession = true
+	}
 	if f.haproxy {
 		if f.https, err = freeAddrs(len(commands)); err != nil {
 			return nil, err

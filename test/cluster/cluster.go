@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"ticketing/internal/memberaddr"
@@ -55,11 +56,16 @@ type Command struct {
 	Program string   // ticketd
 	Args    []string // extra flags of serve
 	Env     []string // added to this process's environment
+	// OwnSession gives each process its own share of the processors, where Linux divides them among sessions.
+	OwnSession bool
 }
 
 func (c Command) with(args ...string) *exec.Cmd {
 	cmd := exec.Command(c.Program, args...)
 	cmd.Env = append(cmd.Environ(), c.Env...)
+	if c.OwnSession {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	}
 	return cmd
 }
 

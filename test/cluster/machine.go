@@ -45,7 +45,7 @@ func (c *Cluster) NewMachine(at Site) (m *Machine, err error) {
 	m = &Machine{name: fmt.Sprint("node", serial), Host: at.Host, Command: at.Command}
 	m.Dir = cmp.Or(at.Dir, filepath.Join(c.opt.Dir, m.name))
 	if m.Command.Program == "" {
-		m.Command = Command{c.opt.Program, c.opt.Args, c.opt.Env}
+		m.Command = Command{Program: c.opt.Program, Args: c.opt.Args, Env: c.opt.Env}
 	}
 	ports, httpHost := c.sharedPorts, Host(localhost) // HTTP at any other address would need a secret
 	if ports != nil {

@@ -40,7 +40,8 @@ type applicant struct {
 	clientAddresses func() []string
 	port            *transport.ApplicantPort
 	opened          time.Time // the port
-	joins           int       // attempts so far
+	diallers        recentDiallers
+	joins           int // attempts so far
 }
 
 // Apply founds or joins a cluster, as package bootstrap decides, and returns nil once cfg.DataDir has
@@ -131,7 +132,9 @@ func (a *applicant) open() error {
 	if err != nil && !errors.Is(err, storage.ErrExists) {
 		return err
 	}
-	a.port, err = transport.ListenAsApplicant(c.applicantTransport(a.plan.Cluster, a.plan.Hash()), c.Log.Logger)
+	ports := c.applicantTransport(a.plan.Cluster, a.plan.Hash())
+	ports.Dialled = func(d peer.Dialler) { a.diallers.note(d, time.Now()) }
+	a.port, err = transport.ListenAsApplicant(ports, c.Log.Logger)
 	a.opened = time.Now()
 	return portError(err)
 }
@@ -146,7 +149,7 @@ func (c *Config) applicantTransport(cluster string, hash [32]byte) *transport.Co
 
 // attempt creates the store, or says what it waits for. An error is one that waiting cannot mend.
 func (a *applicant) attempt(ctx context.Context) (reason string, err error) {
-	switch d := a.plan.Decide(a.survey(ctx), a.port.Diallers()); {
+	switch d := a.plan.Decide(a.survey(ctx), a.diallers.list(time.Now())); {
 	case d.Wait != "" && !d.AwaitsDial:
 		return d.Wait, nil
 	case time.Since(a.opened) < bootstrap.ListenTime && (d.Join == nil || !d.Join.InPlace): // these decisions rest on not being dialled

@@ -3,9 +3,7 @@ package transport
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +11,7 @@ import (
 	"ticketing/proto/peer"
 )
 
-// ApplicantPort is the peer port of a machine that has no store yet. It tells visitors so, and notes
+// ApplicantPort is the peer port of a machine that has no store yet. It tells visitors so, and reports
 // which members dial it. It is safe for concurrent use.
 type ApplicantPort struct {
 	cfg       *Config
@@ -23,9 +21,6 @@ type ApplicantPort struct {
 	lobby     socket.Lobby
 	running   sync.WaitGroup
 	cancel    context.CancelFunc
-
-	mu       sync.Mutex
-	lastDial map[peer.Dialler]time.Time
 }
 
 // ListenAsApplicant opens the port. It uses only Self, TLS, Listen, ElectionTimeout, Meet and Dialled of cfg.
@@ -37,7 +32,7 @@ func ListenAsApplicant(cfg *Config, log *slog.Logger) (*ApplicantPort, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &ApplicantPort{
 		cfg: cfg, handshake: max(DefaultLimits().Handshake, cfg.ElectionTimeout), warnings: newRateLimitedLogger(log),
-		ln: ln, lobby: socket.Lobby{Max: HandshakesMax}, cancel: cancel, lastDial: map[peer.Dialler]time.Time{},
+		ln: ln, lobby: socket.Lobby{Max: HandshakesMax}, cancel: cancel,
 	}
 	p.running.Go(func() {
 		socket.Accept(ln, log, func(nc net.Conn) {
@@ -60,23 +55,10 @@ func (p *ApplicantPort) serve(ctx context.Context, nc net.Conn) {
 		p.warnings.warn(rejectedConnection, err, slog.String("from", host))
 	case err == nil && dialler == nil && p.cfg.Meet != nil:
 		p.answerPresence(nc, secure)
-	case dialler != nil && p.cfg.Dialled != nil:
-		dialler.Host = host
-		p.cfg.Dialled(*dialler)
 	case dialler != nil:
 		dialler.Host = host
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.lastDial[*dialler] = time.Now()
+		p.cfg.Dialled(*dialler)
 	}
-}
-
-// Diallers returns the members that have dialled this port lately.
-func (p *ApplicantPort) Diallers() []peer.Dialler {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	maps.DeleteFunc(p.lastDial, func(_ peer.Dialler, at time.Time) bool { return time.Since(at) > diallerRemembered })
-	return slices.Collect(maps.Keys(p.lastDial))
 }
 
 // Close returns when the port is free for the member's Transport.

@@ -59,10 +59,6 @@ const (
 	joinPoll  = 20 * time.Millisecond
 	joinRetry = 200 * time.Millisecond
 
-	// diallerRemembered is how long a member's dial shows an applicant that the member's address
-	// leads to it. Members dial several times in that period.
-	diallerRemembered = 10 * time.Second
-
 	// stopFlush is how long a stopping server waits for its last messages to be taken.
 	stopFlush = 250 * time.Millisecond
 

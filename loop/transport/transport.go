@@ -56,7 +56,7 @@ type Config struct {
 	// Meet is set in a cluster in memory, and answers the function Meet. A Transport calls it inside a round, and
 	// an ApplicantPort on any goroutine.
 	Meet func(theirs *peer.Presence) peer.Presence
-	// Dialled, if set, takes the place of ApplicantPort.Diallers. Any goroutine may call it.
+	// Dialled is told of each member that dials an ApplicantPort, on any goroutine.
 	Dialled func(peer.Dialler)
 }
 

@@ -212,6 +212,8 @@ func (c *conn) end(cause error) {
 	}
 	_ = closing.Close()
 	close(c.ended)
+	c.pool.renewer.pause() // or the locks that have just been renewed would overtake those whose renewals fail below
+	defer c.pool.renewer.resume()
 	if broke {
 		c.pool.checkLocks()
 	}

@@ -15,6 +15,9 @@ import (
 // alarm puts it into the renewer's queue. The renewer's one goroutine finds a connection and
 // sends all that is queued, and the connection's reader hands each answer to its lock. After a
 // failure the lock goes back into the queue, until its lease is over.
+//
+// The most urgent renewals are sent first. Each break queues all locks, and the next may come before
+// the server has got through them. In any fixed order, the last locks would then never be renewed.
 
 // backgroundRenewal is the state of a lock's renewal. The lock's mu guards it.
 type backgroundRenewal struct {
@@ -70,7 +73,7 @@ func (l *grant) advanceRenewal(now time.Duration) (next time.Duration) {
 		l.renewalFailed(ErrClosed)
 	default:
 		r.queued = true
-		l.pool.renewer.add(l.renewBy(now), l)
+		l.pool.renewer.add(l.queuedAt(now))
 	}
 	return l.until
 }
@@ -168,56 +171,105 @@ func (l *grant) renewalEnded(cl *call) {
 	}
 }
 
+// queuedLock is a lock in the renewer's queue.
+type queuedLock struct {
+	lock    *grant
+	renewBy time.Duration
+	// rank orders the queue. It is renewBy, except that the checks of fixed leases come last, since they save no lock.
+	rank time.Duration
+}
+
+// queuedAt is called with mu held.
+func (l *grant) queuedAt(now time.Duration) queuedLock {
+	by := l.renewBy(now)
+	if !l.isRenewed() {
+		return queuedLock{l, by, by + forever}
+	}
+	return queuedLock{l, by, by}
+}
+
 // renewer sends the renewals of one pool. Its goroutine runs only while locks are queued.
 type renewer struct {
 	pool *pool
 
 	mu       sync.Mutex
-	queue    []*grant
+	queue    []queuedLock
 	deadline time.Duration // the earliest renewBy in queue
 	running  bool
+	pauses   int // calls of pause that resume has not followed yet
 	// The attempt under way searches at the pace that its deadline allows. A more urgent lock interrupts it.
 	attemptDeadline time.Duration
 	interrupt       func()
 }
 
-func (w *renewer) add(renewBy time.Duration, l *grant) {
+func (w *renewer) add(q queuedLock) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.queue) == 0 || renewBy < w.deadline {
-		w.deadline = renewBy
+	if len(w.queue) == 0 || q.renewBy < w.deadline {
+		w.deadline = q.renewBy
 	}
-	w.queue = append(w.queue, l)
-	if w.interrupt != nil && renewBy < w.attemptDeadline {
+	w.queue = append(w.queue, q)
+	if w.interrupt != nil && q.renewBy < w.attemptDeadline {
 		w.interrupt()
 	}
-	if !w.running && w.pool.client.beginCall() == nil {
+	w.start()
+}
+
+// pause leaves the queue alone until resume, so that many locks can be added and then sorted together.
+func (w *renewer) pause() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pauses++
+}
+
+func (w *renewer) resume() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pauses--
+	w.start()
+}
+
+// start starts the goroutine if it has work. The caller holds mu.
+func (w *renewer) start() {
+	if !w.running && w.pauses == 0 && len(w.queue) > 0 && w.pool.client.beginCall() == nil {
 		w.running = true
 		go w.run()
 	}
 }
 
 // take returns the queued locks, and their deadline. If there are none, run must end.
-func (w *renewer) take(interrupt func()) (locks []*grant, deadline time.Duration) {
+func (w *renewer) take(interrupt func()) (queue []queuedLock, deadline time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.pool.client.closing.Load() {
-		locks = w.queue
+	switch {
+	case w.pool.client.closing.Load():
+		w.queue = nil
+	case w.pauses == 0:
+		queue, w.queue = w.queue, nil
 	}
-	w.queue, w.running, w.attemptDeadline, w.interrupt = nil, len(locks) > 0, w.deadline, interrupt
-	return locks, w.deadline
+	w.running, w.attemptDeadline, w.interrupt = len(queue) > 0, w.deadline, interrupt
+	return queue, w.deadline
 }
 
 func (w *renewer) run() {
 	defer w.pool.client.calls.Done()
 	for more := true; more; {
 		ctx, interrupt := context.WithCancel(context.Background())
-		locks, deadline := w.take(interrupt)
-		if more = len(locks) > 0; more {
-			w.send(ctx, locks, deadline)
+		queue, deadline := w.take(interrupt)
+		if more = len(queue) > 0; more {
+			w.send(ctx, mostUrgentFirst(queue), deadline)
 		}
 		interrupt()
 	}
+}
+
+func mostUrgentFirst(queue []queuedLock) []*grant {
+	slices.SortFunc(queue, func(a, b queuedLock) int { return cmp.Compare(a.rank, b.rank) })
+	locks := make([]*grant, len(queue))
+	for i, q := range queue {
+		locks[i] = q.lock
+	}
+	return locks
 }
 
 // send makes one attempt to find a connection for locks. If that fails, they are queued again.
@@ -258,6 +310,6 @@ func (l *grant) requeue(err error) {
 		l.renewalFailed(err)
 	}
 	if l.stillNeedsRenewal() {
-		l.pool.renewer.add(l.renewBy(l.pool.client.now()), l)
+		l.pool.renewer.add(l.queuedAt(l.pool.client.now()))
 	}
 }

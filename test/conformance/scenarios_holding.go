@@ -321,6 +321,24 @@ var checkAfterABreak = []scenario{
 			c.succeed()
 		}
 	}},
+	// As with very many locks, while the members restart in turn.
+	{name: "keeps its locks if each connection carries only a few renewals", needs: needs(lockProtocol, canHoldMany), play: func(s *scene) {
+		const perConnection = 4
+		a, keys := s.start(), numberedKeys(s, 200)
+		patient := a.begin("hold_many", ask{keys: keys[10:], lease: longLease})
+		patient.awaitWorking()
+		urgent := a.begin("hold_many", ask{keys: keys[:10], lease: 2 * s.lease})
+		urgent.awaitWorking()
+		s.setRule(passFirstRenewals(perConnection))
+		for end := time.Now().Add(urgent.lease); time.Now().Before(end); s.letPass(s.lease / 10) {
+			last := s.cutAll()
+			s.await("renewals on a new connection", func() bool { return len(s.framesAfter(last, proxy.Renewed)) >= perConnection })
+		}
+		s.setRule(nil)
+		s.cutAll() // the swallowed renewals would get the answers to the releases
+		s.expect(urgent.finish())
+		s.expect(patient.finish())
+	}},
 	{name: "notices a release on disconnect", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.ownServer("--release-on-disconnect")
 		c := s.start().hold(ask{lease: longLease})
@@ -329,4 +347,18 @@ var checkAfterABreak = []scenario{
 		s.poll("the client to notice the loss", func() bool { return !c.valid() })
 		s.expectLoss(c.finish(), "not_held")
 	}},
+}
+
+// passFirstRenewals swallows all but so many renewals on each connection.
+func passFirstRenewals(count int) proxy.Rule {
+	seen := map[int]int{}
+	return func(f proxy.Frame) proxy.Action {
+		if f.Kind == proxy.Renew {
+			seen[f.Conn]++
+			if seen[f.Conn] > count {
+				return swallow
+			}
+		}
+		return proxy.Action{}
+	}
 }

@@ -278,7 +278,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       this.#renewals = new Renewals(this.#pool, wish.renews ? wish : { ...wish, lease: MIN_LEASE }, this.token, this);
       this.#renewals.answerTime = renewalAnswerTime(wish.lease);
     }
-    this.#renewals.sendInBackground(until);
+    // The check of a fixed lease comes last, since it saves no lock.
+    this.#renewals.sendInBackground(until, wish.renews ? until - wish.stopBefore : Number.MAX_VALUE);
     if (this.#handle) {
       droppedHandles.register(this.#handle, this, this);
       this.#handle = undefined;

@@ -17,6 +17,7 @@ export class Renewals implements Requester {
   private latest: Request | undefined;
   private deadline = Infinity;
   private leaseEnd: number | undefined;
+  private rank = 0;
 
   constructor(
     private readonly dispatcher: Dispatcher,
@@ -41,8 +42,9 @@ export class Renewals implements Requester {
     this.send();
   }
 
-  sendInBackground(leaseEnd: number): void {
+  sendInBackground(leaseEnd: number, rank: number): void {
     this.leaseEnd = leaseEnd;
+    this.rank = rank;
     this.send();
   }
 
@@ -51,6 +53,7 @@ export class Renewals implements Requester {
     request.answerTime = this.answerTime;
     request.background = this.leaseEnd !== undefined;
     request.leaseEnd = this.leaseEnd ?? Infinity;
+    request.rank = this.rank;
     this.unanswered = this.unanswered.filter(({ ended }) => !ended);
     this.unanswered.push(request);
     this.latest = request;

@@ -48,6 +48,8 @@ export class Request extends Alarm implements Sender {
   answerTime = ANSWER_TIME;
   /** For a renewal in the background: when its lease ends. */
   leaseEnd = Infinity;
+  /** Renewals that have waited for a connection go out in this order. Those for which a caller waits come first. */
+  rank = 0;
   /** For a release with a delay: its length, and when it began. Their sum is inexact, and could give a delay above the server's limit. */
   wholeDelay = 0;
   delayFrom = 0;

@@ -227,12 +227,12 @@ export class Search {
     this.ahead = undefined;
     this.hasBegun = true;
     this.tried.add(connection.endpoint);
-    // Renewals must not queue behind thousands of waiters, or behind the backlog.
+    // Renewals must not queue behind thousands of waiters, or behind the backlog. The most urgent go first,
+    // because this connection may break before it has carried them all.
     const requests = take(this.waiting);
-    for (const renewalsTurn of [true, false]) {
-      for (const request of requests.filter(({ operation }) => (operation === "renew") === renewalsTurn)) {
-        request.submit();
-      }
+    const renewals = requests.filter(({ operation }) => operation === "renew").sort((a, b) => a.rank - b.rank);
+    for (const request of [...renewals, ...requests.filter(({ operation }) => operation !== "renew")]) {
+      request.submit();
     }
     this.onUse();
   }

@@ -63,6 +63,11 @@ class Request:
         return not (self.over or self.replaced)
 
     @property
+    def renew_by(self) -> float:
+        """When a renewal would come too late for the work. It is infinite for any other request."""
+        return min(self.deadline, self.needed_by) if self.origin is Origin.RENEWAL else math.inf
+
+    @property
     def due_at(self) -> float:
         return min(self.deadline, self.late_at) if self.is_open else math.inf
 

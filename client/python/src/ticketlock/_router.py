@@ -321,7 +321,8 @@ class Router:
 
     def _send_unsent(self, connection: Connection) -> None:
         # Waiters come from several broken connections, and must queue again in the order in which they came.
-        for request in sorted(self._unsent, key=operator.attrgetter("rank")):
+        # The most urgent renewals go first, because this connection may break before it has carried them all.
+        for request in sorted(self._unsent, key=operator.attrgetter("rank", "renew_by")):
             if connection.rules >= request.rules and (time := now()) < request.deadline:
                 del self._unsent[request]
                 connection.send(request, time)

@@ -102,6 +102,11 @@ final class Lease {
         return stop == null ? until - options.stopBefore : until;
     }
 
+    /** Orders the renewals that wait for a connection. The check of a fixed lease comes last, since it saves no lock. */
+    long rank() {
+        return automatic ? renewBy() : Long.MAX_VALUE;
+    }
+
     /** Reports whether the lock is valid, and its time to stop has not come. It needs no mutex. */
     boolean mayGoOn() {
         return left() > options.stopBefore && stop == null;

@@ -2,6 +2,7 @@ package ticketlock;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -266,10 +267,14 @@ final class Router implements Loop.Owner {
         return new Pace(!foreground.isEmpty(), until - now);
     }
 
-    /** Renewals go first. The backlog precedes the callers, who may be asking for the same keys again. */
+    /**
+     * Renewals go first, by their urgency, because the connection may break before it has carried them all. The backlog precedes the
+     * callers, who may be asking for the same keys again.
+     */
     private void sendWaiting(long now) {
         Connection connection = pool.current();
         List<Request> waiting = new ArrayList<>(unsent.stream().filter(request -> request.inBackground).toList());
+        waiting.sort(Comparator.comparingLong(request -> request.renewed == null ? Long.MAX_VALUE : request.renewed.rank()));
         waiting.addAll(backlog.next(connection));
         waiting.addAll(unsent.stream().filter(request -> !request.inBackground).toList());
         for (Request request : waiting) {

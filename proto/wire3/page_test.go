@@ -11,11 +11,11 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// People write clients from docs/PROTOCOL.md, so it is checked against the code.
+// People write clients from docs/internals/WIRE3.md, so it is checked against the code.
 
 func readPage(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/PROTOCOL.md")
+	page, err := os.ReadFile("../../docs/internals/WIRE3.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func describeReply(wire []byte) (n int, text string) {
 
 // The tables of frames on the page have the lengths of the code.
 func TestTablesOfFramesOnThePage(t *testing.T) {
-	_, section, _ := strings.Cut(readPage(t), "### Wire 3 frames")
+	_, section, _ := strings.Cut(readPage(t), "## Frames")
 	section, _, _ = strings.Cut(section, "| Code |")
 	rows := regexp.MustCompile("(?m)^\\| ((?:`.` ?)+) \\|(.*?)\\|").FindAllStringSubmatch(section, -1)
 	seen := 0

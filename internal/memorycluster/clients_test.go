@@ -30,7 +30,7 @@ type habit int
 
 const (
 	keeps    habit = iota // renews its lock for ever
-	contends              // renews, releases or abandons its lock, and may ask for too long a lease
+	contends              // waits in the queue, renews, releases or abandons its lock, and may ask for too long a lease or delay
 	probes                // takes a new key each time
 )
 
@@ -41,17 +41,20 @@ type client struct {
 	token      uint64 // of its grant; 0: none
 	validUntil time.Duration
 	renewedAt  time.Duration // when the latest request that got a lease was sent
+	hasWaited  bool          // for its grant, which it therefore renews even if the lease seems to be over
 
 	at     *replica
 	conn   *edge.Conn
+	codec  edge.V2
 	open   *request
 	nextAt time.Duration
 }
 
 // request has what was true when it was sent.
 type request struct {
-	sent, lease time.Duration
-	highest     uint64
+	sent, wait time.Duration
+	lease      time.Duration // or the delay of a release; 0 for a plain one
+	highest    uint64
 }
 
 func (w *world) addClients() {
@@ -70,7 +73,8 @@ func (w *world) sendRequests() {
 		w.fail("a lock is lost: its holder could not renew it")
 	}
 	for _, c := range w.clients {
-		if c.conn != nil && (!c.at.isRunning() || c.conn.State() != edge.Open || c.open != nil && w.now > c.open.sent+2*time.Second) {
+		isLate := c.open != nil && w.now > c.open.sent+c.open.wait+2*time.Second
+		if c.conn != nil && (!c.at.isRunning() || c.conn.State() != edge.Open || isLate) {
 			c.disconnect()
 		}
 		if c.open != nil || w.now < c.nextAt {
@@ -91,37 +95,50 @@ func (c *client) disconnect() {
 }
 
 func (w *world) sendRequest(c *client, to *replica) {
-	if c.at != to {
+	if codec := (edge.V2{Extended: to.edge.Extended(), Detailed: to.edge.Detailed()}); c.at != to || c.codec != codec {
 		c.disconnect()
-		c.at, c.conn = to, to.edge.Open(edge.V2{}, edge.Client{})
+		c.at, c.codec, c.conn = to, codec, to.edge.Open(codec, edge.Client{})
 		c.conn.Context = c
 	}
-	lease := to.process.cfg.MaxLease
+	asked := &request{sent: w.now, lease: to.process.cfg.MaxLease, highest: w.highest}
 	switch c.habit {
 	case contends:
-		lease = pick(w, []time.Duration{time.Second, lease, lease, 4 * lease})
+		asked.lease = pick(w, []time.Duration{time.Second, asked.lease, asked.lease, 4 * asked.lease})
 	case probes:
-		lease, c.key, c.token = time.Second, fmt.Sprint(w.now), 0
+		asked.lease, c.key, c.token = time.Second, fmt.Sprint(w.now), 0
 	case keeps:
 	}
-	key, seconds := []byte(c.key), uint16(lease.Seconds())
-	var frame []byte
-	switch whim := w.rng.IntN(10); {
-	case c.token == 0 || w.now >= c.validUntil:
-		c.token, frame = 0, proto.AppendAcquire(nil, 0, seconds, 1, key)
-	case c.habit == contends && whim == 0:
-		frame = proto.AppendRelease(nil, c.token, key)
+	if frame := w.nextFrame(c, asked); frame != nil {
+		c.open = asked
+		to.edge.Receive(c.conn, frame)
+		to.hasWork = true
+	}
+}
+
+// nextFrame completes asked. It returns nil if the client abandons its lock.
+func (w *world) nextFrame(c *client, asked *request) []byte {
+	key, seconds := []byte(c.key), uint16(asked.lease.Seconds())
+	if c.token == 0 || w.now >= c.validUntil && !c.hasWaited {
+		if c.habit == contends {
+			asked.wait = pick(w, []time.Duration{0, 2 * time.Second, 30 * time.Second})
+		}
 		c.token = 0
+		return proto.AppendAcquire(nil, uint16(asked.wait.Seconds()), seconds, w.rng.Uint64(), key)
+	}
+	c.hasWaited = false
+	c.validUntil = min(c.validUntil, w.now+trusted(asked.lease)) // a renewal or a delay may shorten the lease
+	switch whim := w.rng.IntN(10); {
+	case c.habit == contends && whim == 0:
+		token := c.token
+		c.token, asked.lease = 0, 0
+		return proto.AppendRelease(nil, token, key)
 	case c.habit == contends && whim == 1:
 		c.nextAt = c.validUntil
-		return
-	default:
-		frame = proto.AppendKeep(nil, c.token, seconds, key)
-		c.validUntil = min(c.validUntil, w.now+trusted(lease)) // a renewal may shorten the lease
+		return nil
+	case c.habit == contends && whim == 2 && c.codec.Detailed:
+		return proto.AppendReleaseLater(nil, c.token, uint32(asked.lease.Milliseconds()), key)
 	}
-	c.open = &request{w.now, lease, w.highest}
-	to.edge.Receive(c.conn, frame)
-	to.hasWork = true
+	return proto.AppendKeep(nil, c.token, seconds, key)
 }
 
 // trusted returns the part of a lease that is sure to last on any member's clock.
@@ -160,9 +177,15 @@ func (w *world) judge(c *client, reply *proto.Reply, by *host) {
 			w.fail("%w: token %d comes after %d", errUnsafe, reply.Token, asked.highest)
 		}
 		c.token, w.highest, w.servedFrom = reply.Token, max(w.highest, reply.Token), max(w.servedFrom, asked.sent)
+		c.hasWaited = asked.wait > 0
 		w.hold(c, asked)
 	case proto.ReplyKept:
 		w.hold(c, asked)
+	case proto.ReplyReleased:
+		if asked.lease > 0 { // nobody else may get the key during the delay
+			w.hold(c, asked)
+			c.nextAt = c.validUntil
+		}
 	case proto.ReplyNotHeld:
 		if c == w.keeper && w.mustKeep {
 			w.fail("a lock is lost: %s does not know it", by.Name)

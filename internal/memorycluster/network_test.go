@@ -19,6 +19,8 @@ type network struct {
 	stale struct{ name, leadsTo *host }
 	// lateOneIn is how rarely a message or a question is up to three seconds late; 0: never.
 	lateOneIn int
+	// congested holds back all messages between replicas, so that they have no leader. Questions still get through.
+	congested bool
 
 	links  []*link
 	visits []*visit
@@ -221,7 +223,7 @@ func (w *world) send(r *replica) {
 func (w *world) deliver(l *link) bool {
 	from, to := l.from.process, l.to.process
 	for ; l.to.isRunning() && !l.closed && len(l.queue) > 0; l.queue = l.queue[1:] {
-		if w.now < l.queue[0].arrives || !w.runs(to.host) || !w.reaches(from.host, to.host) {
+		if w.congested || w.now < l.queue[0].arrives || !w.runs(to.host) || !w.reaches(from.host, to.host) {
 			break
 		}
 		l.to.hasWork = true

@@ -22,11 +22,12 @@ var kinds = []struct {
 	{"stops", (*world).runStops},
 	{"slow clocks", (*world).runSlowClocks},
 	{"new settings", (*world).runNewSettings},
+	{"one longer lease", (*world).runOneLongerLease},
 }
 
 func TestSimulatedClustersKeepTheirPromises(t *testing.T) {
 	first := need.Seed(t)
-	for i := range need.Size[uint64](36, 2400) {
+	for i := range need.Size[uint64](42, 2800) {
 		if w := run(first + i); w.err != nil {
 			t.Fatalf("%s\nTEST_SEED=%d: %v", strings.Join(w.trace, "\n"), first+i, w.err)
 		}
@@ -254,10 +255,9 @@ func (w *world) runMajorityLosses() {
 	w.begin(longLease)
 	for range 2 {
 		victims := w.some(w.majority() + w.rng.IntN(3)/2)
-		for _, h := range victims[:pick(w, []int{0, 1, w.majority() - 1})] { // these stay on the list as learners
-			w.restart([]*host{h})
-			w.await(grace, func() bool { return h.process.entering != nil })
-			w.kill(h)
+		weaken := pick(w, []func(*host){w.leaveAsLearner, w.leaveAsLearner, w.insistOnRemoving})
+		for _, h := range victims[:pick(w, []int{0, 1, w.majority() - 1})] {
+			weaken(h)
 		}
 		if w.rng.IntN(2) == 0 {
 			w.pass(time.Second)
@@ -267,6 +267,10 @@ func (w *world) runMajorityLosses() {
 			h.wallError = pick(w, []time.Duration{-longLease / 2, longLease / 2})
 		}
 		w.restart(victims)
+		if w.rng.IntN(3) == 0 { // they have heard of the old cluster, and it has not met them yet
+			w.pass(w.upTo(10 * tick))
+			w.split(victims)
+		}
 		w.expectService(longLease + grace)
 		w.pass(pick(w, []time.Duration{time.Second, longLease + grace}))
 		w.heal()
@@ -276,6 +280,21 @@ func (w *world) runMajorityLosses() {
 		w.kill(h)
 	}
 	w.expectRepair()
+}
+
+// leaveAsLearner ends a process that is on the list, but has no vote yet.
+func (w *world) leaveAsLearner(h *host) {
+	w.restart([]*host{h})
+	w.await(grace, func() bool { return h.process.entering != nil })
+	w.kill(h)
+}
+
+// insistOnRemoving repeats the request, as the command does for each step of a change.
+func (w *world) insistOnRemoving(h *host) {
+	for range 10 {
+		w.tryRemoving(h)
+		w.pass(electionTimeout / 2)
+	}
 }
 
 // runStops tells members to stop without regard to the cluster's health, also several at once. No lock may be lost.
@@ -302,6 +321,24 @@ func (w *world) runStops() {
 			w.fail("a stop is held back for as long as it may be")
 		}
 	}
+	w.expectWhole()
+	if w.maxLease == longLease {
+		w.stopWithoutALeader()
+	}
+}
+
+// stopWithoutALeader tells a member to stop that the quorum needs, while the machines are too busy to keep a leader.
+func (w *world) stopWithoutALeader() {
+	w.expectRenewal()
+	w.congested = true
+	hosts := w.some(w.majority())
+	w.restart(hosts[1:])
+	before := w.upTo(longLease / 3)
+	w.pass(before)
+	w.terminate(hosts[0])
+	w.pass(longLease*2/5 - before)
+	w.congested = false
+	w.pass(grace)
 	w.expectWhole()
 }
 
@@ -359,5 +396,27 @@ func (w *world) runNewSettings() {
 		}
 	}
 	w.expectService(w.maxLease + grace)
+	w.expectWhole()
+}
+
+// runOneLongerLease gives one machine a longer --max-lease by mistake. The others then restart without having heard of it.
+func (w *world) runOneLongerLease() {
+	const usual = 5 * time.Second
+	w.begin(usual)
+	hosts := w.some(len(w.listed))
+	odd, others := hosts[:1], hosts[1:]
+	odd[0].maxLease = longLease
+	w.restart(odd)
+	w.pass(grace / 2)
+	w.restart(w.where(w.serves)) // another member leads now
+	w.pass(grace / 2)
+	w.split(odd)
+	w.restart(others)
+	w.expectService(longLease + grace)
+	w.pass(longLease)
+	w.kill(odd[0])
+	w.setMaxLease(usual)
+	w.heal()
+	w.start(odd[0])
 	w.expectWhole()
 }

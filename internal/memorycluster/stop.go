@@ -41,11 +41,11 @@ func (p *Process) tryStopping(now instant) bool {
 	return p.stop.phase == peer.StopBegun
 }
 
-// isNeeded reports whether the end of this process could cost the locks. That it has no leader at the moment shows
-// nothing, since each replacement of a member changes the leader twice.
+// isNeeded reports whether the end of this process could cost the locks. That it has no leader shows nothing until the
+// leases are over, since each replacement of a member changes the leader twice, and on busy machines an election can take long.
 func (p *Process) isNeeded(now instant) bool {
-	m := p.member
-	if m == nil || m.ledAt == 0 || m.leaving != "" || now >= m.ledAt+p.limits.election || p.reasonToLeave(now) != "" {
+	m, patience := p.member, max(instant(p.cfg.MaxLease), p.limits.election)
+	if m == nil || m.ledAt == 0 || m.leaving != "" || now >= m.ledAt+patience || p.reasonToLeave(now) != "" {
 		return false
 	}
 	list, staying := p.newestList(now), 0

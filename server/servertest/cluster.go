@@ -12,21 +12,30 @@ import (
 	"ticketing/server"
 )
 
-// startTries bounds the attempts to start a cluster on ports that nobody else takes first.
-const startTries = 10
+const (
+	clusterName = "servertest"
+	// startTries bounds the attempts to start a cluster on ports that nobody else takes first.
+	startTries = 10
+)
 
 // Cluster starts a cluster of 3 or 5 members. It returns when one of them leads and all the
 // others follow it.
 func Cluster(t testing.TB, members int) *Servers {
+	t.Helper()
+	return newCluster(t, members, startOnDisk)
+}
+
+// newCluster calls start with the value of --address for each member.
+func newCluster(t testing.TB, members int, start func(addresses []string) (*Servers, error)) *Servers {
 	t.Helper()
 	if members != 3 && members != 5 {
 		t.Fatalf("servertest: a cluster has 3 or 5 members, not %d; for a standalone server, use Start", members)
 	}
 	// Members must know each other's ports before they start. So the ports are free for a
 	// moment after they were chosen, and another process may take one.
-	s, err := startCluster(members)
+	s, err := onFreePorts(members, start)
 	for try := 1; try < startTries && errors.Is(err, syscall.EADDRINUSE); try++ {
-		s, err = startCluster(members)
+		s, err = onFreePorts(members, start)
 	}
 	if err != nil {
 		t.Fatalf("servertest: start a cluster: %v", err)
@@ -35,17 +44,25 @@ func Cluster(t testing.TB, members int) *Servers {
 	return s
 }
 
-func startCluster(members int) (*Servers, error) {
+func onFreePorts(members int, start func(addresses []string) (*Servers, error)) (*Servers, error) {
 	free, err := freeAddrs(3 * members)
 	if err != nil {
 		return nil, err
 	}
-	var entries []string
+	var addresses []string
 	for i := range members {
-		entries = append(entries, fmt.Sprintf("%d=%s,%s,http=%s", i+1, free[3*i], free[3*i+1], free[3*i+2]))
+		addresses = append(addresses, fmt.Sprintf("%s,%s,http=%s", free[3*i], free[3*i+1], free[3*i+2]))
+	}
+	return start(addresses)
+}
+
+func startOnDisk(addresses []string) (*Servers, error) {
+	var entries []string
+	for i, address := range addresses {
+		entries = append(entries, fmt.Sprintf("%d=%s", i+1, address))
 	}
 	s := new(Servers)
-	for i := range members {
+	for i := range entries {
 		if err := s.addMember(i+1, entries); err != nil {
 			return nil, errors.Join(err, s.stop())
 		}
@@ -55,7 +72,7 @@ func startCluster(members int) (*Servers, error) {
 
 // addMember does what "ticketd init" and "ticketd serve" do, on a file system in memory.
 func (s *Servers) addMember(number int, entries []string) error {
-	list, err := memberlist.New("servertest", number, false, entries)
+	list, err := memberlist.New(clusterName, number, false, entries)
 	if err != nil {
 		return err
 	}

@@ -49,5 +49,6 @@ func (r *reservedPorts) close() {
 	for _, listener := range r.listeners {
 		_ = listener.Close()
 	}
+	r.listeners = nil
 	r.accepting.Wait()
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ticketing/internal/api"
+	"ticketing/internal/bootstrap"
 	"ticketing/internal/sleep"
 	"ticketing/server"
 )
@@ -47,9 +48,25 @@ const (
 type Servers struct {
 	addrs, httpAddrs []string // of all servers, also of stopped ones
 
+	// These are set only for a cluster in memory.
+	machines bootstrap.Machines
+	maxLease time.Duration
+
 	mu       sync.Mutex
-	running  []*server.Server
+	running  []*runningServer
 	reserved reservedPorts // those of the stopped members
+}
+
+// runningServer is a server with the addresses that it listens on.
+type runningServer struct {
+	process
+	at server.Addresses
+}
+
+// process is a server.Server or a server.MemoryMember.
+type process interface {
+	Status(context.Context) (api.Status, error)
+	Stop() error
 }
 
 // Start starts a standalone server, and returns when it grants locks.
@@ -117,7 +134,7 @@ func (s *Servers) forceRelease(key string) error {
 	defer cancel()
 	// An idle connection would leave goroutines behind.
 	web := api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip}
-	locks, query := "http://"+leader.Addresses().HTTP+"/locks", "?key="+url.QueryEscape(key)
+	locks, query := "http://"+leader.at.HTTP+"/locks", "?key="+url.QueryEscape(key)
 	var holders []api.Lock
 	if err := web.GetJSON(ctx, fmt.Sprint(locks, query, "&limit=", api.RowsMax), &holders); err != nil {
 		return err
@@ -156,12 +173,11 @@ func (s *Servers) stopLeader() error {
 	if err != nil {
 		return err
 	}
-	s.running = slices.DeleteFunc(s.running, func(other *server.Server) bool { return other == leader })
-	at := leader.Addresses()
+	s.running = slices.DeleteFunc(s.running, func(other *runningServer) bool { return other == leader })
 	if err := leader.Stop(); err != nil {
 		return err
 	}
-	s.reserved.add(at.Listen, at.HTTP)
+	s.reserved.add(leader.at.Listen, leader.at.HTTP)
 	if s.hasMajority() {
 		_, err = s.awaitLeader()
 	}
@@ -180,7 +196,7 @@ func (s *Servers) add(cfg server.Config) error {
 	if err != nil {
 		return err
 	}
-	s.running = append(s.running, started)
+	s.running = append(s.running, &runningServer{started, started.Addresses()})
 	s.addrs = append(s.addrs, started.Addresses().Listen)
 	s.httpAddrs = append(s.httpAddrs, started.Addresses().HTTP)
 	return nil
@@ -199,10 +215,14 @@ func (s *Servers) adopt(t testing.TB) {
 	}
 }
 
-// stop stops all servers at once. One after the other, each leader would first hand over.
 func (s *Servers) stop() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.stopAll()
+}
+
+// stopAll stops all servers at once. One after the other, each leader would first hand over.
+func (s *Servers) stopAll() error {
 	errs := make([]error, len(s.running))
 	var all sync.WaitGroup
 	for i, running := range s.running {
@@ -235,7 +255,7 @@ func (s *Servers) checkAllReady(ctx context.Context) error {
 
 func (s *Servers) hasMajority() bool { return len(s.running) > len(s.addrs)/2 }
 
-func (s *Servers) awaitLeader() (leader *server.Server, err error) {
+func (s *Servers) awaitLeader() (leader *runningServer, err error) {
 	if !s.hasMajority() {
 		return nil, fmt.Errorf("there is no leader, because %d of %d servers are stopped", len(s.addrs)-len(s.running), len(s.addrs))
 	}

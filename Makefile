@@ -327,6 +327,14 @@ jepsen-members: build ## the members change under load, with kills and partition
 	  bin/ticketjepsen --proxy --faults members --nodes $$nodes --for 60s --seed $(SEED) --out $$out || exit; \
 	done
 
+.PHONY: jepsen-memory
+jepsen-memory: build mutants ## the faults against clusters in memory of 3 and 5 nodes; reports in .cache/jepsen-memory (SEED=1)
+	for nodes in 3 5; do \
+	  out=.cache/jepsen-memory/$$nodes; \
+	  bin/ticketjepsen clean $$out && rm -rf $$out && \
+	  bin/ticketjepsen --memory --proxy --program bin/mutant/ticketd --nodes $$nodes --for 90s --seed $(SEED) --out $$out || exit; \
+	done
+
 .PHONY: bank
 bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m SEED=1)
 	jepsen/bank/run $(DURATION) $(SEED)
@@ -421,7 +429,7 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	@.ci/install chromium tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test fuzz-go \
-	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore sim-canary" \
+	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
 	  "report-browser cross-site python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"

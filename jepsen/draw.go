@@ -213,7 +213,7 @@ func (d *planner) wanted(hand []Kind) []Kind {
 		switch k {
 		case KindScript, KindUpgrade: // asked for by a flag of their own
 			first = slices.Insert(first, 0, k)
-		case KindKillAll, KindPower:
+		case KindKillAll, KindPower, KindKillMajority, KindStop:
 			first = append(first, k)
 		case KindMembers:
 			rest = append(rest, slices.Repeat([]Kind{k}, changesPerRound)...)
@@ -253,6 +253,11 @@ func (d *planner) fault(k Kind, window span) Fault {
 		f.AtLeader = true
 	case KindCopy:
 		f = d.at(f, []int{1, 2, d.nodes}[d.IntN(3)])
+	case KindKillMajority:
+		f = d.at(f, d.nodes/2+1)
+		f.Late = d.IntN(len(f.Nodes))
+	case KindStop:
+		f = d.at(f, []int{1, d.nodes/2 + 1, d.nodes}[d.IntN(3)])
 	case KindCorrupt, KindMembers:
 		f.Seed = d.Uint64()
 	case KindKill, KindPause, KindDiskFull, KindDiskFreeze:

@@ -16,6 +16,8 @@ import (
 // ordinary are the limits of servers with their usual settings.
 var ordinary = Limits{Election: 500 * time.Millisecond, Lease: 5 * time.Second, Drift: 0.001, Jump: 2 * time.Second}
 
+var kindsOnDisk = Kinds[:slices.Index(Kinds, KindKillMajority)]
+
 // seeds is how many plans of each length a property is asked of.
 func seeds() int {
 	if testing.Short() {
@@ -136,6 +138,8 @@ func wrong(f Fault, nodes int) string {
 		return "shape and kind"
 	case (f.Change != "") != (f.Kind == KindMembers):
 		return "change and kind"
+	case f.Kind == KindKillMajority && (hits != nodes/2+1 || f.Late < 0 || f.Late >= hits):
+		return "a majority is killed, and enough of it is started for a majority to run"
 	case f.Kind == KindRevert && !f.AtLeader:
 		return "a revert hits the leader"
 	case f.Kind == KindWipe && hits != 1 && !f.AtLeader:
@@ -185,7 +189,8 @@ func TestFaultsDoNotUndoEachOther(t *testing.T) {
 }
 
 func meddle(f, g Fault) bool {
-	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert, KindUpgrade, KindScript}
+	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert, KindUpgrade, KindScript,
+		KindKillMajority, KindStop}
 	all := func(f Fault) bool { return len(f.Nodes) == 0 && !f.AtLeader }
 	common := f.AtLeader && g.AtLeader || all(f) || all(g) ||
 		slices.ContainsFunc(f.Nodes, func(n int) bool { return slices.Contains(g.Nodes, n) })
@@ -309,7 +314,7 @@ func TestAnUnfitPlanIsAMistakeOfOurs(t *testing.T) {
 
 func TestAPlanAsText(t *testing.T) {
 	const file = "testdata/plan.txt"
-	got := Draw(7, 6*time.Minute, Kinds, 5, 16, ordinary).String()
+	got := Draw(7, 6*time.Minute, kindsOnDisk, 5, 16, ordinary).String()
 	if *rewrite {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
@@ -338,7 +343,7 @@ func TestEveryKindCanBePlannedWithFewClients(t *testing.T) {
 func TestLongRunsHaveLateLinksWithEachDiskFault(t *testing.T) {
 	for seed := range uint64(seeds()) {
 		covered := map[Kind]bool{}
-		for _, r := range Draw(seed, 12*time.Minute, Kinds, 3, 16, ordinary).Rounds {
+		for _, r := range Draw(seed, 12*time.Minute, kindsOnDisk, 3, 16, ordinary).Rounds {
 			for _, f := range r.Faults {
 				covers := func(g Fault) bool { return g.Kind == KindSlowLinks && g.From <= f.From && f.Until <= g.Until }
 				covered[f.Kind] = covered[f.Kind] || slices.ContainsFunc(r.Faults, covers)

@@ -92,16 +92,16 @@ func (l *eventLog) outdateDigests() {
 func (l *eventLog) common(nodes int) (index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	of := map[uint64]map[int]bool{}
+	of := map[record.Entry]map[int]bool{}
 	for g := range l.digests {
 		if g.Node > nodes || g.Index <= l.outdated {
 			continue
 		}
-		if of[g.Index] == nil {
-			of[g.Index] = map[int]bool{}
+		if of[g.Entry()] == nil {
+			of[g.Entry()] = map[int]bool{}
 		}
-		of[g.Index][g.Node] = true
-		if len(of[g.Index]) == nodes {
+		of[g.Entry()][g.Node] = true
+		if len(of[g.Entry()]) == nodes {
 			index = max(index, g.Index)
 		}
 	}
@@ -115,6 +115,6 @@ func (l *eventLog) fill(r *record.Run) {
 	r.Events = slices.Clone(l.events)
 	slices.SortStableFunc(r.Events, func(a, b record.Event) int { return cmp.Compare(a.From, b.From) })
 	r.Digests = slices.SortedFunc(maps.Keys(l.digests), func(a, b record.Digest) int {
-		return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Hash, b.Hash))
+		return cmp.Or(a.Entry().Compare(b.Entry()), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Hash, b.Hash))
 	})
 }

@@ -27,6 +27,7 @@ type Fault struct {
 	// its connection is reset. Else nothing is read or sent on it meanwhile.
 	Client int
 	Seed   uint64 // chooses the follower and the byte to corrupt, and the details of a change
+	Late   int    // so many of a killed majority stay down until the others grant without them
 
 	Change       Change       // of the members
 	Interruption Interruption // of each step of that change
@@ -132,6 +133,10 @@ func (f Fault) String() string {
 			return fmt.Sprintf("client %d has its connection reset", f.Client)
 		}
 		return fmt.Sprintf("client %d stops reading and sending", f.Client)
+	case KindKillMajority:
+		if f.Late > 0 {
+			return fmt.Sprintf("%s %s, of which %d stay down until the others grant", f.Kind, f.whom(), f.Late)
+		}
 	case KindCorrupt:
 		return "corrupt a follower's store"
 	case KindMembers:

@@ -25,6 +25,10 @@ func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
 	switch f.Kind {
 	case KindKill, KindKillAll:
 		return injection{each(nodes, m.cluster.Kill), m.ended(nodes), func() error { m.start(nodes...); return nil }}
+	case KindKillMajority:
+		return m.killMajority(ctx, f, nodes)
+	case KindStop:
+		return m.stopAndStart(nodes)
 	case KindPause:
 		return injection{each(nodes, m.cluster.Pause), anyNode(nodes, m.cluster.Suspended, "stood still"), onEach(nodes, m.cluster.Resume)}
 	case KindPower:

@@ -33,12 +33,15 @@ const (
 	KindUpgrade     Kind = "upgrade"      // node after node is restarted with the old program, then with the new one
 	KindMembers     Kind = "members"      // the members are changed, and changed back: Fault.Change
 	KindScript      Kind = "script"       // whatever Options.Script does
+
+	KindKillMajority Kind = "kill-majority" // the smallest majority of the processes is killed, then started: Fault.Late
+	KindStop         Kind = "stop"          // processes get SIGTERM at once, and each is started as soon as it has exited
 )
 
 // Kinds lists every kind of fault.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
 	KindWipe, KindCorrupt, KindCopy, KindRevert, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks,
-	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock}
+	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock, KindKillMajority, KindStop}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -71,7 +74,7 @@ func KindNames() string {
 func (k Kind) takesNode() bool {
 	switch k {
 	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
-		KindUpgrade, KindScript:
+		KindUpgrade, KindScript, KindKillMajority, KindStop:
 		return true
 	}
 	return false

@@ -89,6 +89,8 @@ const (
 	interruptionLasts = 1500 * time.Millisecond
 	// changedFor is how long the clients work with the changed members before they are changed back.
 	changedFor = time.Second
+	// promiseMargin is how much longer than promised a cluster in memory is waited for.
+	promiseMargin = 2 * time.Second
 	// panicLines of a panic are recorded with an exit, or else the last exitLines.
 	panicLines = 40
 	exitLines  = 10
@@ -153,4 +155,7 @@ var lengths = map[Kind]span{
 	KindDiskFreeze: {3 * time.Second, 6 * time.Second},
 	KindClock:      {4 * time.Second, 8 * time.Second},
 	KindWallClock:  {3 * time.Second, 6 * time.Second},
+
+	KindKillMajority: {2 * time.Second, 3 * time.Second}, // short, so that leases outlast the founding
+	KindStop:         {2 * time.Second, 2 * time.Second}, // or as long as the nodes wait for each other
 }

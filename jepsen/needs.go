@@ -15,6 +15,8 @@ const (
 	NeedScript     = "script"
 	NeedClocks     = "clocks"
 	NeedOperator   = "operator" // programs that can change the members
+	NeedStores     = "stores"   // a cluster on disk
+	NeedMemory     = "memory"   // a cluster in memory
 )
 
 // needs says which fault works in which way of running. A test compares it with the
@@ -24,23 +26,26 @@ var needs = map[Kind][]string{
 	KindKillAll:     {NeedNodes},
 	KindPause:       {NeedNodes},
 	KindPartition:   {NeedNodes},
-	KindPower:       {NeedNodes, NeedDisks},
-	KindDiskFull:    {NeedNodes, NeedDisks},
-	KindDiskFreeze:  {NeedNodes, NeedDisks},
-	KindWipe:        {NeedNodes},
-	KindCorrupt:     {NeedNodes},
-	KindCopy:        {NeedNodes},
-	KindRevert:      {NeedNodes},
+	KindPower:       {NeedNodes, NeedStores, NeedDisks},
+	KindDiskFull:    {NeedNodes, NeedStores, NeedDisks},
+	KindDiskFreeze:  {NeedNodes, NeedStores, NeedDisks},
+	KindWipe:        {NeedNodes, NeedStores},
+	KindCorrupt:     {NeedNodes, NeedStores},
+	KindCopy:        {NeedNodes, NeedStores},
+	KindRevert:      {NeedNodes, NeedStores},
 	KindClock:       {NeedNodes, NeedClocks},
 	KindClient:      {},
 	KindClientPause: {},
 	KindSlowLinks:   {NeedNodes, NeedProxies},
 	KindResetLinks:  {NeedNodes, NeedProxies},
 	KindSilentHop:   {NeedNodes, NeedProxies},
-	KindUpgrade:     {NeedNodes, NeedOldProgram},
-	KindMembers:     {NeedNodes, NeedOperator, NeedProxies},
+	KindUpgrade:     {NeedNodes, NeedStores, NeedOldProgram},
+	KindMembers:     {NeedNodes, NeedStores, NeedOperator, NeedProxies},
 	KindScript:      {NeedScript},
-	KindWallClock:   {NeedNodes, NeedWallClock},
+	KindWallClock:   {NeedNodes, NeedStores, NeedWallClock}, // its steps exceed what tokens in memory allow
+
+	KindKillMajority: {NeedNodes, NeedMemory},
+	KindStop:         {NeedNodes, NeedMemory},
 }
 
 // Missing names the first unmet need of each kind. missing describes what a need

@@ -18,10 +18,12 @@ func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
 		{},
 		{NeedDisks, NeedWallClock},
 		{NeedNodes},
+		{NeedStores},
 	}
 	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build, also as `--old-program` ",
-		NeedOperator: "Release 1.2.0, also as `--old-program` "}
-	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | Also requires |\n|---|---|---|---|---|---|\n"
+		NeedMemory: "`--memory` ", NeedOperator: "Release 1.2.0, also as `--old-program` "}
+	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | With `--memory` | Also requires |\n" +
+		"|---|---|---|---|---|---|---|\n"
 	for _, k := range Kinds {
 		if needs[k] == nil {
 			t.Errorf("the needs of %s are not listed", k)

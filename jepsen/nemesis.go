@@ -32,9 +32,11 @@ type nemesis struct {
 	reserved *nodeReservations
 	script   func(ctx context.Context, verb string, n int) error
 	operator Operator
-	stranded atomic.Bool // a change of the members has failed half-way
-	scripts  int         // injected so far
-	copied   atomic.Bool // a copy has run since the last calm phase
+	memory   *memoryWatch // nil for a cluster on disk
+	stranded atomic.Bool  // a change of the members has failed half-way
+	stalled  atomic.Int64 // for how long the machine has stalled so far
+	scripts  int          // injected so far
+	copied   atomic.Bool  // a copy has run since the last calm phase
 
 	mu   sync.Mutex
 	errs []error // of the harness: what could not be done
@@ -79,6 +81,9 @@ func (m *nemesis) ineffective(p Plan) (faults []Fault) {
 
 // faults injects and heals those of a round. Two that conflict keep their order.
 func (m *nemesis) faults(ctx context.Context, faults []Fault, behind time.Duration) {
+	if m.memory != nil {
+		defer m.watchStalls(ctx)()
+	}
 	running := make([]sync.WaitGroup, len(faults))
 	for i, f := range faults {
 		running[i].Go(func() {
@@ -116,6 +121,9 @@ func (m *nemesis) repeatIneffective(ctx context.Context, p Plan) {
 // calm lets the cluster settle and records the calm phase of a round. It returns false
 // if the machine itself was a fault.
 func (m *nemesis) calm(ctx context.Context, name string, r Round, settle time.Duration) bool {
+	if m.memory != nil {
+		m.awaitRepair(ctx)
+	}
 	if m.waitWatchingStalls(ctx, max(r.Calm, m.now()+settle)) > standsStill {
 		m.waitWatchingStalls(ctx, m.now()+settle) // the cluster has to recover from that too
 	}
@@ -146,6 +154,7 @@ func (m *nemesis) waitWatchingStalls(ctx context.Context, t time.Duration) (long
 		now = time.Since(m.eventLog.start)
 		longest = max(longest, now-next)
 		if now-next >= stallLeast {
+			m.stalled.Add(int64(now - next))
 			m.eventLog.write(record.Event{From: int64(next), Until: int64(now), Kind: record.StallKind, What: "the test machine stalled"})
 		}
 	}
@@ -194,6 +203,9 @@ func (m *nemesis) fault(ctx context.Context, f Fault) {
 	}
 	from := m.now()
 	e := record.Event{From: int64(from), Kind: string(f.Kind), Nodes: nodes, What: f.String()}
+	if m.memory != nil {
+		e.Silenced = silencedBy(f, nodes, m.cluster.Size())
+	}
 	m.eventLog.logf("injecting: %v %v", f, nodes)
 	in := m.inject(ctx, f, nodes)
 	if in.err == nil {

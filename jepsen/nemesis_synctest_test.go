@@ -206,6 +206,9 @@ func runRounds(t *testing.T, f *fake, rounds ...Round) (c finishedRun) {
 	w.begin(ctx, f.Size())
 	m := &nemesis{cluster: f, clients: fakeClients{f}, eventLog: d, reserved: h, operator: newFakeMembers(t, f, f.Size())}
 	m.script = func(_ context.Context, verb string, n int) error { return f.did("%s %d", verb, n) }
+	if slices.ContainsFunc(rounds, func(r Round) bool { return slices.ContainsFunc(r.Faults, KindKillMajority.is) }) {
+		m.memory = newMemoryWatch(d, time.Second, "")
+	}
 	plan := Plan{Nodes: 3, Length: cmp.Or(f.length, time.Hour), Settle: seconds(0.5), Rounds: rounds}
 	c = finishedRun{fake: f, err: m.run(ctx, plan)}
 	c.run.Asked, c.run.LeftOut = leftOut(Options{Plan: plan, Asked: Kinds}, d)

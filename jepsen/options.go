@@ -18,6 +18,8 @@ type Options struct {
 	Workloads []string // out of workload.Names
 	Clients   int
 	Secret    []byte // that clients must know
+	// MaxLease is the --max-lease of a cluster in memory, and otherwise 0.
+	MaxLease time.Duration
 	// Asked are the kinds that the plan was drawn from.
 	Asked []Kind
 	// Impossible says for other kinds why the run cannot have them.

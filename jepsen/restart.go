@@ -23,6 +23,9 @@ func (m *nemesis) start(nodes ...int) {
 				return
 			}
 			m.eventLog.note(record.StartKind, []int{n}, fmt.Sprintf("node %d restarted", n))
+			if m.memory != nil {
+				m.memory.noteStart(n)
+			}
 		})
 	}
 	all.Wait()

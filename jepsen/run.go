@@ -56,6 +56,9 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	watching, done := context.WithCancel(ctx)
 	defer done()
 	w := &watch{cluster: c, eventLog: d, reserved: h, ballots: map[string]bool{}}
+	if o.MaxLease > 0 {
+		w.memory = newMemoryWatch(d, o.MaxLease, status.ClusterID)
+	}
 	nodes, highest := c.Size(), c.Size()
 	if o.Plan.Has(KindMembers) {
 		highest = nodesMost
@@ -64,9 +67,9 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
 		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP, Rules4: status.Rules.Active >= 4,
-		Addrs: o.Addrs,
+		Addrs: o.Addrs, MaxLease: o.MaxLease,
 	})
-	m := &nemesis{cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator}
+	m := &nemesis{cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator, memory: w.memory}
 	err = m.run(ctx, o.Plan)
 	if m.allRun() {
 		w.compare(ctx) // while the clients still add entries
@@ -76,10 +79,13 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	result := pool.Stop(stopping)
 	done()
 	w.asking.Wait()
+	if w.memory != nil {
+		w.memory.endLoss()
+	}
 
 	run := &record.Run{
 		Seed: o.Seed, Version: status.Version, Nodes: nodes, Started: start.Format(time.RFC3339Nano), End: d.now(),
-		Workloads: o.Workloads, Ops: result.Ops, Facts: result.Facts, UnexpectedReplies: result.UnexpectedReplies,
+		MaxLease: int64(o.MaxLease), Workloads: o.Workloads, Ops: result.Ops, Facts: result.Facts, UnexpectedReplies: result.UnexpectedReplies,
 	}
 	if highest > nodes {
 		run.HighestNode = highest
@@ -148,6 +154,9 @@ func least(o Options, rules uint32) map[string]int {
 		least[checker.FaultCount+string(f.Kind)] = 1
 		if f.Kind == KindKillAll {
 			least[checker.LeaderChanges] = 2
+		}
+		if o.MaxLease > 0 && (f.Kind == KindKillAll || f.Kind == KindKillMajority) {
+			least[checker.LostClusters] = 1
 		}
 	}
 	return least

@@ -16,6 +16,7 @@ type watch struct {
 	cluster  Cluster
 	eventLog *eventLog
 	reserved *nodeReservations
+	memory   *memoryWatch // nil for a cluster on disk
 	asking   sync.WaitGroup
 
 	mu      sync.Mutex
@@ -50,15 +51,21 @@ func (w *watch) look(ctx context.Context, n int) {
 	if n > w.cluster.Size() {
 		return
 	}
+	asked := w.eventLog.now()
 	s, err := w.cluster.Status(ctx, n)
 	if err != nil {
 		return // it is down, paused, cut off, or has just been started
 	}
+	var clusterID string // in memory, each new cluster begins its log and its ballots again
+	if w.memory != nil {
+		clusterID = s.ClusterID
+		w.memory.observe(n, asked, &s)
+	}
 	for _, d := range s.Digests {
-		w.eventLog.digest(record.Digest{Node: n, Index: d.Index, Hash: d.Hash})
+		w.eventLog.digest(record.Digest{Node: n, Index: d.Index, Hash: d.Hash, Cluster: clusterID})
 	}
 	if s.Role == "leader" {
-		w.leads(n, s.Ballot)
+		w.leads(n, s.Ballot+sayIf(clusterID != "", " of cluster %s", clusterID))
 	}
 }
 

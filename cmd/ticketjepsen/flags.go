@@ -18,6 +18,7 @@ type flags struct {
 	Faults    string        `placeholder:"KIND,..." help:"Faults to inject (default: all that are possible on this machine, except wall-clock): ${faults}."`
 	Workloads string        `placeholder:"NAME,..." help:"Client workloads (default: all): ${workloads}."`
 	Nodes     int           `default:"3" placeholder:"3|5" help:"Number of servers (default ${default})."`
+	Memory    bool          `help:"Run the servers as a cluster in memory, with a --max-lease of 10s."`
 	Clients   int           `default:"28" placeholder:"N" help:"Number of clients, half for each of wire 2 and wire 3 (default ${default})."`
 	Seed      uint64        `placeholder:"N" help:"Random seed for faults and client operations (default: random)."`
 	Proxy     bool          `xor:"links" help:"Route traffic between nodes through in-process proxies."`
@@ -47,7 +48,7 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 			continue
 		}
 		switch flag.Name {
-		case "nodes", "proxy", "netns", "bug", "program", "old-program", "peer-tls", "bank":
+		case "nodes", "memory", "proxy", "netns", "bug", "program", "old-program", "peer-tls", "bank":
 			if f.Attach != "" {
 				return fmt.Errorf("--%s has no effect with --attach, which starts no server", flag.Name)
 			}
@@ -62,6 +63,8 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 		}
 	}
 	switch {
+	case f.Memory && f.OldProgram != "":
+		return errors.New("--old-program has no effect with --memory, which rules out the fault upgrade")
 	case f.Netns && f.WorkloadProgram != "":
 		return errors.New("--workload-program can't reach the nodes with --netns; use --proxy")
 	case f.Netns && f.Bank != nil:

@@ -74,6 +74,9 @@ func TestWrongUsage(t *testing.T) {
 		"--netns --workload-program x":             "can't reach",
 		"--netns --bank x":                         "can't reach",
 		"--bank x --old-program x":                 "requires the newest rules",
+		"--faults stop":                            "requires a cluster in memory (--memory)",
+		"--faults kill-majority":                   "requires a cluster in memory (--memory)",
+		"--memory --old-program x":                 "--old-program has no effect with --memory",
 		"--bank-fence off":                         "no effect without --bank",
 		"--bank x --bank-fence ajar":               "--bank-fence must be one of",
 		"--program /bin/sh --bank /none":           "--bank must name executables",
@@ -91,8 +94,11 @@ func TestWrongUsage(t *testing.T) {
 	} {
 		expect(t, exitNoVerdict, want, strings.Fields(args)...)
 	}
-	for _, flag := range strings.Fields("--nodes=3 --proxy --netns --bug=b --program=p --old-program=p --peer-tls --bank=p") {
+	for _, flag := range strings.Fields("--nodes=3 --memory --proxy --netns --bug=b --program=p --old-program=p --peer-tls --bank=p") {
 		expect(t, exitNoVerdict, "no effect with --attach", attach, flag)
+	}
+	for _, kind := range strings.Fields("power disk-full disk-freeze wipe corrupt copy revert upgrade members wall-clock") {
+		expect(t, exitNoVerdict, "the fault "+kind+" requires a cluster on disk (no --memory)", "--memory", "--faults", kind)
 	}
 	t.Setenv("TICKETJEPSEN_NODES", "5")
 	expect(t, exitNoVerdict, "--nodes has no effect", attach)

@@ -22,7 +22,8 @@ func (s *settings) commandLine() string {
 	if s.Bank != nil {
 		options = append(options, option{"bank", kong.JoinEscaped(s.Bank, ',')}, option{"bank-fence", string(s.BankFence)})
 	}
-	words := nonEmpty(quote(s.self), when(s.Proxy, "--proxy"), when(s.Netns, "--netns"), when(s.PeerTLS, "--peer-tls"))
+	words := nonEmpty(quote(s.self), when(s.Memory, "--memory"), when(s.Proxy, "--proxy"), when(s.Netns, "--netns"),
+		when(s.PeerTLS, "--peer-tls"))
 	for _, o := range append(options, s.programs()...) {
 		if o.value != "" {
 			words = append(words, "--"+o.name, quote(o.value))

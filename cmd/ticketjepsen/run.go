@@ -64,7 +64,7 @@ func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err e
 		return append(t.environment(), fmt.Sprint("JEPSEN_SEED=", s.Seed), "JEPSEN_OUT="+s.Out)
 	}
 	o := jepsen.Options{
-		Plan: plan, Asked: s.kinds, Impossible: s.impossible(), Seed: s.Seed, Log: log,
+		Plan: plan, Asked: s.kinds, Impossible: s.impossible(), Seed: s.Seed, Log: log, MaxLease: s.maxLease(),
 		Workloads: s.workloads, Clients: s.Clients, Secret: t.secret, KeyPrefix: t.keyPrefix, OnlyVersion2: s.onlyVersion2(),
 		Script:  external.Script{Path: s.FaultScript, Log: filepath.Join(s.Out, "fault-script.log"), Env: env}.Call,
 		Sources: []jepsen.Source{t.logs},

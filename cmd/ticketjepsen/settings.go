@@ -27,6 +27,8 @@ const (
 	lease    = 3 * time.Second
 	// drift is how far off a clock may run, as servers are made for.
 	drift = 0.001
+	// maxLeaseInMemory is longer than a restart and a founding take, so that holders of a lost cluster are still at work in the next.
+	maxLeaseInMemory = 10 * time.Second
 )
 
 var limits = jepsen.Limits{Election: election, Lease: lease, Drift: drift}
@@ -80,7 +82,7 @@ func (s *settings) chooseCluster() (err error) {
 		return errors.New("--netns requires " + testbed.Missing("netns"))
 	}
 	s.Proxy = s.Proxy || s.WorkloadProgram != "" || s.Bank != nil || testbed.Missing("netns") != ""
-	s.Netns, s.disks = !s.Proxy, testbed.Missing(jepsen.NeedDisks) == ""
+	s.Netns, s.disks = !s.Proxy, !s.Memory && testbed.Missing(jepsen.NeedDisks) == ""
 	return nil
 }
 
@@ -107,6 +109,10 @@ func (s *settings) missing(what string) string {
 	switch what {
 	case jepsen.NeedNodes:
 		return when(s.Attach != "", "nodes that the run starts itself (no --attach)")
+	case jepsen.NeedStores:
+		return when(s.Memory, "a cluster on disk (no --memory)")
+	case jepsen.NeedMemory:
+		return when(!s.Memory, "a cluster in memory (--memory)")
 	case jepsen.NeedProxies:
 		return when(!s.Proxy, "proxies between the nodes (--proxy)")
 	case jepsen.NeedOldProgram:
@@ -129,13 +135,21 @@ func (s *settings) missing(what string) string {
 	return testbed.Missing(what)
 }
 
+// maxLease is 0 for a cluster on disk.
+func (s *settings) maxLease() time.Duration {
+	if s.Memory {
+		return maxLeaseInMemory
+	}
+	return 0
+}
+
 // ticket is the program that changes the members.
 func (s *settings) ticket() string { return filepath.Join(filepath.Dir(s.self), "ticket") }
 
 // impossible says why the default faults lack changes of the members, if they do. Unlike with
 // the other faults, that can depend on the server's release, so a user might not expect it.
 func (s *settings) impossible() map[jepsen.Kind]string {
-	if s.Faults != "" || slices.Contains(s.kinds, jepsen.KindMembers) {
+	if s.Faults != "" || s.Memory || slices.Contains(s.kinds, jepsen.KindMembers) {
 		return nil
 	}
 	return map[jepsen.Kind]string{jepsen.KindMembers: "it requires " + jepsen.Lack(jepsen.KindMembers, s.missing)}
@@ -205,7 +219,7 @@ func (s *settings) programs() []option {
 // setup names the ways in which the nodes are run, for the page of `ticketjepsen runs`.
 func (s *settings) setup() []string {
 	return nonEmpty(when(s.Proxy, "proxy"), when(s.Netns, "netns"), when(s.disks, "disks"), when(s.PeerTLS, "peer-tls"),
-		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"), when(s.Bank != nil, "bank"))
+		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"), when(s.Bank != nil, "bank"), when(s.Memory, "memory"))
 }
 
 func nonEmpty(list ...string) []string {

@@ -32,7 +32,7 @@ func (t *target) open(ctx context.Context, s *settings, plan jepsen.Plan) (err e
 		return t.attach(ctx, s)
 	}
 	t.own, err = testbed.New(testbed.Options{
-		Program: s.Program, OldProgram: s.OldProgram, Bug: s.Bug, Dir: s.Out, Nodes: s.Nodes,
+		Program: s.Program, OldProgram: s.OldProgram, Bug: s.Bug, Dir: s.Out, Nodes: s.Nodes, MaxLeaseInMemory: s.maxLease(),
 		Netns: s.Netns, Disks: s.disks, TLS: s.PeerTLS, Clocks: slices.Contains(s.kinds, jepsen.KindClock),
 		VaryIOLoops: os.Getenv(testbed.IOLoopsVariable) == "", Ticket: when(plan.Has(jepsen.KindMembers), s.ticket()),
 	})

@@ -31,6 +31,7 @@ const (
 	CalmPhases     = "calm phases"
 	Faults         = "faults" // of all kinds, whose effect was seen
 	NoEffect       = "faults without effect"
+	LostClusters   = "lost clusters" // in memory
 	Stalls         = "machine stalls"
 	FaultCount     = "fault "  // and its kind
 	ChangeCount    = "change " // and one of record.Event.Changes
@@ -59,6 +60,8 @@ func count(r *record.Run, least map[string]int) []record.Count {
 			of[FaultCount+e.Kind]++
 		case e.Kind == record.LeaderKind:
 			of[LeaderChanges]++
+		case e.Kind == record.LossKind:
+			of[LostClusters]++
 		case e.Kind == record.CalmKind:
 			of[CalmPhases]++
 		}

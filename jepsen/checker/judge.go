@@ -18,6 +18,7 @@ const (
 	Nodes             = "nodes"              // no process ended by itself
 	UnexpectedReplies = "unexpected replies" // every reply answers what was asked, once
 	Serves            = "serves in calm"     // without a fault there are grants, the leader stays, and no request fails
+	Losses            = "losses"             // a cluster in memory is lost only with a majority, and repairs itself in time
 	NotVacuous        = "not vacuous"        // enough happened
 )
 
@@ -51,6 +52,12 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 	for i := range r.Ops {
 		ops[i] = r.Ops[i].Op
 	}
+	var ofLosses []record.Verdict
+	if r.MaxLease > 0 {
+		verdict, explained := judgeLosses(r)
+		ofLosses = append(ofLosses, verdict)
+		forgetDenials(ops, explained, o.Slack)
+	}
 	rules := history.Rules{
 		Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: spansOf(r.Events, record.CalmKind),
 		TakeOverExpired: r.Standalone, Busy: r.Limits,
@@ -70,6 +77,7 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 	if v := judgeNodes(r); !o.Recorded || v.Result != record.OK {
 		verdicts = append(verdicts, v)
 	}
+	verdicts = append(verdicts, ofLosses...)
 	counts := count(r, o.Least)
 	return append(verdicts, judgeUnexpectedReplies(r), judgeService(r, o.Slack), judgeCounts(counts)), counts
 }

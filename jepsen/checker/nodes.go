@@ -12,21 +12,21 @@ import (
 // have a digest from every node, not counting those that were members only for a while.
 func judgeDigests(r *record.Run) record.Verdict {
 	v := fine(Digests)
-	byIndex := map[uint64][]record.Digest{}
+	byEntry := map[record.Entry][]record.Digest{}
 	for _, d := range r.Digests {
-		byIndex[d.Index] = append(byIndex[d.Index], d)
+		byEntry[d.Entry()] = append(byEntry[d.Entry()], d)
 	}
 	compared := false
-	for _, index := range slices.Sorted(maps.Keys(byIndex)) {
-		first := byIndex[index][0]
+	for _, entry := range slices.SortedFunc(maps.Keys(byEntry), record.Entry.Compare) {
+		first := byEntry[entry][0]
 		reported := map[int]bool{}
-		for _, d := range byIndex[index] {
+		for _, d := range byEntry[entry] {
 			if d.Node <= r.Nodes {
 				reported[d.Node] = true
 			}
 			if d.Hash != first.Hash {
 				violate(&v, record.Violation{At: r.End, Summary: "Lock tables differ after the same log entry", Nodes: []int{first.Node, d.Node}},
-					"after entry %d node %d has %s and node %d has %s", index, first.Node, first.Hash, d.Node, d.Hash)
+					"after entry %d node %d has %s and node %d has %s", entry.Index, first.Node, first.Hash, d.Node, d.Hash)
 			}
 		}
 		compared = compared || len(reported) == r.Nodes

@@ -26,12 +26,13 @@ import (
 // "violated" (as "digests vacuous"); none if all must be. Then, a line each, times
 // in seconds:
 //
-//	slack 0.1 · drift 0.05 · nodes 3 · search 0.01
+//	slack 0.1 · drift 0.05 · nodes 3 · search 0.01 · memory 10 (its --max-lease)
 //	calm 10 20
 //	event 1.0 2.0 kill 2,3             with an effect, unless "harmless" follows
+//	silenced 2,3                       by the last event
 //	stray what nobody asked for
 //	fact 0.3 k read 10 0               time, key, kind, token, value
-//	digest 1 1024 hash                 node, index; without any, all have the same
+//	digest 1 1024 hash                 node, index, and perhaps a cluster behind; without any, all have the same
 //	least 3 leader changes
 //	tells why                          what some check must say
 //
@@ -102,6 +103,10 @@ func (s *story) read(line string) (err error) {
 		s.options.Drift, err = strconv.ParseFloat(rest, 64)
 	case "nodes":
 		s.run.Nodes = int(historytest.Number(rest, &err))
+	case "memory":
+		s.run.MaxLease = historytest.Seconds(rest, &err)
+	case "silenced":
+		s.run.Events[len(s.run.Events)-1].Silenced = nodesIn(rest, &err)
 	case "calm":
 		s.event(f[0], f[1], record.CalmKind, "", &err)
 	case "stray":
@@ -117,7 +122,7 @@ func (s *story) read(line string) (err error) {
 			Token: historytest.Number(f[3], &err), Value: int(historytest.Number(f[4], &err)),
 		})
 	case "digest":
-		s.digest(int(historytest.Number(f[0], &err)), historytest.Number(f[1], &err), f[2])
+		s.digest(int(historytest.Number(f[0], &err)), historytest.Number(f[1], &err), f[2], f[3])
 	case "least":
 		s.options.Least[strings.Join(strings.Fields(rest)[1:], " ")] = int(historytest.Number(f[0], &err))
 	case "tells":
@@ -145,17 +150,22 @@ func (s *story) op(line string, wire int) error {
 
 func (s *story) event(from, until, kind, nodes string, err *error) {
 	e := record.Event{From: historytest.Seconds(from, err), Until: historytest.Seconds(until, err), Kind: kind, What: "story"}
-	for node := range strings.SplitSeq(nodes, ",") {
-		if node != "" {
-			e.Nodes = append(e.Nodes, int(historytest.Number(node, err)))
-		}
-	}
+	e.Nodes = nodesIn(nodes, err)
 	s.run.Events = append(s.run.Events, e)
 }
 
-func (s *story) digest(node int, index uint64, hash string) {
+func nodesIn(list string, err *error) (nodes []int) {
+	for node := range strings.SplitSeq(list, ",") {
+		if node != "" {
+			nodes = append(nodes, int(historytest.Number(node, err)))
+		}
+	}
+	return nodes
+}
+
+func (s *story) digest(node int, index uint64, hash, cluster string) {
 	if hash != "" {
-		s.run.Digests = append(s.run.Digests, record.Digest{Node: node, Index: index, Hash: hash})
+		s.run.Digests = append(s.run.Digests, record.Digest{Node: node, Index: index, Hash: hash, Cluster: cluster})
 	}
 }
 
@@ -163,7 +173,7 @@ func (s *story) digest(node int, index uint64, hash string) {
 func (s *story) judge() (bad []string, findings string, err error) {
 	if len(s.run.Digests) == 0 {
 		for n := range s.run.Nodes {
-			s.digest(n+1, 1024, "same")
+			s.digest(n+1, 1024, "same", "")
 		}
 	}
 	verdicts, _ := checker.Judge(&s.run, s.options)
@@ -201,7 +211,7 @@ func TestStories(t *testing.T) {
 			caught[check] = true
 		}
 	}
-	verdicts, _ := checker.Judge(&record.Run{}, checker.Options{})
+	verdicts, _ := checker.Judge(&record.Run{MaxLease: 1}, checker.Options{})
 	for _, v := range verdicts {
 		if !caught[v.Check] && v.Check != "mutual exclusion" {
 			t.Errorf("no story that only the check %q catches", v.Check)

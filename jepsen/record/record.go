@@ -4,6 +4,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -37,6 +38,9 @@ type Run struct {
 
 	// HighestNode is set if changes of the members may have added nodes beyond Nodes for a while.
 	HighestNode int `json:"highest_node,omitempty"`
+
+	// MaxLease is the --max-lease of a cluster in memory, and otherwise 0.
+	MaxLease int64 `json:"max_lease_in_memory,omitempty"`
 
 	Clients   int      `json:"clients,omitempty"`
 	Workloads []string `json:"workloads,omitempty"`
@@ -132,6 +136,22 @@ type Digest struct {
 	Node  int    `json:"node"`
 	Index uint64 `json:"index"`
 	Hash  string `json:"hash"`
+	// Cluster is set in memory, where each new cluster begins a new log.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+// Entry is a place in a log.
+type Entry struct {
+	Cluster string
+	Index   uint64
+}
+
+// Entry is the one after which d was taken.
+func (d Digest) Entry() Entry { return Entry{d.Cluster, d.Index} }
+
+// Compare orders entries by cluster, and then by index.
+func (e Entry) Compare(other Entry) int {
+	return cmp.Or(cmp.Compare(e.Cluster, other.Cluster), cmp.Compare(e.Index, other.Index))
 }
 
 // Event is something that was done to the nodes, or that they did.
@@ -145,6 +165,8 @@ type Event struct {
 	Effect string `json:"effect,omitempty"`
 	// Changes are the changes of the members that the fault has completed, such as "grow".
 	Changes []string `json:"changes,omitempty"`
+	// Silenced are the nodes of a cluster in memory that the fault has paused or cut off from the rest.
+	Silenced []int `json:"silenced,omitempty"`
 	// Log is, for an exit, the node's panic or its last lines.
 	Log []string `json:"log,omitempty"`
 }
@@ -183,12 +205,16 @@ const (
 	MisjudgedKind = "misjudged"
 	// StallKind: the processors or the disk of the test machine stalled.
 	StallKind = "stall"
+	// LossKind lasts from when a new cluster in memory was first seen until it, or a later one, was seen to grant.
+	LossKind = "loss"
+	// VoteKind: a node of a cluster in memory has its vote for the first time since it was started.
+	VoteKind = "vote"
 )
 
 // IsFault reports whether e is something that was done to the nodes or clients.
 func (e *Event) IsFault() bool {
 	switch e.Kind {
-	case CalmKind, LeaderKind, StartKind, ExitKind, MisjudgedKind, StallKind:
+	case CalmKind, LeaderKind, StartKind, ExitKind, MisjudgedKind, StallKind, LossKind, VoteKind:
 		return false
 	}
 	return true

@@ -58,6 +58,8 @@ func ownLane(e *record.Event) string {
 		return "clients"
 	case "script":
 		return "script"
+	case record.LossKind:
+		return "new cluster"
 	case record.StallKind:
 		return "test machine"
 	}

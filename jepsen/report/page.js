@@ -118,7 +118,7 @@
       if (e.kind === "calm" || !shown(e)) return;
       for (const n of lanesOf(e)) {
         const g = make(svg, "g");
-        e.fault || e.kind === "stall" ? drawFault(g, e, y(n) + 2 + e.row * (high - 8) / rows, (high - 8) / rows - 1) : drawSign(g, e, y(n), high);
+        e.fault || e.lane ? drawFault(g, e, y(n) + 2 + e.row * (high - 8) / rows, (high - 8) / rows - 1) : drawSign(g, e, y(n), high);
         const effect = e.effect ? `. Effect: ${e.effect}` : e.fault ? ". No effect was seen" : "";
         reachable(g, `e${i}-${n}`, words(e, `${e.kind}, ${n}. ${e.what}${effect}`));
       }

@@ -22,7 +22,7 @@ var pageTemplate = template.Must(template.New("").Funcs(template.FuncMap{
 }).Parse(pageText))
 
 // setups are the values of record.Run.Setup.
-var setups = []string{"proxy", "netns", "disks", "peer-tls", "old-program", "attach", "bank"}
+var setups = []string{"proxy", "netns", "disks", "peer-tls", "old-program", "attach", "bank", "memory"}
 
 // row is how much of one fault, workload or setup was run, with three and five nodes.
 type row struct {

@@ -36,6 +36,8 @@ type Options struct {
 	Args    []string // for each node's serve
 	Bug     string   // the mutation to enable; Program must be a mutant build
 	TLS     bool     // members use mutual TLS
+	// MaxLeaseInMemory, if not 0, makes it a cluster in memory with that --max-lease.
+	MaxLeaseInMemory time.Duration
 	// Names: the member list has host names instead of addresses. It requires proxies.
 	Names bool
 	// OldProgram is another ticketd that nodes can run; see UseOldProgram.
@@ -73,6 +75,7 @@ type Cluster struct {
 	links
 	disks  []*cluster.Disk // by number less one; nil: none
 	skewed bool
+	memory bool
 
 	commands   []cluster.Command // by number less one
 	oldProgram string
@@ -117,7 +120,7 @@ type links interface {
 // New makes everything and starts nothing. Close removes it again; after an error
 // nothing is left.
 func New(opt Options) (g *Cluster, err error) {
-	g = &Cluster{dir: opt.Dir, skewed: opt.Clocks, oldProgram: opt.OldProgram}
+	g = &Cluster{dir: opt.Dir, skewed: opt.Clocks, memory: opt.MaxLeaseInMemory != 0, oldProgram: opt.OldProgram}
 	defer func() {
 		if err != nil {
 			g, err = nil, errors.Join(err, g.Close())
@@ -140,7 +143,7 @@ func New(opt Options) (g *Cluster, err error) {
 	}
 	g.Cluster, err = cluster.New(cluster.Options{
 		Commands: g.commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
-		ProxyAddrs: g.proxyAddrs(), Hosts: g.hosts(),
+		ProxyAddrs: g.proxyAddrs(), Hosts: g.hosts(), MaxLeaseInMemory: opt.MaxLeaseInMemory,
 	})
 	if err != nil {
 		return g, err
@@ -204,7 +207,7 @@ func newLinks(opt Options) (links, error) {
 	return newProxies(opt.Nodes, 1, opt.Names)
 }
 
-// Start starts a node and returns when it says that it is ready.
+// Start starts a node and returns when it says that it is ready, or in memory when it is alive.
 func (g *Cluster) Start(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err

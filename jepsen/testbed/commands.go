@@ -70,14 +70,20 @@ func (g *Cluster) UseOldProgram(n int, old bool) {
 }
 
 // StartAll starts every node. If there is an old program, that founds the cluster
-// first: the new one might choose rules that the old one does not know.
+// first: the new one might choose rules that the old one does not know. A cluster in
+// memory is waited for until it grants.
 func (g *Cluster) StartAll() error {
 	if g.oldProgram != "" {
 		if err := g.foundWithOldProgram(); err != nil {
 			return fmt.Errorf("start the cluster with %s: %w", g.oldProgram, err)
 		}
 	}
-	return g.Cluster.StartAll()
+	if err := g.Cluster.StartAll(); err != nil || !g.memory {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), foundingTimeout)
+	defer cancel()
+	return g.AwaitSettled(ctx)
 }
 
 func (g *Cluster) foundWithOldProgram() error {

@@ -62,9 +62,10 @@ func (ns *namespaces) router() string { return ns.name + "router" }
 func (ns *namespaces) of(n int) string { return fmt.Sprint(ns.name, n) }
 
 // Each node and the router have four addresses for themselves.
-func (ns *namespaces) host(n int) string { return fmt.Sprintf("192.0.2.%d", 4*n+2) }
+// host has three digits for every node, so that the addresses are in order as text too.
+func (ns *namespaces) host(n int) string { return fmt.Sprintf("192.0.2.%d", 100+4*n+2) }
 
-func (ns *namespaces) gateway(n int) string { return fmt.Sprintf("192.0.2.%d", 4*n+1) }
+func (ns *namespaces) gateway(n int) string { return fmt.Sprintf("192.0.2.%d", 100+4*n+1) }
 
 func (ns *namespaces) make() error {
 	if err := ns.add(ns.router()); err != nil {

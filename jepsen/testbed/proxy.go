@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -42,6 +43,7 @@ func newProxies(nodes, frontsPerNode int, names bool) (links, error) {
 	if err != nil {
 		return nil, errors.Join(err, p.close())
 	}
+	slices.Sort(ports) // a cluster in memory numbers its members by their addresses
 	host := "127.0.0.1"
 	if names {
 		host = "localhost"

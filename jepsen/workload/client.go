@@ -115,7 +115,7 @@ func (c *client) percent(p int) bool { return c.rand.IntN(100) < p }
 
 // acquiring is a request for key. No two have the same owner.
 func (c *client) acquiring(key string, wait, lease uint16) history.Op {
-	o := history.Op{Kind: history.Acquire, Key: key, Owner: c.newNumber(), Wait: wait, Lease: lease}
+	o := history.Op{Kind: history.Acquire, Key: key, Owner: c.newNumber(), Wait: wait, Lease: min(lease, cmp.Or(c.pool.maxLease, lease))}
 	if c.version == rawclient.V3 && wait > 0 {
 		o.Early = int64(wire3Early)
 	}

@@ -68,6 +68,8 @@ type Options struct {
 	OnlyVersion2 bool
 	// Rules4 says that the servers have release later and detailed refusals.
 	Rules4 bool
+	// MaxLease, if not 0, shortens the longest leases. It must be at least ten seconds, which the other leases stay below.
+	MaxLease time.Duration
 	// Addrs has every client address that a node will have during the run, with the node's
 	// number. It is needed only if the members change.
 	Addrs map[string]int
@@ -109,6 +111,7 @@ type ClientPool struct {
 	keyPrefix    string
 	onlyVersion2 bool
 	rules4       bool
+	maxLease     uint16 // seconds; 0: no limit
 	dialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 
 	clients  []*client
@@ -146,7 +149,7 @@ func Start(g Cluster, o Options) *ClientPool {
 	}
 	c := &ClientPool{cluster: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
 	c.keyPrefix, c.onlyVersion2, c.rules4, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.Rules4, o.DialHTTP
-	c.addrs = o.Addrs
+	c.addrs, c.maxLease = o.Addrs, uint16(o.MaxLease/time.Second)
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	works := map[string]workload{}

@@ -1,6 +1,6 @@
 - name: Read the machine's files, and what its address resolves to
   ansible.builtin.shell: |
-    for file in /etc/ticketd/secrets/ca.crt /etc/ticketd/secrets/*-secret /var/lib/ticketd/STORE /etc/default/ticketd; do
+    for file in /etc/ticketd/secrets/ca.crt /etc/ticketd/secrets/*-secret /var/lib/ticketd/STORE /etc/default/ticketd /run/ticketd.env; do
       [ ! -e "$file" ] || echo "${file##*/} $(base64 -w 0 "$file")"
     done
     echo resolved $(getent ahosts {{ ticketd_own_address | quote }})
@@ -14,11 +14,13 @@
     name: ticketd
   register: ticketd_unit
 
-# The service is also active on a machine that only waits to become a member.
+# The service is also active on a machine that only waits to become a member. In memory, no store
+# tells the two apart, so every running server counts as a member.
 - name: Note whether the cluster may depend on this machine
   ansible.builtin.set_fact:
     ticketd_was_installed: "{{ ticketd_unit.status.LoadState != 'not-found' }}"
-    ticketd_was_serving: "{{ 'STORE' in ticketd_found and ticketd_unit.status.ActiveState in ['active', 'reloading'] }}"
+    ticketd_was_serving: >-
+      {{ ('STORE' in ticketd_found or ticketd_started_in_memory) and ticketd_unit.status.ActiveState in ['active', 'reloading'] }}
 
 - name: Check that a new machine gets everything
   ansible.builtin.assert:

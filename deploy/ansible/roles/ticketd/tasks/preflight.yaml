@@ -39,7 +39,12 @@
           umask 077
           sed -E 's,/etc/ticketd/secrets([^[:alnum:]._-]|$),{{ ticketd_trial_secrets }}\1,' $settings >{{ ticketd_trial }}/settings
           commands=$($root/usr/bin/ticketd --help)
-          case $commands in *' check '*) $root/usr/libexec/ticketd-service check {{ ticketd_trial }}/settings ;; esac
+          case $commands in
+            *' check '*) $root/usr/libexec/ticketd-service check {{ ticketd_trial }}/settings ;;
+            {% if ticketd_in_memory %}
+            *) echo "a cluster in memory needs the package of release 1.4.0 or newer"; exit 1 ;;
+            {% endif %}
+          esac
         stdin: "{{ lookup('template', 'settings.j2') if ticketd_with_upgrade else '' }}"
       register: ticketd_check
       changed_when: false

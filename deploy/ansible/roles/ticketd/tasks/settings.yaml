@@ -1,7 +1,5 @@
 - name: Compare the machine's settings and members with the inventory
   vars:
-    ticketd_old_settings: "{{ ticketd_found.get('ticketd', '') | b64decode }}"
-    ticketd_setting: '(?m)^\ufeff?\s*(\w+) *= *["'']?(.*?)["'']?\s*$'
     ticketd_lost_settings: >-
       {% for name, value in dict(ticketd_old_settings | regex_findall(ticketd_setting)).items()
          if name != 'TICKETD_MEMBERS' and value | lower != ticketd_all_settings.get(name, '') | lower %} {{ name }}{% endfor %}
@@ -13,6 +11,9 @@
           /etc/default/ticketd has settings that the inventory lacks or would change:{{ ticketd_lost_settings }}.
           Copy them to the inventory, or delete them from that file.
         quiet: true
+
+    - name: Check the settings that a cluster in memory cannot change while it runs
+      ansible.builtin.import_tasks: memory.yaml
 
     - name: Read the members of a cluster that was set up by hand
       ansible.builtin.command: ticket member list --json --secrets-dir /etc/ticketd/secrets --http {{ ticketd_own_address }}:5280

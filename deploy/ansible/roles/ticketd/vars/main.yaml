@@ -26,6 +26,18 @@ ticketd_status_command: ticket status --secrets-dir /etc/ticketd/secrets --http 
 # What the machine has, once machine.yaml has read it: the contents of files in base64, by their names.
 ticketd_found: "{{ dict(ticketd_files.stdout | regex_findall('(?m)^([^ ]+) (.*)$')) }}"
 
+# Finds the name and the value of each setting in a settings file.
+ticketd_setting: '(?m)^\ufeff?\s*(\w+) *= *["'']?(.*?)["'']?\s*$'
+ticketd_old_settings: "{{ ticketd_found.get('ticketd', '') | b64decode }}"
+# The service copies its settings to /run/ticketd.env at each start.
+ticketd_started_with: "{{ dict(ticketd_found.get('ticketd.env', '') | b64decode | regex_findall(ticketd_setting)) }}"
+
+# Matches the values that switch a setting on.
+ticketd_true: (?i)(true|yes|1)$
+ticketd_in_memory: "{{ ticketd_settings.TICKETD_MEMORY | default('') | string is match(ticketd_true) }}"
+ticketd_started_in_memory: >-
+  {{ ticketd_started_with.TICKETD_MEMORY | default('') is match(ticketd_true) and 'TICKETD_CLUSTER' in ticketd_started_with }}
+
 # Finds the base64 of each certificate in a PEM file.
 ticketd_certificate: BEGIN CERTIFICATE-+([^-]+)
 

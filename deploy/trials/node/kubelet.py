@@ -240,7 +240,8 @@ def main() -> None:
                 print(pod["metadata"]["name"], "waits:", json.load(error)["message"], flush=True)
             except LookupError as error:
                 print(pod["metadata"]["name"], "waits:", repr(error), flush=True)
-        publish(sandboxes)
+        if not (WORK / "stale-names").exists():  # a trial makes this file to stand for a DNS cache
+            publish(sandboxes)
         time.sleep(PAUSE_SECONDS)
 
 

@@ -258,7 +258,7 @@ conformance-full: build ## the same against a standalone server and a cluster, a
 	$(CONFORMANCE) -both -schedules 0
 	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules 200 -parallel 200
 	$(CONFORMANCE) -mutations
-	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release120 ./test/conformance
+	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/conformance
 
 .PHONY: portable
 portable: build modules ## run the conformance suite and servertest's tests on Linux with the code that macOS uses
@@ -426,7 +426,7 @@ ci: test-programs ## what CI runs, and how long each part took
 # has only two lanes: beside race-tools, the processes of a third stand still for seconds.
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
-	@.ci/install chromium tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
+	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \

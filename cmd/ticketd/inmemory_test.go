@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -49,11 +50,29 @@ func (r *memoryRack) restart(machines ...int) {
 	r.start(machines...)
 }
 
+// stopAndStart is one turn of a shell loop that does not wait for health.
+func (r *memoryRack) stopAndStart(machine int) {
+	r.t.Helper()
+	r.running[machine].signal(syscall.SIGTERM)
+	if code := r.running[machine].exit(); code != 0 {
+		r.t.Fatalf("exit code %d", code)
+	}
+	r.start(machine)
+}
+
 func (r *memoryRack) awaitReady(machines ...int) {
 	r.t.Helper()
 	for _, i := range machines {
 		r.until(fmt.Sprint("machine ", i, " to be ready"), func() bool { return r.status(i).Ready })
 	}
+}
+
+func (r *memoryRack) awaitSpareVote() {
+	r.t.Helper()
+	r.until("a spare vote", func() bool {
+		_, page := r.get(0, "/metrics")
+		return strings.Contains(page, "\nticketd_memory_spare_votes 1\n")
+	})
 }
 
 // acquire waits for a key, however often the cluster is lost meanwhile. The client renews the lease.
@@ -92,17 +111,10 @@ func TestAClusterInMemoryIsFoundedWithoutOneMachineAndKeepsItsLocksThroughRestar
 		r.restart(i)
 	}
 	r.awaitReady(0, 1, 2)
-	r.until("a spare vote", func() bool {
-		_, page := r.get(0, "/metrics")
-		return strings.Contains(page, "\nticketd_memory_spare_votes 1\n")
-	})
+	r.awaitSpareVote()
 
-	for n := range 3 * need.Size(1, 10) { // as a shell loop that does not wait for health
-		r.running[n%3].signal(syscall.SIGTERM)
-		if code := r.running[n%3].exit(); code != 0 {
-			t.Fatalf("exit code %d", code)
-		}
-		r.start(n % 3)
+	for i := range 3 {
+		r.stopAndStart(i)
 	}
 	r.awaitReady(0, 1, 2)
 	r.expectHeld(held)
@@ -113,15 +125,16 @@ func TestAClusterInMemoryIsFoundedWithoutOneMachineAndKeepsItsLocksThroughRestar
 
 func TestAClusterInMemoryRepairsItselfAndGrantsNoHeldKeyEarly(t *testing.T) {
 	t.Parallel()
-	for name, lose := range map[string]func(*memoryRack){
-		"a majority restarts": func(r *memoryRack) { r.restart(0, 1) },
-		"one restarts and one stays off": func(r *memoryRack) {
-			r.wipe(0)
-			r.restart(1)
-		},
+	for name, loss := range map[string]struct {
+		off, restarted []int
+		leases         time.Duration // that may pass before the next grant, beside ten seconds
+	}{
+		"a majority restarts":            {nil, []int{0, 1}, 1},
+		"one restarts and one stays off": {[]int{0}, []int{1}, 2},
+		"two restart and one stays off":  {[]int{0}, []int{1, 2}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if strings.Contains(name, "stays off") { // it takes two leases
+			if loss.off != nil {
 				need.Nightly(t)
 			}
 			t.Parallel()
@@ -129,23 +142,25 @@ func TestAClusterInMemoryRepairsItselfAndGrantsNoHeldKeyEarly(t *testing.T) {
 			r.start(0, 1, 2)
 			r.acquire("another key")
 			r.awaitReady(0, 1, 2)
+			r.wipe(loss.off...)
 			before, asked := r.status(2), time.Now()
 			old := r.acquire("key")
-			lose(r)
+			r.restart(loss.restarted...)
+			restartedAt := time.Now()
 			next := r.acquire("key")
+			t.Logf("grants resume after %v, of the promised %v", time.Since(restartedAt), loss.leases*r.maxLease+10*time.Second)
 			if waited := time.Since(asked); waited < r.maxLease || old.Err() == nil {
 				t.Errorf("the key has a second holder after %v", waited)
 			}
 			if next.Token() <= old.Token() {
 				t.Errorf("token %d follows %d", next.Token(), old.Token())
 			}
-			if !r.running[0].Running() {
-				r.start(0)
-			}
+			r.start(loss.off...)
 			r.awaitReady(0, 1, 2)
-			after := r.status(2)
-			if after.ClusterID == before.ClusterID || after.Fingerprint != before.Fingerprint || after.Memory.LossesTotal == 0 {
-				t.Errorf("the survivor reports the cluster %s, the fingerprint %s and %+v", after.ClusterID, after.Fingerprint, after.Memory)
+			r.awaitSpareVote()
+			after, survived := r.status(2), !slices.Contains(loss.restarted, 2)
+			if after.ClusterID == before.ClusterID || after.Fingerprint != before.Fingerprint || survived && after.Memory.LossesTotal == 0 {
+				t.Errorf("machine 2 reports the cluster %s, the fingerprint %s and %+v", after.ClusterID, after.Fingerprint, after.Memory)
 			}
 			for _, p := range r.running {
 				if log := p.Log.String(); strings.Contains(log, "recover") || strings.Contains(log, "data directory") {

@@ -35,7 +35,7 @@ func inMemory(views []*api.Status) (found []api.Finding) {
 	}
 	if AtRisk(views[0]) {
 		found = append(found, finding(NoSpareVote, api.Warning, nil, RestartRisk,
-			fmt.Sprintf("They last only while %d of the %d members have their votes and reach each other. Restart no healthy member",
+			fmt.Sprintf("The locks last only while %d of the %d members have their votes and reach each other. Restart no healthy member",
 				views[0].Memory.Quorum, len(views[0].Members))))
 	}
 	views = slices.DeleteFunc(slices.Clone(views), func(s *api.Status) bool { return s.Memory == nil })

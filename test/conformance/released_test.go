@@ -54,10 +54,20 @@ func TestTheEverydayCallsWorkWithAServerOfRelease120(t *testing.T) {
 // The reserve of a full server would give the calls of released clients other errors than a refusal does.
 func TestReleasedClientsAreRefusedByAFullServerAsBefore(t *testing.T) {
 	need.Nightly(t)
+	playWithReleasedClients(t, refusedBesideHolders, cluster.Release120, cluster.Release130)
+}
+
+func TestReleasedClientsWorkWithAClusterInMemory(t *testing.T) {
+	need.Nightly(t)
+	playWithReleasedClients(t, restartedInMemory, cluster.Release130)
+}
+
+// playWithReleasedClients runs one scenario against today's server.
+func playWithReleasedClients(t *testing.T, scenario string, releases ...cluster.Release) {
 	program, ticketd := cluster.Build(t, "ticketing/test/conformance"), cluster.Build(t, "ticketing/cmd/ticketd")
-	for _, source := range []string{cluster.Release120.Source(t), cluster.Release130.Source(t)} {
-		driver := exec.Command(program, "-ticketd", ticketd, "-clients", "go,python,typescript,java", "-run", refusedBesideHolders)
-		driver.Dir = source
+	for _, release := range releases {
+		driver := exec.Command(program, "-ticketd", ticketd, "-clients", "go,python,typescript,java", "-run", scenario)
+		driver.Dir = release.Source(t)
 		report, err := driver.CombinedOutput()
 		if t.Logf("%s", report); err != nil {
 			t.Error(err)

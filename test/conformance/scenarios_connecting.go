@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/cluster"
 	"ticketing/test/conformance/internal/proxy"
 	"ticketing/test/rawclient"
 )
@@ -119,6 +120,7 @@ var findsTheCluster = []scenario{
 		s.ownCluster()
 		loseLeader(s, s.servers.nodes.Kill)
 	}},
+	{name: restartedInMemory, needs: needs(lockProtocol), only: threeNodes, play: restartMembersInMemory},
 	{name: "the leader vanishes behind mapped ports", only: threeNodes, play: func(s *scene) {
 		s.ownCluster()
 		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
@@ -268,6 +270,30 @@ func loseLeader(s *scene, lose func(node int) error) {
 	s.expect(holder.finish())
 	took := waiter.awaitWorking().at.Sub(lost)
 	s.require(took < 5*s.lease, "the waiter took %v to find the new leader", took)
+	waiter.succeed()
+}
+
+const restartedInMemory = "the members of a cluster in memory restart in turn"
+
+func restartMembersInMemory(s *scene) {
+	lease := 3 * s.lease
+	s.own(startNodes(s.world, cluster.Options{Nodes: 3, MaxLeaseInMemory: lease}, s.lease/4))
+	s.patience += lease // for the waiting period
+	nodes := s.servers.nodes
+	holder := s.start().hold(ask{lease: lease})
+	waiter := s.start().call(ask{lease: lease})
+	for _, node := range nodes.Numbers() {
+		s.journal.remark("member %d restarts", node)
+		s.must(nodes.Stop(node))
+		s.must(nodes.Start(node))
+		s.must(s.servers.awaitNewestRules())
+	}
+	restarted := time.Now()
+	holder.awaitRenewal("a renewal after the restarts", func(f frame) bool { return f.At.After(restarted) })
+	s.forbid(waiter.has("working"), "two holders: the second work started before the first had finished")
+	s.expect(holder.finish())
+	waiter.awaitWorking()
+	s.forbid(waiter.token <= holder.token, "the token %d follows %d", waiter.token, holder.token)
 	waiter.succeed()
 }
 

@@ -12,7 +12,8 @@ import (
 
 const (
 	longLease     = time.Minute
-	expiringLease = 8 * time.Second // where the test may have to wait for one to expire
+	expiringLease = 8 * time.Second  // where the test may have to wait for one to expire
+	leaseInMemory = 20 * time.Second // which is also how long a new cluster grants nothing
 )
 
 func unlessShort(lease time.Duration) time.Duration {
@@ -28,7 +29,7 @@ func TestLeaderIsKilled(t *testing.T) {
 		if l.published { // it cannot recover a response that died with the leader
 			lease, allowed = expiringLease, cost{expired: 1, notHeld: 1}
 		}
-		tr := startTrial(t, loopbackCluster(t), l, unlessShort(lease))
+		tr := startTrial(t, loopbackCluster(t, 0), l, unlessShort(lease))
 		tr.restartLeaders(tr.nodes.Kill)
 		tr.finish(allowed, faults*crowdSize/2)
 	})
@@ -40,7 +41,7 @@ func TestLeaderIsRestarted(t *testing.T) {
 		if l.version3 { // it counts the wait as part of the lease, and keeps no places
 			lease, resumed = longLease, 0
 		}
-		tr := startTrial(t, loopbackCluster(t), l, lease)
+		tr := startTrial(t, loopbackCluster(t, 0), l, lease)
 		tr.restartLeaders(tr.nodes.Stop)
 		tr.finish(cost{}, resumed)
 	})

@@ -78,12 +78,14 @@ func serverProgram(t *testing.T) string {
 	return cluster.Build(t, "ticketing/cmd/ticketd")
 }
 
-func loopbackCluster(t *testing.T) *cluster.Cluster {
+// loopbackCluster is on disk if maxLeaseInMemory is 0.
+func loopbackCluster(t *testing.T, maxLeaseInMemory time.Duration) *cluster.Cluster {
 	dir := t.TempDir()
 	secret := filepath.Join(dir, "secret")
 	require.NoError(t, os.WriteFile(secret, []byte(testbed.Secret), 0o600))
 	return cluster.ForTest(t, cluster.Options{
 		Program: serverProgram(t), Nodes: 3, Dir: dir, Wire3: true, Args: append(electionFlags(), "--auth-token-file", secret),
+		MaxLeaseInMemory: maxLeaseInMemory,
 	})
 }
 
@@ -126,7 +128,7 @@ func (tr *trial) awaitHealthy() (leader int) {
 		leader = 0
 		for node := 1; node <= tr.nodes.Size(); node++ {
 			s := tr.status(node)
-			if !s.Ready || s.Rules.Active != s.Rules.Newest {
+			if !s.Ready || s.Rules.Active != s.Rules.Newest || s.GrantsInS > 0 {
 				return false
 			}
 			if s.Role == "leader" {

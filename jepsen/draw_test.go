@@ -189,8 +189,8 @@ func TestFaultsDoNotUndoEachOther(t *testing.T) {
 }
 
 func meddle(f, g Fault) bool {
-	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert, KindUpgrade, KindScript,
-		KindKillMajority, KindStop}
+	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
+		KindUpgrade, KindScript, KindKillMajority, KindStop}
 	all := func(f Fault) bool { return len(f.Nodes) == 0 && !f.AtLeader }
 	common := f.AtLeader && g.AtLeader || all(f) || all(g) ||
 		slices.ContainsFunc(f.Nodes, func(n int) bool { return slices.Contains(g.Nodes, n) })

@@ -85,7 +85,8 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 
 	run := &record.Run{
 		Seed: o.Seed, Version: status.Version, Nodes: nodes, Started: start.Format(time.RFC3339Nano), End: d.now(),
-		MaxLease: int64(o.MaxLease), Workloads: o.Workloads, Ops: result.Ops, Facts: result.Facts, UnexpectedReplies: result.UnexpectedReplies,
+		Workloads: o.Workloads, Ops: result.Ops, Facts: result.Facts, UnexpectedReplies: result.UnexpectedReplies,
+		MaxLease: int64(o.MaxLease),
 	}
 	if highest > nodes {
 		run.HighestNode = highest

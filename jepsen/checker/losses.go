@@ -79,7 +79,8 @@ func (l *losses) judgeVotes() {
 		}
 		for part, absent := range l.withMajority(voteless) {
 			if absent == 0 && l.exceeds(part, repairSlack) {
-				violate(&l.verdict, record.Violation{At: part.From + int64(repairSlack), Summary: "A node did not get its vote back in time", Nodes: e.Nodes},
+				late := record.Violation{At: part.From + int64(repairSlack), Summary: "A node did not get its vote back in time", Nodes: e.Nodes}
+				violate(&l.verdict, late,
 					"all nodes ran and could talk from %.3fs on, but node %d had no vote until %.3fs; %v are promised",
 					seconds(part.From), e.Nodes[0], seconds(part.Until), repairSlack)
 			}

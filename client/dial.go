@@ -82,9 +82,10 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	if old := p.usableConn(e, p.search.silentSince); old != nil && !cn.features.exceeds(old.features) {
 		return false
 	}
+	isOnlyOne := p.usableConn(e, 0) == nil && p.probedConn(e) == nil
 	p.start(cn)
 	switch current, s := p.current.Load(), &p.search; {
-	case current == nil && s.leader != nil && s.leader != e && cn.takesProbe(s.keys):
+	case current == nil && s.leader != nil && s.leader != e && isOnlyOne && cn.takesProbe(s.keys):
 		// Requests would probably be redirected, which would close cn, and each round would need another handshake.
 		p.startProbe(cn, s.keys)
 	case current == nil, current.endpoint == e:

@@ -78,14 +78,6 @@ type pace struct {
 	backsOff  bool          // secondDial doubles with each further such dial to the endpoint
 }
 
-// headStartOf is how long the search waits for the dial or probe a.
-func (p pace) headStartOf(a *attempt) time.Duration {
-	if a.connected.Load() {
-		return max(p.headStart, p.handshake)
-	}
-	return p.headStart
-}
-
 // secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
 func (p pace) secondDialTo(e *endpoint) time.Duration {
 	switch connected := e.connectedDials(); {
@@ -195,8 +187,8 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		if s.naming != "" {
 			return now + lookupPatience
 		}
-		if s.dial != nil && !isClosed(s.dial.done) && now < s.dialAt+pace.headStartOf(s.dial) {
-			return s.dialAt + pace.headStartOf(s.dial)
+		if s.dial != nil && !isClosed(s.dial.done) && now < s.dialAt+p.headStart(pace) {
+			return s.dialAt + p.headStart(pace)
 		}
 		s.dial = nil
 		e := p.nextEndpoint()
@@ -233,6 +225,18 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		s.first, s.named = nil, nil
 	}
 	return now
+}
+
+// headStart is how long the search waits for its latest dial or probe. Asking a spare who leads costs no handshake, so
+// that does not wait for one, unless a server has already said. The caller holds mu.
+func (p *pool) headStart(pace pace) time.Duration {
+	s := &p.search
+	toLeader := s.leader != nil && slices.Contains(s.leader.dials, s.dial)
+	hasSpare := slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return p.usableConn(e, s.silentSince) != nil })
+	if s.dial.connected.Load() && (toLeader || !hasSpare) {
+		return max(pace.headStart, pace.handshake)
+	}
+	return pace.headStart
 }
 
 // hasUnreadSpare reports whether a member has said something that the process has not had the time to read. That

@@ -94,3 +94,21 @@ func TestAMemberThatHasTakenOverFromTheNamedLeaderIsUsedOnceItsConnectionOpens(t
 		}
 	})
 }
+
+func TestAHolderAsksItsSparesSoonWhileAHandshakeWithTheFormerLeaderHangs(t *testing.T) {
+	withConnectedHolder(t, func(t *testing.T, c *playedCluster) {
+		greet := c.env.greet
+		c.env.greet = func(s *session, addr string) bool {
+			if addr == c.addrs[0] {
+				<-c.env.over
+				return false
+			}
+			return greet(s, addr)
+		}
+		c.believe(1)
+		c.open(0)[0].nc.Close()
+		if pass(patientHeadStartMax + time.Second); c.env.client.main.current.Load() == nil {
+			t.Error("the client has not found the new leader")
+		}
+	})
+}

@@ -109,6 +109,25 @@ var noStampede = []scenario{
 		c.succeed()
 	}},
 	{name: "an election needs no handshake", needs: needs(lockProtocol, keepsAllMembers), only: standalone, play: electWithoutHandshake},
+	{name: "followers are not dialled again and again while the leader's handshake is slow", needs: needs(lockProtocol, keepsAllMembers), only: standalone, play: func(s *scene) {
+		const leader, slowFor = 1, 3 * time.Second
+		cluster := s.playCluster(leader)
+		cluster.enter(phase{leader: leader, members: [memberCount]member{leader: {condition: stalled}}})
+		c := s.start().call(ask{lease: longLease})
+		s.await("a dial to the leader", func() bool {
+			return slices.ContainsFunc(s.frames(proxy.Connect), func(f frame) bool { return f.Front == leader })
+		})
+		s.letPass(slowFor)
+		dials := map[int]int{}
+		for _, f := range s.frames(proxy.Connect) {
+			dials[f.Front]++
+		}
+		cluster.enter(phase{leader: leader})
+		// A redirect closes the first connection to a follower. A slow machine may add a second dial.
+		s.require(dials[0] <= 3 && dials[2] <= 3, "in %v, the client has dialled the followers %d and %d times", slowFor, dials[0], dials[2])
+		c.awaitWorking()
+		c.succeed()
+	}},
 	{name: "a balancer with several addresses gets two connections", needs: needs(lockProtocol, keepsAllMembers), only: standalone, play: func(s *scene) {
 		s.startProxy(proxy.Config{}, slices.Repeat(s.targets(), memberCount)) // each front leads to the leader
 		c := s.start().hold(ask{lease: longLease})

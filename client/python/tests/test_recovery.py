@@ -346,6 +346,48 @@ class NoStampede(SimulatedCase):
             self.assertTrue(least <= dials[-1] - dials[-2] <= most, dials)
 
 
+class SlowHandshakes(SimulatedCase):
+    """The client has no spare, and its handshake with the next leader waits behind those of a fleet."""
+
+    def lose_the_leader(self, handshake_time):
+        hold, self.began = self.ask(), self.world.time
+        self.world.members[C].handshake_time = handshake_time
+        self.world.leader = C
+        self.world.kill(A)
+        return hold
+
+    def dials(self):
+        return [sum(link.ip == ip for link in self.dials_since(self.began)) for ip in (B, C)]
+
+    def test_a_holder_dials_nobody_else(self):
+        hold = self.lose_the_leader(7)
+        self.wait(7)
+        self.assertLessEqual(max(self.dials()), 1)
+        self.wait(60)
+        self.assertHeld(hold)
+
+    def test_a_holder_moves_on_from_a_handshake_that_never_ends(self):
+        hold = self.lose_the_leader(1000)
+        self.wait(20)
+        self.world.leader = B
+        self.wait(60)
+        self.assertHeld(hold)
+
+    def test_a_caller_keeps_the_connection_to_a_follower(self):
+        self.lose_the_leader(5.5)
+        other = self.ask("other")
+        self.wait(6)
+        self.assertHeld(other)
+        self.assertLessEqual(self.dials()[0], 2)
+
+    def test_a_caller_dials_ever_less_often(self):
+        self.router = self.new_router(f"{A}:1")
+        self.world.members[A].handshake_time = 1000
+        self.ask()
+        self.wait(12)
+        self.assertEqual(len(self.world.links), 3)
+
+
 class IdleIsFree(SimulatedCase):
     def test_an_idle_client_has_nothing_and_remembers_the_leader(self):
         self.world.leader = C

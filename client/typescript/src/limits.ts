@@ -6,6 +6,7 @@ import {
   BACKOFF_MAX,
   BACKOFF_MIN,
   DIAL_HEAD_START,
+  DIAL_LIMIT,
   PATIENT_HEAD_START_MAX,
   PATIENT_PAUSE_MAX,
   PATIENT_SECOND_DIAL_MAX,
@@ -65,25 +66,32 @@ export interface Pace {
   /** From the beginning of one round to that of the next, before `jitter`. */
   readonly pause: number;
   /** How long the search waits for a dial before it moves on. */
-  readonly headStart: number;
+  headStart(awaitsHandshake: boolean): number;
   /** How old a dial must be before its endpoint gets another. */
-  readonly secondDial: number;
+  secondDial(connectedDials: number): number;
 }
 
 /**
  * `left` is what remains of the lease that ends first, and Infinity if no renewal waits, which gives the backlog's pace.
  * `callerRounds` is how many rounds callers have waited for, and undefined if none waits.
+ *
+ * A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
+ * So a caller backs off, and renewals wait for it as long as their leases allow.
  */
-export function pace(left: number, callerRounds: number | undefined): Pace {
+export function pace(left: number, callerRounds: number | undefined, onlyRenewals: boolean): Pace {
   const pause = clamp(left / 10, PAUSE_MIN, PATIENT_PAUSE_MAX);
-  const secondDial = clamp(left / 3, DIAL_HEAD_START, PATIENT_SECOND_DIAL_MAX);
+  const third = (most: number): number => clamp(left / 3, DIAL_HEAD_START, most);
   if (callerRounds === undefined) {
-    return { pause, headStart: clamp(left / 3, DIAL_HEAD_START, PATIENT_HEAD_START_MAX), secondDial };
+    return {
+      pause,
+      headStart: (awaitsHandshake) => third(awaitsHandshake && onlyRenewals ? DIAL_LIMIT : PATIENT_HEAD_START_MAX),
+      secondDial: (connectedDials) => third(connectedDials > 0 && onlyRenewals ? DIAL_LIMIT : PATIENT_SECOND_DIAL_MAX),
+    };
   }
   return {
     pause: Math.min(pause, backoff(callerRounds)),
-    headStart: DIAL_HEAD_START,
-    secondDial: Math.min(secondDial, SECOND_DIAL_TIME),
+    headStart: () => DIAL_HEAD_START,
+    secondDial: (connectedDials) => third(SECOND_DIAL_TIME * 2 ** Math.max(connectedDials - 1, 0)),
   };
 }
 

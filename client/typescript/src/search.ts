@@ -22,6 +22,8 @@ export class Search {
 
   /** The address of the leader that a server has named. */
   private named: string | undefined;
+  /** The latest `named`, also once it has failed. */
+  private leader: string | undefined;
   /** Where the first try goes if `named` stands for no endpoint. */
   private presumed: Endpoint | undefined;
   /** False while there is nothing that `found` would have to forget. */
@@ -89,9 +91,10 @@ export class Search {
     for (const request of this.waiting) {
       leaseEnd = Math.min(leaseEnd, request.leaseEnd);
     }
+    const onlyRenewals = [...this.waiting].every((request) => request.leaseEnd < Infinity);
     let wakeAt = time;
     while (wakeAt <= time) {
-      wakeAt = this.step(time, pace(leaseEnd - time, callerWaits ? this.callerRounds : undefined));
+      wakeAt = this.step(time, pace(leaseEnd - time, callerWaits ? this.callerRounds : undefined, onlyRenewals));
     }
     if (wakeAt < Infinity) {
       this.alarms.set(this.alarm, time < logAt ? Math.min(wakeAt, logAt) : wakeAt);
@@ -112,9 +115,10 @@ export class Search {
   }
 
   /** Makes the next try, or begins the next round. Returns when to go on, which is Infinity if there is a connection. */
-  private step(time: number, { pause, headStart, secondDial }: Pace): number {
+  private step(time: number, pace: Pace): number {
     const { cluster } = this;
-    const heldUntil = Math.max(cluster.aliasAwaitedUntil, this.ahead?.triedSince === undefined ? 0 : this.headStartFrom + headStart);
+    const { pause } = pace;
+    const heldUntil = Math.max(cluster.aliasAwaitedUntil, this.headStartEnd(pace));
     if (time < heldUntil) {
       return heldUntil;
     }
@@ -145,6 +149,7 @@ export class Search {
     }
     if (endpoint) {
       const underWay = cluster.latestTryOf([endpoint]);
+      const secondDial = pace.secondDial(cluster.dialsTo(endpoint).filter(({ isConnecting }) => !isConnecting).length);
       this.tried.add(endpoint);
       this.ahead = time < (underWay?.triedSince ?? -Infinity) + secondDial ? underWay : cluster.dial(endpoint);
       this.headStartFrom = this.ahead?.triedSince ?? 0;
@@ -155,6 +160,16 @@ export class Search {
       this.beginRound(this.round + 1);
     }
     return nextRoundAt;
+  }
+
+  private headStartEnd(pace: Pace): number {
+    const { ahead, cluster } = this;
+    if (ahead?.triedSince === undefined) {
+      return 0;
+    }
+    // Asking a spare who leads costs no handshake, so that does not wait for one.
+    const isBestHope = cluster.endpointsOf(this.leader).includes(ahead.endpoint) || !cluster.endpoints.some((each) => this.openTo(each));
+    return this.headStartFrom + pace.headStart(ahead.phase === "dialling" && !ahead.isConnecting && isBestHope);
   }
 
   /** Returns undefined if the round is over. */
@@ -239,18 +254,28 @@ export class Search {
 
   /** Takes a connection that has opened, is out of doubt or has answered a probe. If there is a current one, it waits its turn. */
   offer(connection: Connection): void {
+    const [request] = this.waiting;
     if (this.current) {
       this.tried.delete(connection.endpoint);
+    } else if (request && !connection.hasAnswered && this.isOnlyOneToFollower(connection)) {
+      this.probe(connection, request.terms); // a redirect would close it, and each round would need another handshake
     } else if (this.waiting.size > 0 || connection.hasAnswered) {
       this.use(connection);
     }
+  }
+
+  private isOnlyOneToFollower(connection: Connection): boolean {
+    const { endpoint } = connection;
+    const leader = this.cluster.endpointsOf(this.leader);
+    const hasAnother = [...this.cluster.connections].some((each) => each !== connection && each.endpoint === endpoint && each.phase === "open");
+    return leader.length > 0 && !leader.includes(endpoint) && !hasAnother;
   }
 
   /** Ends the search if this is the current connection, whose server has shown that it leads. */
   found(connection: Connection): void {
     if (this.hasBegun && connection === this.current) {
       this.hasBegun = false;
-      this.named = this.waitingSince = undefined;
+      this.named = this.leader = this.waitingSince = undefined;
       this.presumed = connection.endpoint;
       this.startAnew();
       this.cluster.answered(connection.endpoint);
@@ -300,7 +325,7 @@ export class Search {
   }
 
   private name(leader: string): void {
-    this.named = leader;
+    this.named = this.leader = leader;
     this.cluster.learn(leader, now());
   }
 

@@ -161,3 +161,45 @@ describe("An election", () => {
     });
   }
 });
+
+describe("Without a spare, and with a handshake that waits behind those of a fleet", () => {
+  async function loseLeaderAtOnce(t, handshakeMs) {
+    const world = new World(t, 3);
+    const client = world.client();
+    const held = await world.within(50, client.acquire("k"));
+    loseLeader(world);
+    world.leader = Object.assign(world.members[2], { handshakeMs });
+    const dials = (member) => world.links.filter((link) => link.member === world.members[member]).length;
+    return { world, client, held, dials };
+  }
+
+  test("a holder dials nobody else", async (t) => {
+    const { world, held, dials } = await loseLeaderAtOnce(t, 7000);
+    await world.pass(7000);
+    assert.deepEqual([dials(1), dials(2)], [1, 1]);
+    await world.pass(60_000);
+    assert.equal(held.signal.aborted, false);
+  });
+
+  test("a holder moves on if it never ends", async (t) => {
+    const { world, held } = await loseLeaderAtOnce(t, HOUR);
+    await world.pass(20_000);
+    world.leader = world.members[1];
+    await world.pass(60_000);
+    assert.equal(held.signal.aborted, false);
+  });
+
+  test("a caller keeps the connection to a follower", async (t) => {
+    const { world, client, dials } = await loseLeaderAtOnce(t, 5500);
+    await world.within(6000, client.acquire("other"));
+    assert.equal(dials(1), 2);
+  });
+
+  test("a caller dials ever less often", async (t) => {
+    const world = new World(t, 1);
+    world.leader.handshakeMs = HOUR;
+    void world.client().acquire("k");
+    await world.pass(12_000);
+    assert.equal(world.links.length, 3);
+  });
+});

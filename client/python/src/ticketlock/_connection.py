@@ -55,6 +55,7 @@ class Connection:
         self.endpoint = endpoint
         self.dialled_at = self.heard_at = self._used_at = now()
         self.decided_at = -math.inf  # when the server last answered a request
+        self.has_connected = False  # by TCP
         self.ready = False  # the server has greeted, so requests can be sent
         self.retired = False  # it takes no more requests
         self.ended = False
@@ -208,6 +209,7 @@ class Connection:
         except OSError as error:
             self.close(_explain(error))
         else:
+            self.has_connected = True
             self._flush()
 
     def watch(self) -> None:

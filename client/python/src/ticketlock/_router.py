@@ -197,7 +197,11 @@ class Router:
         if connection is self._second_opinion:
             self._on_second_opinion(connection)
         elif self._unsent and not self.current:
-            self._use(connection)
+            spares = [each for each in self.connections if each.is_spare and each.endpoint == connection.endpoint]
+            if spares == [connection] and self._search.is_said_to_follow(connection.endpoint):
+                self._probe_spare(connection)  # a redirect would close it, and each round would need another handshake
+            else:
+                self._use(connection)
 
     def on_decided(self, connection: Connection, request: Request) -> None:
         self._alarms.changed.discard(request)

@@ -1,6 +1,7 @@
 """The search for the leader: whom to try next, and when. It does no I/O."""
 
 import math
+from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -13,6 +14,7 @@ from ._timers import (
     BACKOFF_MAX,
     BACKOFF_MIN,
     DIAL_HEAD_START,
+    DIAL_LIMIT,
     LOOKUP_LIFE,
     PATIENT_HEAD_START_MAX,
     PATIENT_PAUSE_MAX,
@@ -28,9 +30,11 @@ class Pace:
 
     def __init__(self) -> None:
         self.has_caller = False
+        self.only_renewals = True
         self.lease_ends = math.inf  # the first of those whose renewals wait
 
     def add(self, request: Request) -> None:
+        self.only_renewals &= request.origin is Origin.RENEWAL
         if request.origin is Origin.CALLER:
             self.has_caller = True
         elif request.origin is Origin.RENEWAL:
@@ -42,13 +46,19 @@ class Pace:
             return pause
         return min(pause, BACKOFF_MIN * 2.0 ** min(caller_rounds - 1, 10), BACKOFF_MAX) if caller_rounds else 0
 
-    def head_start(self, time: float) -> float:
+    # A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
+
+    def head_start(self, time: float, awaits_handshake: bool) -> float:
         if self.has_caller:
             return DIAL_HEAD_START
-        return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, PATIENT_HEAD_START_MAX)
+        longest = DIAL_LIMIT if awaits_handshake and self.only_renewals else PATIENT_HEAD_START_MAX
+        return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, longest)
 
-    def second_dial(self, time: float) -> float:
-        longest = SECOND_DIAL_TIME if self.has_caller else PATIENT_SECOND_DIAL_MAX
+    def second_dial(self, time: float, connected_dials: int) -> float:
+        if self.has_caller:
+            longest = SECOND_DIAL_TIME * 2.0 ** max(connected_dials - 1, 0)
+        else:
+            longest = DIAL_LIMIT if connected_dials and self.only_renewals else PATIENT_SECOND_DIAL_MAX
         return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, longest)
 
 
@@ -68,6 +78,7 @@ class Search:
         self._pace = Pace()
         self._failures: dict[Endpoint, Disconnected] = {}
         self._hint: str | None = None  # who is said to lead
+        self._leader: str | None = None  # the latest hint, also once it has been tried
         self._announcer: Endpoint | None = None
         self._left_at: dict[Endpoint, float] = {}  # when each was last tried or given up
         self._heard_since = -math.inf  # a spare is passed over if nothing has arrived on it since then
@@ -91,6 +102,7 @@ class Search:
         """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
         self._directory.refresh(LOOKUP_LIFE, self._hint)
         dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
+        connected = Counter(each.endpoint for each in connections if each.has_connected and not each.ready)
         opened = {each.endpoint for each in connections if self.may_use(each)}
         for each in connections:  # the probe of a spare counts as a dial
             if each.is_spare and each.probe and each.probe.is_open and each.endpoint not in opened:
@@ -99,12 +111,16 @@ class Search:
         while known:
             self.due_at = self._directory.awaited_until()
             if self._ahead and self._ahead[0] in dials:
-                self.due_at = max(self.due_at, self._ahead[1] + self._pace.head_start(time))
+                ahead, since = self._ahead
+                # Asking a spare who leads costs no handshake, so that does not wait for one.
+                awaits_handshake = ahead in connected and (ahead in self._named_leader() or not opened)
+                self.due_at = max(self.due_at, since + self._pace.head_start(time, awaits_handshake))
             if time < self.due_at or not (candidates := self._candidates(known, named, waiting, time)):
                 return None
             endpoint = min(candidates, key=lambda e: (e not in named, e not in opened, self._left_at.get(e, -math.inf)))
             self._tried.add(endpoint)
-            is_free = endpoint in opened or time >= dials.get(endpoint, -math.inf) + self._pace.second_dial(time)
+            second_dial = self._pace.second_dial(time, connected[endpoint])
+            is_free = endpoint in opened or time >= dials.get(endpoint, -math.inf) + second_dial
             if is_free or endpoint in named:
                 self._ahead, self._left_at[endpoint] = (endpoint, time), time
             is_leader = endpoint in named and endpoint.is_only_machine(named)
@@ -115,8 +131,17 @@ class Search:
         self.due_at = math.inf  # until a lookup has ended
         return None
 
+    def is_said_to_follow(self, endpoint: Endpoint) -> bool:
+        """Report whether a server has named another of the endpoints as the leader."""
+        leader = self._named_leader()
+        return bool(leader) and endpoint not in leader
+
+    def _named_leader(self) -> list[Endpoint]:
+        named = self._directory.endpoints_called(self._leader)
+        return [each for each in named if each.is_only_machine(named)]
+
     def on_announcement(self, address: str, announcer: Endpoint) -> None:
-        self._hint, self._announcer = address, announcer
+        self._hint, self._leader, self._announcer = address, address, announcer
         self._round, self._caller_rounds, self._ahead, self._began_at = -1, 0, None, math.inf
 
     def may_use(self, connection: Connection) -> bool:
@@ -145,7 +170,8 @@ class Search:
             self._left_at[endpoint] = time
         if why.redirect:
             named = self._directory.endpoints_called(why.redirect)
-            self._hint, self._ahead = why.redirect, (named[0], time) if named else None
+            self._hint = self._leader = why.redirect
+            self._ahead = (named[0], time) if named else None
             if self._round == 0:
                 self._round_began = -math.inf
         self.trouble = self.error(connections)

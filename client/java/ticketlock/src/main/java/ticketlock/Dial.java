@@ -95,6 +95,11 @@ final class Dial {
         return new IOException("could not connect to " + endpoint.address().text() + ": " + detail, cause);
     }
 
+    /** Reports whether it has its TCP connection. */
+    boolean hasConnected() {
+        return channel != null && channel.isConnected();
+    }
+
     /** Describes a dial that has not ended. */
     IOException silence() {
         return new IOException("could not connect to " + endpoint.address().text() + ": no answer so far");

@@ -398,7 +398,7 @@ final class Lease {
         wakeDoubters();
         if (ended.failure != null) {
             long now = clock.now();
-            retryAt = now + new Pace(false, until - now).pause(0);
+            retryAt = now + new Pace(false, true, until - now).pause(0);
             failed(ended.failure);
         }
         advance();

@@ -3,9 +3,12 @@ package ticketlock;
 /**
  * How hard the search tries, which depends on who waits. The backlog has the pace of a lease without end.
  *
+ * <p>A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all. So a caller backs
+ * off, and renewals wait for it as long as their leases allow.
+ *
  * @param left what remains of the lease that ends first, of those that are being renewed in the background
  */
-record Pace(boolean callerWaits, long left) {
+record Pace(boolean callerWaits, boolean onlyRenewals, long left) {
     /** Returns the longest time from the beginning of one round to the next, when callers have waited for so many. */
     long pause(int callerRounds) {
         long pause = clamp(left / 10, Timers.PAUSE_MIN, Timers.PATIENT_PAUSE_MAX);
@@ -19,13 +22,23 @@ record Pace(boolean callerWaits, long left) {
     }
 
     /** Returns how long the search waits for a dial before it tries the next endpoint too. */
-    long headStart() {
-        return callerWaits ? Timers.DIAL_HEAD_START : clamp(left / 3, Timers.DIAL_HEAD_START, Timers.PATIENT_HEAD_START_MAX);
+    long headStart(boolean awaitsHandshake) {
+        if (callerWaits) {
+            return Timers.DIAL_HEAD_START;
+        }
+        return thirdOfLeft(awaitsHandshake && onlyRenewals ? Timers.DIAL_LIMIT : Timers.PATIENT_HEAD_START_MAX);
     }
 
     /** Returns how old a dial must be before its endpoint gets another. */
-    long secondDial() {
-        return clamp(left / 3, Timers.DIAL_HEAD_START, callerWaits ? Timers.SECOND_DIAL_TIME : Timers.PATIENT_SECOND_DIAL_MAX);
+    long secondDial(int connectedDials) {
+        if (callerWaits) {
+            return thirdOfLeft(Timers.SECOND_DIAL_TIME << clamp(connectedDials - 1, 0, 10));
+        }
+        return thirdOfLeft(connectedDials > 0 && onlyRenewals ? Timers.DIAL_LIMIT : Timers.PATIENT_SECOND_DIAL_MAX);
+    }
+
+    private long thirdOfLeft(long max) {
+        return clamp(left / 3, Timers.DIAL_HEAD_START, max);
     }
 
     private static long clamp(long time, long min, long max) {

@@ -62,6 +62,10 @@ final class Pool {
         return dials.stream().filter(each -> each.endpoint.equals(endpoint)).reduce(null, (older, newer) -> newer);
     }
 
+    int connectedDialsTo(Endpoint endpoint) {
+        return (int) dials.stream().filter(each -> each.endpoint.equals(endpoint) && each.hasConnected()).count();
+    }
+
     /** Returns why requests get no answer. */
     LockException whyUnanswered() {
         if (secretRefused) {
@@ -146,11 +150,14 @@ final class Pool {
             dialFailed(dial, e);
             return;
         }
+        boolean isOnlyOne = connectionTo(dial.endpoint) == null;
         connections.add(connection);
         dials.remove(dial);
         connection.watch();
         dials.stream().filter(other -> other.endpoint.equals(dial.endpoint)).toList().forEach(this::cancel);
-        if (upgraded || current == null && search.isUnderWay()) {
+        if (current == null && isOnlyOne && router.hasWaiting() && search.isSaidToFollow(dial.endpoint)) {
+            probe(connection, now); // a redirect would close it, and each round would need another handshake
+        } else if (upgraded || current == null && search.isUnderWay()) {
             use(connection, now);
         }
     }

@@ -254,6 +254,10 @@ final class Router implements Loop.Owner {
         }
     }
 
+    boolean hasWaiting() {
+        return !unsent.isEmpty() || !backlog.unsent.isEmpty();
+    }
+
     /** Returns the keys of a request that waits for a connection. There must be one. */
     Keys waitingKeys() {
         return (unsent.isEmpty() ? backlog.unsent : unsent).iterator().next().keys;
@@ -264,7 +268,8 @@ final class Router implements Loop.Owner {
         for (Request request : background) {
             until = request.renewed == null ? until : Math.min(until, request.renewed.renewBy());
         }
-        return new Pace(!foreground.isEmpty(), until - now);
+        boolean onlyRenewals = backlog.unsent.isEmpty() && unsent.stream().allMatch(request -> request.renewed != null);
+        return new Pace(!foreground.isEmpty(), onlyRenewals, until - now);
     }
 
     /**

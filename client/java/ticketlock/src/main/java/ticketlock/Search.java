@@ -23,6 +23,8 @@ final class Search {
 
     /** The leader that a server has named and that has not been tried since, or null. */
     private String named;
+    /** The latest that has been named, also once it has been tried, or null. */
+    private String lastNamed;
     /** Where the first try goes if no endpoint has been named. If it is null, that goes to one after previous. */
     private Endpoint first;
     /** The endpoint that was last tried or used, or null. It comes last in a round. */
@@ -65,6 +67,7 @@ final class Search {
     void found(Endpoint leader) {
         stop();
         named = null;
+        lastNamed = null;
         first = leader;
         previous = leader;
     }
@@ -93,6 +96,12 @@ final class Search {
         redirected = true;
     }
 
+    /** Reports whether a server has named another of the endpoints as the leader. */
+    boolean isSaidToFollow(Endpoint endpoint) {
+        List<Endpoint> leaders = directory.endpointsOf(lastNamed);
+        return !leaders.isEmpty() && !leaders.contains(endpoint);
+    }
+
     /** Reports whether to close a spare after this refusal. Behind a load balancer, only a new dial leads elsewhere. */
     boolean needsNewDial(Exception refusal, long now) {
         boolean namesStranger = refusal instanceof Connection.Redirect redirect && directory.endpointsOf(redirect.leader).isEmpty();
@@ -107,6 +116,7 @@ final class Search {
 
     private void name(String leader, long now) {
         named = leader;
+        lastNamed = leader;
         directory.lookUpLeader(leader, now);
     }
 
@@ -152,8 +162,8 @@ final class Search {
                 return now;
             }
         }
-        if (aheadSince != NONE && triedSince(previous) == aheadSince && now < headStartBeganAt + pace.headStart()) {
-            return headStartBeganAt + pace.headStart();
+        if (aheadSince != NONE && triedSince(previous) == aheadSince && now < headStartEnd(pace)) {
+            return headStartEnd(pace);
         }
         if (phase == Phase.PAUSE) {
             return beginRound(now, pace);
@@ -171,6 +181,13 @@ final class Search {
         return readyAt;
     }
 
+    private long headStartEnd(Pace pace) {
+        // Asking a spare who leads costs no handshake, so that does not wait for one.
+        boolean isBestHope = directory.endpointsOf(lastNamed).contains(previous)
+                || directory.endpoints().stream().allMatch(each -> connectionTo(each) == null);
+        return headStartBeganAt + pace.headStart(pool.connectedDialsTo(previous) > 0 && isBestHope);
+    }
+
     private Connection connectionTo(Endpoint endpoint) {
         Connection open = pool.connectionTo(endpoint);
         return open != null && !open.isProbed() && (open.hasAnswered() || open.arrivedAt >= arrivedSince) ? open : null;
@@ -185,7 +202,7 @@ final class Search {
 
     private boolean mustDial(Endpoint endpoint, long now, Pace pace) {
         long since = triedSince(endpoint);
-        return connectionTo(endpoint) == null && (since == NONE || now >= since + pace.secondDial());
+        return connectionTo(endpoint) == null && (since == NONE || now >= since + pace.secondDial(pool.connectedDialsTo(endpoint)));
     }
 
     /** Begins a round if the pause is over, and returns when it is. */

@@ -23,10 +23,56 @@ class SearchTest extends Scene {
         "false, 50, 0, 10, 250, 250"
     })
     void thePaceDependsOnWhoWaits(boolean caller, long left, int rounds, long pause, long headStart, long secondDial) {
-        Pace pace = new Pace(caller, left * MILLISECOND);
+        Pace pace = new Pace(caller, !caller, left * MILLISECOND);
         assertEquals(pause * MILLISECOND, pace.pause(rounds));
-        assertEquals(headStart * MILLISECOND, pace.headStart());
-        assertEquals(secondDial * MILLISECOND, pace.secondDial());
+        assertEquals(headStart * MILLISECOND, pace.headStart(false));
+        assertEquals(secondDial * MILLISECOND, pace.secondDial(0));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "true, false, 1, 250, 2000",
+        "true, false, 2, 250, 4000",
+        "false, true, 1, 8000, 8000",
+        "false, false, 1, 3000, 5000"
+    })
+    void aDialThatHasConnectedGetsMoreTime(boolean caller, boolean onlyRenewals, int dials, long headStart, long secondDial) {
+        Pace pace = new Pace(caller, onlyRenewals, 24 * SECOND);
+        assertEquals(headStart * MILLISECOND, pace.headStart(true));
+        assertEquals(secondDial * MILLISECOND, pace.secondDial(dials));
+    }
+
+    @Test
+    void aHolderWithoutASpareDialsNobodyElseWhileAHandshakeIsUnderWay() throws Exception {
+        hold();
+        Endpoint leader = pool().current().endpoint;
+        setName(a, b);
+        a.hangUp();
+        try (Socket slow = a.stallNextDial()) {
+            Pool pool = pool();
+            Loop loop = router().loop;
+            await(() -> loop.getLocked(() -> pool.connectedDialsTo(leader)) > 0);
+            pass(5 * SECOND);
+            pass(5 * SECOND);
+            assertEquals(2, count("dial"));
+            slow.getOutputStream().write("sha256 nonce.d.q\n".getBytes());
+            assertEquals('P', slow.getInputStream().readNBytes(45)[44]);
+        }
+    }
+
+    @Test
+    void aFollowerGetsOnlyAProbeWhileTheNamedLeadersHandshakeIsUnderWay() throws Exception {
+        setName(a, b);
+        new Caller<>(request()::acquire);
+        a.expect('X');
+        a.send("M" + address("b.test") + "\n");
+        try (Socket slow = b.stallNextDial()) {
+            a.hangUp();
+            pass(250 * MILLISECOND);
+            pass(250 * MILLISECOND);
+            a.expect('R');
+            assertEquals(0, slow.getInputStream().available());
+        }
     }
 
     @Test

@@ -13,7 +13,7 @@ const (
 
 	// These are the timers of docs/internals/RECOVERY.md.
 	callerPause       = time.Second
-	callerSecondDial  = 2 * time.Second
+	callerSecondDial  = 8 * time.Second // the longest, since a silent member accepts the TCP connections
 	backlogSecondDial = 5 * time.Second
 	keepAliveMissing  = 12 * time.Second
 	// deadConnectionCost is the time until an answer is late, and the grace after that.
@@ -96,7 +96,8 @@ func (o oracle) margin(begin time.Duration, last int, p pace) time.Duration {
 				if m == leader && phase.length > 0 {
 					hangingDial = max(0, p.secondDial-since)
 				} else {
-					deadConnection = max(deadConnectionCost, p.handshake-max(0, since))
+					// The dial began at least since ago, and waits for a third of what was left of the lease then.
+					deadConnection = max(deadConnectionCost, p.handshake-max(0, since)*2/3)
 				}
 			case since < state.latency:
 				latency = max(latency, state.latency)
@@ -105,10 +106,23 @@ func (o oracle) margin(begin time.Duration, last int, p pace) time.Duration {
 		trips := 2 // a handshake and a redirect
 		if m == leader {
 			trips = p.trips
+			if o.leaderHasJustChanged(begin, last) {
+				trips = max(trips, 3) // a client that was last told of the former leader probes a new connection first
+			}
 		}
 		total += deadConnection + hangingDial + time.Duration(trips)*latency
 	}
 	return total + unnoticed + p.pause + o.slack
+}
+
+// leaderHasJustChanged reports whether a client may still know only of a leader before that of the phase last.
+func (o oracle) leaderHasJustChanged(begin time.Duration, last int) bool {
+	for i, phase := range o.phases[:last] {
+		if phase.leader != o.phases[last].leader && begin-o.end(i) < silenceMax {
+			return true
+		}
+	}
+	return false
 }
 
 func steady(p pace) func(time.Duration) pace { return func(time.Duration) pace { return p } }

@@ -212,7 +212,8 @@ func (c *conn) end(cause error) {
 	}
 	_ = closing.Close()
 	close(c.ended)
-	c.pool.renewer.pause() // or the locks that have just been renewed would overtake those whose renewals fail below
+	// checkLocks and the failed renewals below both queue locks. The renewer must have them all to send the most urgent first.
+	c.pool.renewer.pause()
 	defer c.pool.renewer.resume()
 	if broke {
 		c.pool.checkLocks()

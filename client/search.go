@@ -28,7 +28,7 @@ type search struct {
 
 	first  *endpoint // the presumed leader, which comes before the others; may be nil
 	named  *endpoint // first, if a server has said that it leads; otherwise nil
-	leader *endpoint // the latest that a server has named, also once it has been tried; may be nil
+	leader *endpoint // the leader that a server has named last; unlike named, it stays after its try; may be nil
 	naming string    // a leader whose name is being looked up to find first, or ""
 	listed string    // the latest leader whose name has turned out to stand for one of the endpoints, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
@@ -84,7 +84,7 @@ func (p pace) secondDialTo(e *endpoint) time.Duration {
 	case connected == 0:
 		return p.secondDial
 	case p.backsOff:
-		return p.secondDial << (connected - 1)
+		return p.secondDial << min(connected-1, 10)
 	}
 	return max(p.secondDial, p.handshake)
 }
@@ -227,8 +227,8 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 	return now
 }
 
-// headStart is how long the search waits for its latest dial or probe. Asking a spare who leads costs no handshake, so
-// that does not wait for one, unless a server has already said. The caller holds mu.
+// headStart is how long the search waits for its latest dial or probe. A handshake gets the longer time only if it is
+// with the leader that a server has named, or if there is no spare to ask instead. The caller holds mu.
 func (p *pool) headStart(pace pace) time.Duration {
 	s := &p.search
 	toLeader := s.leader != nil && slices.Contains(s.leader.dials, s.dial)

@@ -99,7 +99,7 @@ const (
 	roundsInARow = 4
 	turnsInARow  = 4
 
-	// writesPerTurn bounds the connections that one turn writes answers to. A new leader is announced to all of them,
+	// writesPerTurn bounds the connections that one turn writes answers to. A new leader is announced to every client,
 	// and a loop that did so in one turn could miss the other members' heartbeats for longer than an election timeout.
 	writesPerTurn = 256
 

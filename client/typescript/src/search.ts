@@ -167,7 +167,7 @@ export class Search {
     if (ahead?.triedSince === undefined) {
       return 0;
     }
-    // Asking a spare who leads costs no handshake, so that does not wait for one.
+    // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
     const isBestHope = cluster.endpointsOf(this.leader).includes(ahead.endpoint) || !cluster.endpoints.some((each) => this.openTo(each));
     return this.headStartFrom + pace.headStart(ahead.phase === "dialling" && !ahead.isConnecting && isBestHope);
   }

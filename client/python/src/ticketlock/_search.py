@@ -112,7 +112,7 @@ class Search:
             self.due_at = self._directory.awaited_until()
             if self._ahead and self._ahead[0] in dials:
                 ahead, since = self._ahead
-                # Asking a spare who leads costs no handshake, so that does not wait for one.
+                # A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
                 awaits_handshake = ahead in connected and (ahead in self._named_leader() or not opened)
                 self.due_at = max(self.due_at, since + self._pace.head_start(time, awaits_handshake))
             if time < self.due_at or not (candidates := self._candidates(known, named, waiting, time)):

@@ -182,7 +182,7 @@ final class Search {
     }
 
     private long headStartEnd(Pace pace) {
-        // Asking a spare who leads costs no handshake, so that does not wait for one.
+        // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
         boolean isBestHope = directory.endpointsOf(lastNamed).contains(previous)
                 || directory.endpoints().stream().allMatch(each -> connectionTo(each) == null);
         return headStartBeganAt + pace.headStart(pool.connectedDialsTo(previous) > 0 && isBestHope);

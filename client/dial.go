@@ -31,15 +31,6 @@ func (e *endpoint) youngestDial() *attempt {
 	return e.dials[len(e.dials)-1]
 }
 
-func (e *endpoint) connectedDials() (n int) {
-	for _, a := range e.dials {
-		if a.connected.Load() {
-			n++
-		}
-	}
-	return n
-}
-
 // startDial is called with mu held.
 func (p *pool) startDial(e *endpoint) *attempt {
 	ctx, cancel := context.WithTimeout(p.client.online, dialLimit)

@@ -75,18 +75,14 @@ type pace struct {
 
 	// A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
 	handshake time.Duration // replaces headStart and secondDial for such a dial, if it is longer
-	backsOff  bool          // secondDial doubles with each further such dial to the endpoint
 }
 
 // secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
 func (p pace) secondDialTo(e *endpoint) time.Duration {
-	switch connected := e.connectedDials(); {
-	case connected == 0:
-		return p.secondDial
-	case p.backsOff:
-		return p.secondDial << min(connected-1, 10)
+	if slices.ContainsFunc(e.dials, func(a *attempt) bool { return a.connected.Load() }) {
+		return max(p.secondDial, p.handshake)
 	}
-	return max(p.secondDial, p.handshake)
+	return p.secondDial
 }
 
 // paceOf returns the pace of r. A caller is in a hurry. Work in the background has time until its
@@ -103,7 +99,7 @@ func (p *pool) paceOf(r *request, now time.Duration) pace {
 	if len(p.endpoints()) < 2 { // the first try was a whole round
 		pauses++
 	}
-	return pace{pause: backoff(pauses), headStart: dialHeadStart, secondDial: secondDialTime, backsOff: true}
+	return pace{pause: backoff(pauses), headStart: dialHeadStart, secondDial: secondDialTime}
 }
 
 // patientPace is the pace of work in the background that has so much time left.

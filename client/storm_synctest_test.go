@@ -61,21 +61,6 @@ func TestACallerKeepsAFollowersConnectionWhileItWaitsForTheLeadersHandshake(t *t
 	})
 }
 
-func TestACallerDialsEverLessOftenBesideHandshakesThatAreUnderWay(t *testing.T) {
-	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-		env.greet = func(*session, string) bool {
-			<-env.over
-			return false
-		}
-		env.serve("a:1", func(*session) {})
-		_, err := env.client.TryAcquire(t.Context(), "k")
-		wantErrors(t, err, ErrUnavailable)
-		if dials := env.dialled("a:1"); len(dials) != 3 || dials[1] > secondDialTime+backoffMax {
-			t.Errorf("dialled at %v", dials)
-		}
-	}, WithLeaderTimeout(6*secondDialTime))
-}
-
 func TestAHolderMovesOnFromANamedLeaderWhoseHandshakeNeverEnds(t *testing.T) {
 	withSlowLeader(t, forever, func(t *testing.T, c *playedCluster) {
 		pass(20 * time.Second)

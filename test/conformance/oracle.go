@@ -13,7 +13,7 @@ const (
 
 	// These are the timers of docs/internals/RECOVERY.md.
 	callerPause       = time.Second
-	callerSecondDial  = 8 * time.Second // the longest, since a silent member accepts the TCP connections
+	callerSecondDial  = 2 * time.Second
 	backlogSecondDial = 5 * time.Second
 	keepAliveMissing  = 12 * time.Second
 	// deadConnectionCost is the time until an answer is late, and the grace after that.

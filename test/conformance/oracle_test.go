@@ -58,7 +58,6 @@ func TestARequestIsDueOneMarginIntoTheFirstStretchThatIsLongEnough(t *testing.T)
 		"one that must have been given up":     {oracleOf(during(0, member{condition: silent}, 1), calm(40)), backlogPace, 25, 28},
 		"a waiter on it misses a keep-alive":   {oracleOf(during(0, member{condition: silent}, 1), calm(40)), waiterPace, 2, 17.5},
 		"three of them, and a dial that hangs": {oracleOf(outage(5, silent)), backlogPace, 1, 23.5},
-		"a caller's dials back off":            {oracleOf(outage(5, silent)), singleTryPace, 1, 25.5},
 		"two trips for a renewal":              {oracleOf(slow(30, 4)), holderPace(seconds(10)), 1, 11},
 		"three to a new leader":                {oracleOf(ledBy(1, calm(1)), slow(30, 4)), holderPace(seconds(10)), 1, 15},
 		"a stall leaves nothing behind":        {oracleOf(outage(5, stalled)), backlogPace, 1, 8},

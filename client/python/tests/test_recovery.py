@@ -380,13 +380,6 @@ class SlowHandshakes(SimulatedCase):
         self.assertHeld(other)
         self.assertLessEqual(self.dials()[0], 2)
 
-    def test_a_caller_dials_ever_less_often(self):
-        self.router = self.new_router(f"{A}:1")
-        self.world.members[A].handshake_time = 1000
-        self.ask()
-        self.wait(12)
-        self.assertEqual(len(self.world.links), 3)
-
 
 class IdleIsFree(SimulatedCase):
     def test_an_idle_client_has_nothing_and_remembers_the_leader(self):

@@ -68,7 +68,7 @@ export interface Pace {
   /** How long the search waits for a dial before it moves on. */
   headStart(awaitsHandshake: boolean): number;
   /** How old a dial must be before its endpoint gets another. */
-  secondDial(connectedDials: number): number;
+  secondDial(awaitsHandshake: boolean): number;
 }
 
 /**
@@ -76,7 +76,7 @@ export interface Pace {
  * `callerRounds` is how many rounds callers have waited for, and undefined if none waits.
  *
  * A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
- * So a caller backs off, and renewals wait for it as long as their leases allow.
+ * So renewals wait for it as long as their leases allow.
  */
 export function pace(left: number, callerRounds: number | undefined, onlyRenewals: boolean): Pace {
   const pause = clamp(left / 10, PAUSE_MIN, PATIENT_PAUSE_MAX);
@@ -85,13 +85,13 @@ export function pace(left: number, callerRounds: number | undefined, onlyRenewal
     return {
       pause,
       headStart: (awaitsHandshake) => third(awaitsHandshake && onlyRenewals ? DIAL_LIMIT : PATIENT_HEAD_START_MAX),
-      secondDial: (connectedDials) => third(connectedDials > 0 && onlyRenewals ? DIAL_LIMIT : PATIENT_SECOND_DIAL_MAX),
+      secondDial: (awaitsHandshake) => third(awaitsHandshake && onlyRenewals ? DIAL_LIMIT : PATIENT_SECOND_DIAL_MAX),
     };
   }
   return {
     pause: Math.min(pause, backoff(callerRounds)),
     headStart: () => DIAL_HEAD_START,
-    secondDial: (connectedDials) => third(SECOND_DIAL_TIME * 2 ** Math.max(connectedDials - 1, 0)),
+    secondDial: () => third(SECOND_DIAL_TIME),
   };
 }
 

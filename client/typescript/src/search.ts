@@ -149,7 +149,7 @@ export class Search {
     }
     if (endpoint) {
       const underWay = cluster.latestTryOf([endpoint]);
-      const secondDial = pace.secondDial(cluster.dialsTo(endpoint).filter(({ isConnecting }) => !isConnecting).length);
+      const secondDial = pace.secondDial(cluster.dialsTo(endpoint).some(({ isConnecting }) => !isConnecting));
       this.tried.add(endpoint);
       this.ahead = time < (underWay?.triedSince ?? -Infinity) + secondDial ? underWay : cluster.dial(endpoint);
       this.headStartFrom = this.ahead?.triedSince ?? 0;

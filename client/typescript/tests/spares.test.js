@@ -194,12 +194,4 @@ describe("Without a spare, and with a handshake that waits behind those of a fle
     await world.within(6000, client.acquire("other"));
     assert.equal(dials(1), 2);
   });
-
-  test("a caller dials ever less often", async (t) => {
-    const world = new World(t, 1);
-    world.leader.handshakeMs = HOUR;
-    void world.client().acquire("k");
-    await world.pass(12_000);
-    assert.equal(world.links.length, 3);
-  });
 });

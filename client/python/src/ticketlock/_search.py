@@ -1,7 +1,6 @@
 """The search for the leader: whom to try next, and when. It does no I/O."""
 
 import math
-from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -54,11 +53,11 @@ class Pace:
         longest = DIAL_LIMIT if awaits_handshake and self.only_renewals else PATIENT_HEAD_START_MAX
         return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, longest)
 
-    def second_dial(self, time: float, connected_dials: int) -> float:
+    def second_dial(self, time: float, awaits_handshake: bool) -> float:
         if self.has_caller:
-            longest = SECOND_DIAL_TIME * 2.0 ** max(connected_dials - 1, 0)
+            longest = SECOND_DIAL_TIME
         else:
-            longest = DIAL_LIMIT if connected_dials and self.only_renewals else PATIENT_SECOND_DIAL_MAX
+            longest = DIAL_LIMIT if awaits_handshake and self.only_renewals else PATIENT_SECOND_DIAL_MAX
         return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, longest)
 
 
@@ -102,7 +101,7 @@ class Search:
         """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
         self._directory.refresh(LOOKUP_LIFE, self._hint)
         dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
-        connected = Counter(each.endpoint for each in connections if each.has_connected and not each.ready)
+        connected = {each.endpoint for each in connections if each.has_connected and not each.ready}
         opened = {each.endpoint for each in connections if self.may_use(each)}
         for each in connections:  # the probe of a spare counts as a dial
             if each.is_spare and each.probe and each.probe.is_open and each.endpoint not in opened:
@@ -119,7 +118,7 @@ class Search:
                 return None
             endpoint = min(candidates, key=lambda e: (e not in named, e not in opened, self._left_at.get(e, -math.inf)))
             self._tried.add(endpoint)
-            second_dial = self._pace.second_dial(time, connected[endpoint])
+            second_dial = self._pace.second_dial(time, endpoint in connected)
             is_free = endpoint in opened or time >= dials.get(endpoint, -math.inf) + second_dial
             if is_free or endpoint in named:
                 self._ahead, self._left_at[endpoint] = (endpoint, time), time

@@ -3,8 +3,8 @@ package ticketlock;
 /**
  * How hard the search tries, which depends on who waits. The backlog has the pace of a lease without end.
  *
- * <p>A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all. So a caller backs
- * off, and renewals wait for it as long as their leases allow.
+ * <p>A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all. So renewals
+ * wait for it as long as their leases allow.
  *
  * @param left what remains of the lease that ends first, of those that are being renewed in the background
  */
@@ -30,11 +30,11 @@ record Pace(boolean callerWaits, boolean onlyRenewals, long left) {
     }
 
     /** Returns how old a dial must be before its endpoint gets another. */
-    long secondDial(int connectedDials) {
+    long secondDial(boolean awaitsHandshake) {
         if (callerWaits) {
-            return thirdOfLeft(Timers.SECOND_DIAL_TIME << clamp(connectedDials - 1, 0, 10));
+            return thirdOfLeft(Timers.SECOND_DIAL_TIME);
         }
-        return thirdOfLeft(connectedDials > 0 && onlyRenewals ? Timers.DIAL_LIMIT : Timers.PATIENT_SECOND_DIAL_MAX);
+        return thirdOfLeft(awaitsHandshake && onlyRenewals ? Timers.DIAL_LIMIT : Timers.PATIENT_SECOND_DIAL_MAX);
     }
 
     private long thirdOfLeft(long max) {

@@ -62,8 +62,8 @@ final class Pool {
         return dials.stream().filter(each -> each.endpoint.equals(endpoint)).reduce(null, (older, newer) -> newer);
     }
 
-    int connectedDialsTo(Endpoint endpoint) {
-        return (int) dials.stream().filter(each -> each.endpoint.equals(endpoint) && each.hasConnected()).count();
+    boolean awaitsHandshakeOf(Endpoint endpoint) {
+        return dials.stream().anyMatch(each -> each.endpoint.equals(endpoint) && each.hasConnected());
     }
 
     /** Returns why requests get no answer. */

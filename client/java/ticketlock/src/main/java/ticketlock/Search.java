@@ -185,7 +185,7 @@ final class Search {
         // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
         boolean isBestHope = directory.endpointsOf(lastNamed).contains(previous)
                 || directory.endpoints().stream().allMatch(each -> connectionTo(each) == null);
-        return headStartBeganAt + pace.headStart(pool.connectedDialsTo(previous) > 0 && isBestHope);
+        return headStartBeganAt + pace.headStart(pool.awaitsHandshakeOf(previous) && isBestHope);
     }
 
     private Connection connectionTo(Endpoint endpoint) {
@@ -202,7 +202,7 @@ final class Search {
 
     private boolean mustDial(Endpoint endpoint, long now, Pace pace) {
         long since = triedSince(endpoint);
-        return connectionTo(endpoint) == null && (since == NONE || now >= since + pace.secondDial(pool.connectedDialsTo(endpoint)));
+        return connectionTo(endpoint) == null && (since == NONE || now >= since + pace.secondDial(pool.awaitsHandshakeOf(endpoint)));
     }
 
     /** Begins a round if the pause is over, and returns when it is. */

@@ -26,20 +26,19 @@ class SearchTest extends Scene {
         Pace pace = new Pace(caller, !caller, left * MILLISECOND);
         assertEquals(pause * MILLISECOND, pace.pause(rounds));
         assertEquals(headStart * MILLISECOND, pace.headStart(false));
-        assertEquals(secondDial * MILLISECOND, pace.secondDial(0));
+        assertEquals(secondDial * MILLISECOND, pace.secondDial(false));
     }
 
     @ParameterizedTest
     @CsvSource({
-        "true, false, 1, 250, 2000",
-        "true, false, 2, 250, 4000",
-        "false, true, 1, 8000, 8000",
-        "false, false, 1, 3000, 5000"
+        "true, false, 250, 2000",
+        "false, true, 8000, 8000",
+        "false, false, 3000, 5000"
     })
-    void aDialThatHasConnectedGetsMoreTime(boolean caller, boolean onlyRenewals, int dials, long headStart, long secondDial) {
+    void onlyRenewalsWaitLongerForAHandshake(boolean caller, boolean onlyRenewals, long headStart, long secondDial) {
         Pace pace = new Pace(caller, onlyRenewals, 24 * SECOND);
         assertEquals(headStart * MILLISECOND, pace.headStart(true));
-        assertEquals(secondDial * MILLISECOND, pace.secondDial(dials));
+        assertEquals(secondDial * MILLISECOND, pace.secondDial(true));
     }
 
     @Test
@@ -51,7 +50,7 @@ class SearchTest extends Scene {
         try (Socket slow = a.stallNextDial()) {
             Pool pool = pool();
             Loop loop = router().loop;
-            await(() -> loop.getLocked(() -> pool.connectedDialsTo(leader)) > 0);
+            await(() -> loop.getLocked(() -> pool.awaitsHandshakeOf(leader)));
             pass(5 * SECOND);
             pass(5 * SECOND);
             assertEquals(2, count("dial"));

@@ -12,9 +12,6 @@ import (
 // handshakes takes so long.
 func withSlowLeader(t *testing.T, handshake time.Duration, test func(t *testing.T, c *playedCluster)) {
 	withCluster(t, func(t *testing.T, c *playedCluster) {
-		if strings.HasSuffix(c.names[0], ":9") {
-			t.Skip("with mapped ports, the client cannot tell which member a redirect names")
-		}
 		greet := c.env.greet
 		c.env.greet = func(s *session, addr string) bool {
 			if addr != c.addrs[2] {
@@ -57,7 +54,9 @@ func TestACallerKeepsAFollowersConnectionWhileItWaitsForTheLeadersHandshake(t *t
 	withSlowLeader(t, 5500*time.Millisecond, func(t *testing.T, c *playedCluster) {
 		_, err := c.env.client.TryAcquire(t.Context(), "other")
 		wantErrors(t, err)
-		c.wantDials(-1, 2) // the first connection carried the requests, since no leader had been named
+		if !strings.HasSuffix(c.names[0], ":9") { // with mapped ports, the client cannot tell which member a redirect names
+			c.wantDials(-1, 2) // the first connection carried the requests, since no leader had been named
+		}
 	})
 }
 

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/test/markdown"
 	"ticketing/test/need"
@@ -78,6 +81,34 @@ func TestExamples(t *testing.T) {
 	}
 	if ran["sh"] == 0 || ran["console"] == 0 {
 		t.Errorf("the documents have no examples that are run: %v", ran)
+	}
+}
+
+// The script prints its responses in hex: the grant on one line, and then the release, which has the same token.
+func TestTheSessionInBashAcquiresAndReleases(t *testing.T) {
+	t.Parallel()
+	bash := need.Program(t, "bash")
+	need.Program(t, "openssl")
+	script, err := os.ReadFile("../../docs/examples/session.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	device := func(addr string) string { return "/dev/tcp/" + strings.Replace(addr, ":", "/", 1) }
+	head, tail, found := strings.Cut(string(script), device(documentedAddr))
+	if !found {
+		t.Fatalf("the script does not connect to %s", documentedAddr)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // it would wait for ever for a missing response
+	defer cancel()
+	cmd := exec.CommandContext(ctx, bash, "-e", "-c", head+device(serve(t).Addr)+tail)
+	cmd.WaitDelay = time.Second
+	out, err := cmd.CombinedOutput()
+	grant := regexp.MustCompile(fmt.Sprintf(`(?m)^41([0-9a-f]{16})0{15}7%x$`, "order-1\n")).FindSubmatch(out)
+	if err != nil || grant == nil {
+		t.Fatalf("no grant (%v) in\n%s", err, out)
+	}
+	if !strings.Contains(blanks.ReplaceAllString(string(out), ""), "\n52"+string(grant[1])) {
+		t.Errorf("no release of token %s in\n%s", grant[1], out)
 	}
 }
 

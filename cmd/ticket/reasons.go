@@ -64,7 +64,7 @@ func diagnose(err error) (reason, advice string) {
 	case response.TakesClientSecrets:
 		return reasonRefused, "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
 	case response.Code == http.StatusUnauthorized:
-		return reasonRefused, "pass the server's admin secret with --admin-token-file, or a host's folder with --secrets-dir"
+		return reasonRefused, "pass the server's admin secret with --admin-token-file, or a host's directory with --secrets-dir"
 	case response.Code == http.StatusBadRequest && strings.Contains(response.Body, "to an HTTPS server"): // the words of net/http
 		return reasonRefused, "pass --secrets-dir, or an https:// address in --http"
 	case response.Code == http.StatusMisdirectedRequest:

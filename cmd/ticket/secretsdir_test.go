@@ -75,7 +75,7 @@ func TestOneFolderServesLocksAndAdministration(t *testing.T) {
 		{"clients", "acquire k", 0, ""},
 		{"localhost", "acquire k --wait 0 --addr " + s.TLS, exitNotAcquired, "held"},
 		{"localhost", "locks", 0, "\nk "},
-		{"clients", "locks", exitNo, "a host's folder"},
+		{"clients", "locks", exitNo, "a host's directory"},
 		{"localhost", "force-release k", 0, "released"},
 		{"localhost", "locks --admin-token-file " + dir + "/missing", exitUsage, "/missing"},
 		{"missing", "acquire k", exitUsage, "does not exist"},

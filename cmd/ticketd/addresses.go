@@ -126,7 +126,7 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 			"set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP)
 	case f.SecretsDir != "" && !c.Clients.Required() && !f.Insecure:
 		return usage("--http %s is not a loopback address, and --secrets-dir serves lock calls there: "+
-			"put %s into the folder, set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP, clientenv.ClientSecretFile)
+			"put %s into the directory, set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP, clientenv.ClientSecretFile)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (f *serveFlags) folderAdvice() string {
 	if f.SecretsDir != "" {
 		return ""
 	}
-	return `give --secrets-dir a folder from "ticketd certs", `
+	return `give --secrets-dir a directory from "ticketd certs", `
 }
 
 // isOpenToAll reports whether every caller of --http may take and release any lock. The operators'

@@ -14,11 +14,11 @@ type certsFlags struct {
 	Hosts []string `arg:"" optional:"" name:"host" sep:"none" help:"The name or IP address of a server, as in its --address. Further names of the same server follow after commas."`
 
 	Name      []string `env:"-" placeholder:"NAME[:PORT]" help:"A name for every certificate, such as the DNS name for all members, or a load balancer's. Clients dial the first one that was ever given. May be repeated (default: clients dial the hosts)."`
-	Dir       string   `env:"-" default:"ticketd-secrets" placeholder:"DIR" help:"Where the folders are (default ./${default})."`
+	Dir       string   `env:"-" default:"ticketd-secrets" placeholder:"DIR" help:"Where the directories are (default ./${default})."`
 	Renew     bool     `env:"-" help:"Replace the certificates of the hosts that are named, or else of all, even if they are not about to expire."`
 	Days      int      `env:"-" default:"730" placeholder:"N" help:"How long a new certificate is valid (default ${default})."`
 	Remove    []string `env:"-" placeholder:"NAME" help:"Forget a host, or one name. May be repeated (default: none)."`
-	Overwrite bool     `env:"-" help:"After you have changed a secret or ca.crt in DIR/ca: replace the copies in the other folders."`
+	Overwrite bool     `env:"-" help:"After you have changed a secret or ca.crt in DIR/ca: replace the copies in the other directories."`
 }
 
 // Help is printed below the flags.
@@ -98,7 +98,7 @@ func (f *certsFlags) print(out *output, result secretsdir.Result) {
 		fmt.Fprintf(out.stderr, "ticketd: warning: %s\n", warning)
 	}
 	if f.Remove != nil {
-		fmt.Fprintln(out.stdout, "--remove deletes no folder and revokes nothing: whoever has a host's folder keeps access until the secrets are changed")
+		fmt.Fprintln(out.stdout, "--remove deletes no directory and revokes nothing: whoever has a host's directory keeps access until the secrets are changed")
 	}
 }
 

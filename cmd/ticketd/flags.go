@@ -16,7 +16,7 @@ import (
 type cli struct {
 	Serve   serveFlags   `cmd:"" help:"Run a standalone server, or with --cluster one cluster member. Logs \"ready\" once it accepts clients."`
 	Check   checkFlags   `cmd:"" help:"Tell whether \"serve\" would accept these settings and files. It changes nothing, and can run beside the server."`
-	Certs   certsFlags   `cmd:"" help:"Make the CA, certificates and secrets: one folder for each host, and one for clients. Run it again to add a host or to renew."`
+	Certs   certsFlags   `cmd:"" help:"Make the CA, certificates and secrets: one directory for each host, and one for clients. Run it again to add a host or to renew."`
 	Init    initFlags    `cmd:"" help:"Convert a standalone server's data directory, or create that of a new cluster's member by hand (run once). \"serve --members\" creates it automatically."`
 	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster by hand, and create its data directory. \"serve --members\" does that automatically."`
 	Recover recoverFlags `cmd:"" help:"Begin a cluster anew on one surviving member, after the loss of a majority. All locks are lost. A cluster with --memory has no store to recover, and repairs itself."`
@@ -31,13 +31,13 @@ type cli struct {
 
 type serveFlags struct {
 	Listen      string  `group:"addresses" placeholder:"HOST:PORT" help:"Address for client connections (default 127.0.0.1:5225; in a cluster, the member's configured address)."`
-	HTTP        *string `group:"addresses" name:"http" placeholder:"HOST:PORT" help:"HTTP address for health, metrics, status, the web page and lock calls from this machine; empty disables it (default 127.0.0.1:5280; in a cluster, the member's configured address). Requires --admin-token-file or --rights-file unless bound to loopback."`
+	HTTP        *string `group:"addresses" name:"http" placeholder:"HOST:PORT" help:"HTTP address for health, metrics, status, the web UI and lock calls from this machine; empty disables it (default 127.0.0.1:5280; in a cluster, the member's configured address). Requires --admin-token-file or --rights-file unless bound to loopback."`
 	ListenTLS   string  `group:"addresses" placeholder:"HOST:PORT" help:"Address for client connections over TLS (default: disabled; in a cluster, the member's configured address). Requires --tls-cert and --tls-key."`
 	Listen3     string  `group:"addresses" name:"listen3" env:"TICKETD_LISTEN3" placeholder:"HOST:PORT" help:"Address for clients using wire 3 (default: disabled; in a cluster, the member's configured address)."`
 	Listen3TLS  string  `group:"addresses" name:"listen3-tls" env:"TICKETD_LISTEN3_TLS" placeholder:"HOST:PORT" help:"Address for wire 3 over TLS (default: disabled). Requires --tls-cert and --tls-key."`
 	ListenHTTPS string  `group:"addresses" name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew, /release and the probes over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
 
-	SecretsDir     string `group:"security" type:"path" placeholder:"DIR" help:"This host's folder from \"ticketd certs\". It stands in for the flags that name certificates and secrets. All ports then speak only TLS, and --http serves HTTPS; a standalone server listens on all interfaces (default: none)."`
+	SecretsDir     string `group:"security" type:"path" placeholder:"DIR" help:"This host's directory from \"ticketd certs\". It stands in for the flags that name certificates and secrets. All ports then speak only TLS, and --http serves HTTPS; a standalone server listens on all interfaces (default: none)."`
 	AuthTokenFile  string `group:"security" type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
 	AdminTokenFile string `group:"security" type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
 	RightsFile     string `group:"security" type:"path" placeholder:"FILE" help:"TOML file of named client secrets, the key prefixes that each may read or write, and its quotas. With it, every port requires a secret, on loopback too (default: none)."`

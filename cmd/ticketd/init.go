@@ -25,7 +25,7 @@ type initFlags struct {
 	Node    *int     `placeholder:"N" help:"With --member: the number of this member, starting at 1."`
 	Join    bool     `help:"With --member: create a replacement for a lost or retired store; activate it with \"ticket replace-store\"."`
 
-	SecretsDir string `type:"path" placeholder:"DIR" help:"The folder from \"ticketd certs\" that the member will be started with. Nothing is created unless it fits the member's address (default: no check)."`
+	SecretsDir string `type:"path" placeholder:"DIR" help:"The directory from \"ticketd certs\" that the member will be started with. Nothing is created unless it fits the member's address (default: no check)."`
 }
 
 // nameMaxBytes bounds a cluster's name.

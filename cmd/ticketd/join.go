@@ -27,7 +27,7 @@ type joinFlags struct {
 	Cluster  string               `placeholder:"NAME" help:"Fail unless the cluster has this name (default: any)."`
 	Timeout  time.Duration        `default:"1m" placeholder:"DURATION" help:"How long to wait for the cluster to answer, for earlier joiners to be promoted, and for the member to be added (default ${default})."`
 
-	SecretsDir        string `type:"path" placeholder:"DIR" help:"The new member's folder from \"ticketd certs\". It stands in for the four flags below (default: none)."`
+	SecretsDir        string `type:"path" placeholder:"DIR" help:"The new member's directory from \"ticketd certs\". It stands in for the four flags below (default: none)."`
 	ClusterSecretFile string `type:"path" placeholder:"FILE" help:"Cluster secrets, as for \"ticketd serve\" (default: none)."`
 	PeerTLSCert       string `name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"The new member's certificate chain for connections between members, as for \"ticketd serve\" (default: no TLS)."`
 	PeerTLSKey        string `name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`

@@ -25,7 +25,7 @@ func (f *serveFlags) useSecretsDir(member bool) error {
 		return nil
 	}
 	if _, err := os.ReadDir(f.SecretsDir); errors.Is(err, fs.ErrPermission) {
-		return usage("--secrets-dir: %w: give the folder and its files to user %d with chown -R", err, os.Geteuid())
+		return usage("--secrets-dir: %w: give the directory and its files to user %d with chown -R", err, os.Geteuid())
 	} else if err != nil {
 		return usage("--secrets-dir: %w", err)
 	}
@@ -50,7 +50,7 @@ func (f *serveFlags) useSecretsDir(member bool) error {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) { // a broken link fails when it is read
 			*file.flag = path
 		} else if file.required {
-			return usage("--secrets-dir %s has no %s: name the folder that \"ticketd certs\" made for this host", f.SecretsDir, file.name)
+			return usage("--secrets-dir %s has no %s: name the directory that \"ticketd certs\" made for this host", f.SecretsDir, file.name)
 		}
 	}
 	return nil

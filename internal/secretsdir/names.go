@@ -150,9 +150,9 @@ func (l *roster) check() error {
 		case len(h) == 0:
 			return errors.New("a host has no name")
 		case h.folder() == authorityFolder || h.folder() == ClientsFolder:
-			return fmt.Errorf("%q is the name of another folder: put another name of that host first, as in NAME,%[1]s", h.folder())
+			return fmt.Errorf("%q is the name of another directory: put another name of that host first, as in NAME,%[1]s", h.folder())
 		case strings.HasPrefix(h.folder(), "*"):
-			return fmt.Errorf("%q cannot be the first name of a host, since it names the folder", h.folder())
+			return fmt.Errorf("%q cannot be the first name of a host, since it names the directory", h.folder())
 		}
 		all = append(all, h...)
 	}

@@ -80,7 +80,7 @@ func readSource(dir string, now time.Time) (s *source, err error) {
 	at := func(name string) string { return filepath.Join(dir, name) }
 	for _, name := range append([]string{authorityKeyFile, rosterFile}, hostCopies...) {
 		if s.files[name], err = os.ReadFile(at(name)); errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s is missing: restore it, since a new one would not fit the folders that are in use", at(name))
+			return nil, fmt.Errorf("%s is missing: restore it, since a new one would not fit the directories that are in use", at(name))
 		} else if err != nil {
 			return nil, err
 		}

@@ -120,7 +120,7 @@ func (r *Request) begin() error {
 	for _, entry := range entries {
 		path := filepath.Join(r.Dir, entry.Name())
 		if entry.Name() == clientenv.CAFile || entry.IsDir() && entry.Name()[0] != '.' && exists(filepath.Join(path, clientenv.CAFile)) {
-			return fmt.Errorf("%s belongs to a CA, but %s is missing: put that folder back, or choose another --dir for a new CA", path, r.sourceDir())
+			return fmt.Errorf("%s belongs to a CA, but %s is missing: put that directory back, or choose another --dir for a new CA", path, r.sourceDir())
 		}
 	}
 	var first roster
@@ -166,7 +166,7 @@ func (r *Request) planCopies(s *source, folder string, copies []string) (Folder,
 				f.warnings = append(f.warnings, rotationWarnings(filepath.Join(r.sourceDir(), name), old, text)...)
 			}
 		case name == clientenv.CAFile && !s.authority.isAmong(old):
-			return f, fmt.Errorf("%s is of another CA than the one in %s: move that folder away, or pass --overwrite to replace its CA and its secrets", path, r.sourceDir())
+			return f, fmt.Errorf("%s is of another CA than the one in %s: move that directory away, or pass --overwrite to replace its CA and its secrets", path, r.sourceDir())
 		default:
 			f.Kept = append(f.Kept, name)
 		}

@@ -194,7 +194,7 @@ func TestNoCAOrSecretIsReplacedByAccident(t *testing.T) {
 	}
 	f.changes("a/admin-secret", Request{Overwrite: true})
 	f.must(os.RemoveAll(f.at("ca")))
-	f.refuses("put that folder back", Request{}, "c")
+	f.refuses("put that directory back", Request{}, "c")
 	newFolders(t).refuses("there is no CA", Request{Renew: true}, "a")
 }
 
@@ -368,7 +368,7 @@ func TestWrongNamesChangeNothing(t *testing.T) {
 	for host, want := range map[string]string{
 		"../a": "neither", "..": "neither", "": "neither", "a,": "neither", "a..b": "neither", "a..": "neither", "192.0.2.1.": "neither", "*.": "neither", "a b": "neither", "192.0.2.256": "neither",
 		"https://a": "port", "bücher.example": "neither", strings.Repeat("a", 64): "neither", "a:0": "port", "0.0.0.0": "dial", "fe80::1%eth0": "dial",
-		"ca": "another folder", "Clients": "another folder", "*.example": "first name",
+		"ca": "another directory", "Clients": "another directory", "*.example": "first name",
 	} {
 		fresh.refuses(want, Request{}, "good", host)
 		used.refuses(want, Request{}, "good", host)

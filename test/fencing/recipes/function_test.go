@@ -70,7 +70,7 @@ func inEachDatabase(t *testing.T, check func(*testing.T, *store) error, inPostgr
 		t.Parallel()
 		var inMySQL []edit
 		for _, e := range inMariaDB {
-			inMySQL = append(inMySQL, edit{"mysql.sql", e.old, e.new})
+			inMySQL = append(inMySQL, edit{"mysql.sql", e.Old, e.New})
 		}
 		checkTwice(t, func(t *testing.T, f files) error { return check(t, newMySQL(t, f)) }, inMySQL...)
 	})

@@ -6,14 +6,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"ticketing/deploy/fencing"
 	"ticketing/test/markdown"
+	"ticketing/test/pagefiles"
 	"ticketing/test/require"
 )
 
@@ -31,25 +30,12 @@ const (
 	nodeFence     = "client/typescript/dist/fence.js"
 )
 
-// fileComment matches the first comment of a marked block, which names its file.
-var fileComment = regexp.MustCompile(`^(?:#!.*\n)?(?:#|//|--) (\S+)\n`)
-
-var readPage = sync.OnceValues(func() ([]byte, error) { return os.ReadFile(pagePath) })
-
 // page returns what a user copies: the page's files, the examples, and the shipped SQL file.
 func page(t *testing.T) files {
 	t.Helper()
-	text, err := readPage()
+	found, err := pagefiles.Read(pagePath, "fencing")
 	require.NoError(t, err)
-	found := files{sqlFile: fencing.PostgreSQL}
-	for _, b := range markdown.Blocks(string(text)) {
-		if m := fileComment.FindStringSubmatch(b.Text); m != nil && b.Mark == "fencing" {
-			found[m[1]] = b.Text
-		}
-	}
-	if marked := strings.Count(string(text), " fencing\n"); marked != len(found)-1 {
-		t.Fatalf("the page has %d marked blocks, but they name %d files", marked, len(found)-1)
-	}
+	found[sqlFile] = fencing.PostgreSQL
 	examples, err := filepath.Glob(root + "docs/examples/fencing/*")
 	require.NoError(t, err)
 	for _, path := range examples {
@@ -65,39 +51,33 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// An edit replaces every occurrence of a text in one file.
-type edit struct{ file, old, new string }
+type edit = pagefiles.Edit
 
-// with returns an edited copy. An edit that matches nothing would make a test meaningless.
+// with returns an edited copy.
 func (f files) with(t *testing.T, edits ...edit) files {
 	t.Helper()
-	edited := maps.Clone(f)
+	all := maps.Clone(f)
 	for _, e := range edits {
-		if edited[e.file] == "" && strings.HasPrefix(e.file, "client/") {
-			edited[e.file] = readFile(t, root+e.file)
+		if all[e.File] == "" && strings.HasPrefix(e.File, "client/") {
+			all[e.File] = readFile(t, root+e.File)
 		}
-		if !strings.Contains(edited[e.file], e.old) {
-			t.Fatalf("%s no longer contains %q; adapt the test", e.file, e.old)
-		}
-		edited[e.file] = strings.ReplaceAll(edited[e.file], e.old, e.new)
 	}
-	return edited
+	return pagefiles.Edited(t, all, edits...)
 }
 
 // save writes the files into a new directory, beside the drivers in testdata.
 func (f files) save(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
+	placed := files{}
 	for name, text := range f {
 		if module, ok := strings.CutPrefix(name, pythonPackage); ok { // Python looks in dir first
 			name = "ticketlock/" + module
 			require.NoError(t, os.CopyFS(filepath.Join(dir, "ticketlock"), os.DirFS(root+pythonPackage)))
 		}
-		path := filepath.Join(dir, name)
-		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-		require.NoError(t, os.WriteFile(path, []byte(text), 0o755))
+		placed[name] = text
 	}
+	require.NoError(t, pagefiles.Save(dir, placed))
 	return dir
 }
 
@@ -127,9 +107,7 @@ func TestTheWheelHasTheSQLFile(t *testing.T) {
 
 func TestTheExampleInPlainSQL(t *testing.T) {
 	t.Parallel()
-	text, err := readPage()
-	require.NoError(t, err)
-	example := markdown.Texts(string(text), "sql", "")[0]
+	example := markdown.Texts(readFile(t, pagePath), "sql", "")[0]
 	s := newPostgreSQL(t, page(t))
 	s.exec(t, example)
 	if got := s.balances(t)["alice"]; got != 110 {

@@ -58,8 +58,10 @@ func findPostgreSQL() (string, error) {
 }
 
 // URL is the connection string of a database, for its superuser. pgx, psql and psycopg take it.
-func (p *PostgreSQL) URL(database string) string {
-	return fmt.Sprintf("postgresql://postgres:%s@%s/%s?sslmode=disable", p.password, p.Addr(), database)
+func (p *PostgreSQL) URL(database string) string { return superuserURL(p.password, p.Addr(), database) }
+
+func superuserURL(password, addr, database string) string {
+	return fmt.Sprintf("postgresql://postgres:%s@%s/%s?sslmode=disable", password, addr, database)
 }
 
 // Create makes a database that has ticket_fence, runs the statements of schema in it, and

@@ -41,7 +41,7 @@ RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storag
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
-TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry
+TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
@@ -147,6 +147,8 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of
 	for module in $(TEST_MODULES); do \
 	  $(GO) vet -C $$module -tags $(TAGS) . && (cd $$module && '$(CHECKER)' -tags $(TAGS) .) || exit; \
 	done
+	cd test/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
+	  diff <(cat "$$page"/*.go) <(gofmt "$$page"/*.go); $(GO) vet "$$page"/*.go; '$(CHECKER)' "$$page"/*.go
 
 .PHONY: lint-other
 lint-other: modules ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the charts and the rival clients
@@ -248,6 +250,10 @@ fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
 .PHONY: fencing-all
 fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 too, and with more mutations
 	NIGHTLY=1 test/fencing/recipes/run
+
+.PHONY: recipes
+recipes: build ## test the recipes of docs/RECIPES.md, with PostgreSQL, PgBouncer, gocron and node-cron
+	$(TEMP_DIR) test/recipes/run
 
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
@@ -432,4 +438,4 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
-	  "report-browser cross-site python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"
+	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes compat race race-tools lint-other actionlint fuzz-clients random-mutants"

@@ -54,7 +54,7 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 	}
 	var ofLosses []record.Verdict
 	if r.MaxLease > 0 {
-		verdict, explained := judgeLosses(r)
+		verdict, explained := judgeLosses(r, o.Slack)
 		ofLosses = append(ofLosses, verdict)
 		forgetDenials(ops, explained, o.Slack)
 	}

@@ -32,9 +32,9 @@ type losses struct {
 	verdict record.Verdict
 }
 
-// judgeLosses: a cluster in memory is lost only with a majority of its nodes, and grants and votes return in time.
-// It also returns the losses that the faults explain.
-func judgeLosses(r *record.Run) (_ record.Verdict, explained []history.Interval) {
+// judgeLosses: a cluster in memory is lost only with a majority of its nodes, and grants and votes return
+// neither early nor late. It also returns the losses that the faults explain.
+func judgeLosses(r *record.Run, slack time.Duration) (_ record.Verdict, explained []history.Interval) {
 	l := &losses{absences: absencesOf(r), run: r, stalls: spansOf(r.Events, record.StallKind), verdict: fine(Losses)}
 	fatal, calm := l.fatal(r.MaxLease), spansOf(r.Events, record.CalmKind)
 	var granting int64 // when the last loss was over
@@ -50,10 +50,25 @@ func judgeLosses(r *record.Run) (_ record.Verdict, explained []history.Interval)
 			explained = append(explained, loss)
 			l.judgeRepair(history.Interval{From: max(granting, causes[0]), Until: loss.Until})
 		}
+		l.judgeWaitingPeriod(loss.From, slack)
 		granting = loss.Until
 	}
 	l.judgeVotes()
 	return l.verdict, explained
+}
+
+// judgeWaitingPeriod: a new cluster grants nothing for the longest lease. An early grant overlaps with an old lease
+// only by chance, since a founding takes most of that time. The founding may have been seen late by slack and the stalls.
+func (l *losses) judgeWaitingPeriod(seen int64, slack time.Duration) {
+	late := int64(slack) + covered(l.stalls, history.Interval{From: seen - l.run.MaxLease, Until: seen})
+	i := slices.IndexFunc(l.run.Ops, func(o record.Op) bool {
+		return o.Outcome == history.Granted && o.Call >= seen && o.Return < seen-late+l.run.MaxLease
+	})
+	if i >= 0 {
+		o := &l.run.Ops[i]
+		violate(&l.verdict, record.Violation{At: o.Return, Summary: "A new cluster granted a key before old leases must have ended", Ops: []int{i}},
+			"a new cluster was founded at %.3fs, and did not wait for the longest lease: %v", seconds(seen), o)
+	}
 }
 
 // judgeRepair takes a time without grants. Each further fault in it begins the promised time again.

@@ -17,11 +17,20 @@ import (
 
 // attempt is a dial, up to the end of its handshakes, or the probe of a spare. A probe has neither cancel nor err.
 type attempt struct {
-	beganAt   time.Duration
-	cancel    func()
-	done      chan struct{}
-	err       error       // set before done is closed
-	connected atomic.Bool // the dial has its TCP connection, and waits for the handshakes
+	beganAt time.Duration
+	cancel  func()
+	done    chan struct{}
+	err     error // set before done is closed
+	// socket is set once a dial has its TCP connection, and waits for the handshakes.
+	socket atomic.Pointer[net.Conn]
+	queued atomic.Bool // the dial waits for its turn; see crowd.go
+}
+
+func (a *attempt) isConnected() bool { return a.socket.Load() != nil }
+
+// waitsForProcessor reports whether the dial could go on if this process had the time.
+func (a *attempt) waitsForProcessor() bool {
+	return a.queued.Load() || a.isConnected() && hasUnread(*a.socket.Load())
 }
 
 func (e *endpoint) youngestDial() *attempt {
@@ -63,6 +72,7 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	}
 	e.dials = slices.DeleteFunc(e.dials, func(other *attempt) bool { return other == a })
 	if a.err, e.failure = err, err; err != nil {
+		p.search.forgetLeader(e)
 		p.dialFailed(e.server)
 		return false
 	}
@@ -177,6 +187,7 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 
 // dial connects to e and does the handshakes. The caller starts the connection.
 func (p *pool) dial(ctx context.Context, e *endpoint, a *attempt) (*conn, error) {
+	defer a.joinCrowd()()
 	if ctx.Err() != nil {
 		return nil, ErrClosed
 	}
@@ -185,7 +196,7 @@ func (p *pool) dial(ctx context.Context, e *endpoint, a *attempt) (*conn, error)
 		return nil, err
 	}
 	p.client.keyring.reload(&p.client.log)
-	a.connected.Store(true)
+	a.socket.Store(&raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	cn, err := p.handshake(ctx, e, raw)
 	if !stop() && err == nil {

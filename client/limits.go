@@ -62,6 +62,8 @@ const (
 
 	// dialLimit is for the connection and the handshakes together. Servers give up after 10 s.
 	dialLimit = 15 * time.Second
+	// crowdSize is how many dials of a process may be under way before further ones take turns to begin.
+	crowdSize = 64
 	// A caller waits dialHeadStart for one dial before the next endpoint is tried too, and
 	// secondDialTime before the same one is. Work in the background waits at least dialHeadStart for
 	// either, and at most patientHeadStartMax and patientSecondDialMax. See paceOf.

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,9 @@ type pool struct {
 	features  *features // of the best codec that negotiate can return
 	renewer   renewer
 	alarm     alarm // see ring
+	// searchesBackwards makes the renewals of half of all clients go through the endpoints in reverse. Otherwise a whole
+	// fleet could dial the same follower before it finds the leader.
+	searchesBackwards bool
 
 	// current is written under mu, and spares a request that mutex. It is nil during a search.
 	current atomic.Pointer[conn]
@@ -48,7 +52,7 @@ type pool struct {
 
 func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*pool, error) {
 	p := &pool{client: c, negotiate: negotiate, features: best, conns: map[*conn]bool{}, doubts: map[*doubt]struct{}{}}
-	p.renewer.pool, p.alarm.owner = p, p
+	p.renewer.pool, p.alarm.owner, p.searchesBackwards = p, p, rand.N(2) == 0
 	p.search.news = &news{ready: make(chan struct{})}
 	return p, p.setAddresses(addrs)
 }
@@ -130,6 +134,7 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 
 // noteFailure records why the search cannot go on with e, and follows a redirect. The caller holds mu.
 func (p *pool) noteFailure(e *endpoint, cause error) {
+	p.search.forgetLeader(e)
 	moved, isMoved := cause.(movedError)
 	switch {
 	case cause == errRetired, moved.known:

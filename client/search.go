@@ -64,6 +64,13 @@ func (s *search) beginRound(round int, now time.Duration) {
 	s.round, s.roundAt, s.jitter, s.tried = round, now, jitter(), nil
 }
 
+// forgetLeader is called when e has failed. If it was the leader, any other member may be the next.
+func (s *search) forgetLeader(e *endpoint) {
+	if s.leader == e {
+		s.leader = nil
+	}
+}
+
 // jitter returns the part of a pause that is not skipped. It keeps many clients from coming back at once.
 func jitter() float64 { return 0.5 + rand.Float64()/2 }
 
@@ -79,7 +86,7 @@ type pace struct {
 
 // secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
 func (p pace) secondDialTo(e *endpoint) time.Duration {
-	if slices.ContainsFunc(e.dials, func(a *attempt) bool { return a.connected.Load() }) {
+	if slices.ContainsFunc(e.dials, (*attempt).isConnected) {
 		return max(p.secondDial, p.handshake)
 	}
 	return p.secondDial
@@ -187,7 +194,7 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 			return s.dialAt + p.headStart(pace)
 		}
 		s.dial = nil
-		e := p.nextEndpoint()
+		e := p.nextEndpoint(pace)
 		if e == nil && len(s.tried) > 0 {
 			if due := s.roundAt + time.Duration(s.jitter*float64(pace.pause)); now < due {
 				return due
@@ -197,7 +204,7 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		}
 		cn := p.usableConn(e, s.silentSince)
 		if cn == nil {
-			if p.hasUnreadSpare() {
+			if p.hasUnreadNews() {
 				return now + dialHeadStart
 			}
 			if readyAt := p.lookUp(now, lookupLife); now < readyAt {
@@ -229,15 +236,18 @@ func (p *pool) headStart(pace pace) time.Duration {
 	s := &p.search
 	toLeader := s.leader != nil && slices.Contains(s.leader.dials, s.dial)
 	hasSpare := slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return p.usableConn(e, s.silentSince) != nil })
-	if s.dial.connected.Load() && (toLeader || !hasSpare) {
+	if s.dial.isConnected() && (toLeader || !hasSpare) {
 		return max(pace.headStart, pace.handshake)
 	}
 	return pace.headStart
 }
 
-// hasUnreadSpare reports whether a member has said something that the process has not had the time to read. That
-// may name the leader, and so make a dial needless. The caller holds mu.
-func (p *pool) hasUnreadSpare() bool {
+// hasUnreadNews reports whether a member has sent something to a spare or a dial that the process has not had the time
+// to read. That may name the leader or complete a handshake, and so make another dial needless. The caller holds mu.
+func (p *pool) hasUnreadNews() bool {
+	if slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return slices.ContainsFunc(e.dials, (*attempt).waitsForProcessor) }) {
+		return true
+	}
 	for cn := range p.conns {
 		if !cn.wasCurrent && hasUnread(cn.nc) {
 			return true
@@ -256,12 +266,15 @@ func (p *pool) youngestAttempt(e *endpoint) *attempt {
 }
 
 // nextEndpoint returns the endpoint to try now, or nil if the round is over. The caller holds mu.
-func (p *pool) nextEndpoint() *endpoint {
+func (p *pool) nextEndpoint(pace pace) *endpoint {
 	s := &p.search
 	if s.round == 0 && len(s.tried) > 0 {
 		return nil
 	}
 	all := p.endpoints()
+	if pace.handshake > 0 && p.searchesBackwards {
+		slices.Reverse(all)
+	}
 	behind := slices.Index(all, s.last) + 1
 	left := slices.DeleteFunc(slices.Concat(all[behind:], all[:behind]), func(e *endpoint) bool { return slices.Contains(s.tried, e) })
 	if len(left) == 0 {

@@ -85,6 +85,9 @@ func (p *pool) tendSpares(now time.Duration, keys []string) (next time.Duration)
 	if due := p.spare.due(now, isFurther); now < due {
 		return due
 	}
+	if isCrowded() { // other Clients of this process may need the time to save their locks
+		return now + spareDelayMin
+	}
 	if isFurther && !p.mayAddSpare(connected, keys) {
 		return now + forever
 	}

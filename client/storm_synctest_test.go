@@ -1,9 +1,13 @@
 package client
 
 import (
+	"context"
+	"net"
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/test/require"
 )
 
 // These tests are about a client without spares, whose handshake with the new leader waits behind those of a whole fleet.
@@ -31,10 +35,19 @@ func withSlowLeader(t *testing.T, handshake time.Duration, test func(t *testing.
 	})
 }
 
+func (c *playedCluster) wantDialsAtMost(most int, members ...int) {
+	c.env.t.Helper()
+	for _, member := range members {
+		if dials := c.env.dialled(c.addrs[member]); len(dials) > most {
+			c.env.t.Errorf("member %d was dialled at %v, want at most %d times", member, dials, most)
+		}
+	}
+}
+
 func TestAHolderDialsNobodyElseWhileItWaitsForTheLeadersHandshake(t *testing.T) {
 	withSlowLeader(t, 8*time.Second, func(t *testing.T, c *playedCluster) {
 		pass(8 * time.Second)
-		c.wantDials(-1, 1, 1)
+		c.wantDialsAtMost(1, 1, 2)
 		pass(time.Minute)
 	})
 }
@@ -45,7 +58,7 @@ func TestAHolderWaitsForASlowHandshakeAlsoIfNoServerHasNamedALeader(t *testing.T
 		pass(3 * time.Second)
 		c.start(1)
 		pass(5 * time.Second)
-		c.wantDials(-1, 1, 1)
+		c.wantDialsAtMost(1, 1, 2)
 		pass(time.Minute)
 	})
 }
@@ -55,7 +68,7 @@ func TestACallerKeepsAFollowersConnectionWhileItWaitsForTheLeadersHandshake(t *t
 		_, err := c.env.client.TryAcquire(t.Context(), "other")
 		wantErrors(t, err)
 		if !strings.HasSuffix(c.names[0], ":9") { // with mapped ports, the client cannot tell which member a redirect names
-			c.wantDials(-1, 2) // the first connection carried the requests, since no leader had been named
+			c.wantDialsAtMost(2, 1) // the first connection carried the requests, since no leader had been named
 		}
 	})
 }
@@ -93,6 +106,48 @@ func TestAHolderAsksItsSparesSoonWhileAHandshakeWithTheFormerLeaderHangs(t *test
 		c.open(0)[0].nc.Close()
 		if pass(patientHeadStartMax + time.Second); c.env.client.main.current.Load() == nil {
 			t.Error("the client has not found the new leader")
+		}
+	})
+}
+
+func TestTheHoldersOfAFleetDoNotAllDialTheSameMemberFirst(t *testing.T) {
+	dialledFirst := map[int]bool{}
+	for range 20 { // with three runs each, they all choose the same member once in 10^17 times
+		withSlowLeader(t, forever, func(t *testing.T, c *playedCluster) {
+			c.believe(1)
+			pass(patientPauseMax)
+			dialledFirst[len(c.env.dialled(c.addrs[2]))] = true
+			pass(time.Minute)
+		})
+	}
+	if !dialledFirst[0] || !dialledFirst[1] {
+		t.Errorf("member 2 was dialled so often before the first pause had ended: %v", dialledFirst)
+	}
+}
+
+func TestTheHangingDialsOfOtherClientsHoldUpNoCallButOnlySpares(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *playedCluster) {
+		hang := func(ctx context.Context, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		var others []*Client
+		for range 2 * crowdSize {
+			other := require.Value(New([]string{"127.0.0.9:1"}, WithDialer(hang)))
+			others = append(others, other)
+			go other.TryAcquire(t.Context(), "k")
+		}
+		pass(time.Second)
+		defer c.env.holdInBackground()()
+		wantAt(t, "acquired", c.env.elapsed(), time.Second)
+		if pass(time.Second); len(c.open()) != 1 {
+			t.Errorf("the client has %d connections while the others dial", len(c.open()))
+		}
+		for _, other := range others {
+			other.Close()
+		}
+		if pass(spareDelayMax); len(c.open()) != 2 {
+			t.Errorf("the client has %d connections afterwards", len(c.open()))
 		}
 	})
 }

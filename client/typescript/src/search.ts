@@ -22,7 +22,7 @@ export class Search {
 
   /** The address of the leader that a server has named. */
   private named: string | undefined;
-  /** The latest `named`, also once it has failed. */
+  /** The latest `named`, also once it has been tried. */
   private leader: string | undefined;
   /** Where the first try goes if `named` stands for no endpoint. */
   private presumed: Endpoint | undefined;
@@ -301,6 +301,9 @@ export class Search {
 
   private learnFrom(endpoint: Endpoint, failure: Error): void {
     const wasTried = this.tried.has(endpoint);
+    if (this.cluster.endpointsOf(this.leader).includes(endpoint)) {
+      this.leader = undefined; // any other member may be the next
+    }
     if (endpoint === this.presumed && (wasTried || failure instanceof Redirect || failure instanceof NoService)) {
       this.presumed = undefined;
     }

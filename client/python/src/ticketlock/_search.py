@@ -165,6 +165,8 @@ class Search:
 
     def on_failure(self, endpoint: Endpoint, why: Disconnected, connections: list[Connection], time: float) -> None:
         self._failures[endpoint] = why
+        if endpoint in self._named_leader():  # any other member may be the next
+            self._leader = None
         if not why.broken:
             self._left_at[endpoint] = time
         if why.redirect:

@@ -320,6 +320,7 @@ final class Pool {
 
     private void failed(Endpoint endpoint, Exception failure) {
         lastFailure = failure;
+        search.failed(endpoint);
         log.trouble("cannot use the lock server " + endpoint.address().text() + "; trying again", failure);
     }
 

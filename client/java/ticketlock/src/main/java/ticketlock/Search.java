@@ -96,6 +96,13 @@ final class Search {
         redirected = true;
     }
 
+    /** Forgets a named leader that has failed, since any other member may be the next. */
+    void failed(Endpoint endpoint) {
+        if (directory.endpointsOf(lastNamed).contains(endpoint)) {
+            lastNamed = null;
+        }
+    }
+
     /** Reports whether a server has named another of the endpoints as the leader. */
     boolean isSaidToFollow(Endpoint endpoint) {
         List<Endpoint> leaders = directory.endpointsOf(lastNamed);

@@ -4,7 +4,7 @@ x-node: &node
   environment:
     TICKETD_MEMORY: "true"
     # A new cluster waits for this or for GRANT_AFTER, whichever is longer. So when you lower this,
-    # or come from disk, leave GRANT_AFTER at the longest earlier lease until the first grant.
+    # or come from disk, set GRANT_AFTER to the longest earlier lease until the first grant.
     TICKETD_MAX_LEASE: ${MAX_LEASE:-1m}
   # The image declares a volume here, which Docker would create if nothing were mounted.
   volumes: [{type: tmpfs, target: /var/lib/ticketd, read_only: true}]

@@ -21,7 +21,7 @@ patches:
                 env:
                   - {name: TICKETD_MEMORY, value: "true"}
                   # A new cluster waits for this or for TICKETD_GRANT_AFTER, whichever is longer. So when you lower
-                  # this, or come from disk, leave that at the longest earlier lease until the first grant.
+                  # this, or come from disk, set that to the longest earlier lease until the first grant.
                   - {name: TICKETD_MAX_LEASE, value: 1m}
                 volumeMounts:
                   - {mountPath: /var/lib/ticketd, $patch: delete}

@@ -116,12 +116,12 @@ func TestTheHoldersOfAFleetDoNotAllDialTheSameMemberFirst(t *testing.T) {
 		withSlowLeader(t, forever, func(t *testing.T, c *playedCluster) {
 			c.believe(1)
 			pass(patientPauseMax)
-			dialledFirst[len(c.env.dialled(c.addrs[2]))] = true
+			dialledFirst[len(c.env.dialled(c.addrs[1]))] = true // member 2 would not tell, since it may be dialled for a spare
 			pass(time.Minute)
 		})
 	}
 	if !dialledFirst[0] || !dialledFirst[1] {
-		t.Errorf("member 2 was dialled so often before the first pause had ended: %v", dialledFirst)
+		t.Errorf("member 1 was dialled so often before the first pause had ended: %v", dialledFirst)
 	}
 }
 

@@ -204,7 +204,7 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		}
 		cn := p.usableConn(e, s.silentSince)
 		if cn == nil {
-			if p.hasUnreadNews() {
+			if p.isShortOfTime() {
 				return now + dialHeadStart
 			}
 			if readyAt := p.lookUp(now, lookupLife); now < readyAt {
@@ -242,10 +242,12 @@ func (p *pool) headStart(pace pace) time.Duration {
 	return pace.headStart
 }
 
-// hasUnreadNews reports whether a member has sent something to a spare or a dial that the process has not had the time
-// to read. That may name the leader or complete a handshake, and so make another dial needless. The caller holds mu.
-func (p *pool) hasUnreadNews() bool {
-	if slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return slices.ContainsFunc(e.dials, (*attempt).waitsForProcessor) }) {
+// isShortOfTime reports whether the process has not had the time to read what a member has sent to a spare, or to go
+// on with a dial. Either may make another dial needless. The caller holds mu.
+func (p *pool) isShortOfTime() bool {
+	hasWaitingDial := func(e *endpoint) bool { return slices.ContainsFunc(e.dials, (*attempt).waitsForProcessor) }
+	// Without a crowd, a dial with unread bytes is more likely to be stuck in a callback of the application.
+	if isCrowded() && slices.ContainsFunc(p.endpoints(), hasWaitingDial) {
 		return true
 	}
 	for cn := range p.conns {

@@ -41,6 +41,7 @@ type client struct {
 	token      uint64 // of its grant; 0: none
 	validUntil time.Duration
 	renewedAt  time.Duration // when the latest request that got a lease was sent
+	delays     int           // how often it has asked to release its grant later
 	hasWaited  bool          // for its grant, which it therefore renews even if the lease seems to be over
 
 	at     *replica
@@ -136,6 +137,7 @@ func (w *world) nextFrame(c *client, asked *request) []byte {
 		c.nextAt = c.validUntil
 		return nil
 	case c.habit == contends && whim == 2 && c.codec.Detailed:
+		c.delays++
 		return proto.AppendReleaseLater(nil, c.token, uint32(asked.lease.Milliseconds()), key)
 	}
 	return proto.AppendKeep(nil, c.token, seconds, key)
@@ -177,12 +179,14 @@ func (w *world) judge(c *client, reply *proto.Reply, by *host) {
 			w.fail("%w: token %d comes after %d", errUnsafe, reply.Token, asked.highest)
 		}
 		c.token, w.highest, w.servedFrom = reply.Token, max(w.highest, reply.Token), max(w.servedFrom, asked.sent)
-		c.hasWaited = asked.wait > 0
+		c.hasWaited, c.delays = asked.wait > 0, 0
 		w.hold(c, asked)
 	case proto.ReplyKept:
 		w.hold(c, asked)
 	case proto.ReplyReleased:
-		if asked.lease > 0 { // nobody else may get the key during the delay
+		// Nobody else may get the key during the delay. But a repeated request does not move its end, and a grant
+		// whose lease has expired is released at once.
+		if asked.lease > 0 && c.delays == 1 && w.now < c.validUntil {
 			w.hold(c, asked)
 			c.nextAt = c.validUntil
 		}

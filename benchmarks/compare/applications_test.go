@@ -18,7 +18,7 @@ func TestALibraryStaysForAllRunsAndIsRestartedAfterAFailure(t *testing.T) {
 		warmUp  bool
 		want    float64 // pairs a second; 0 for a failure
 	}{{8, true, 1}, {8, false, 8}, {3, false, 0}, {8, false, 4}} {
-		got, _, err := l.run([]string{"a,b"}, callers(run.callers), 2*time.Second/libraryStretch, run.warmUp)
+		got, _, err := l.run([]string{"a,b"}, callers(run.callers), 2*time.Second/libraryStretch, run.warmUp, nil)
 		if got.PairsPerSec != run.want || (err != nil) != (run.want == 0) {
 			t.Errorf("run %d: %v pairs a second, error %v", i, got.PairsPerSec, err)
 		}
@@ -28,7 +28,7 @@ func TestALibraryStaysForAllRunsAndIsRestartedAfterAFailure(t *testing.T) {
 func TestALibraryWithoutFiguresIsAnError(t *testing.T) {
 	for _, command := range [][]string{{"/no/such/program"}, {"sh", "-c", "read line; echo {}"}, {"sh", "-c", "read line; echo text"}} {
 		l := &library{command: command}
-		if _, _, err := l.run(nil, callers(1), time.Second, false); err == nil || !strings.Contains(err.Error(), command[0]) || l.process != nil {
+		if _, _, err := l.run(nil, callers(1), time.Second, false, nil); err == nil || !strings.Contains(err.Error(), command[0]) || l.process != nil {
 			t.Errorf("%q: error %v", command, err)
 		}
 	}

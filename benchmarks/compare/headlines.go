@@ -31,3 +31,13 @@ func (r *report) Headlines() (lines []recommendedLine) {
 	}
 	return lines
 }
+
+// InMemoryLike returns the line of the cluster in memory that has the same load and rival, or nil.
+func (r *report) InMemoryLike(onDisk recommendedLine) *recommendedLine {
+	for _, l := range r.OrdinaryInMemory {
+		if l.Ours.Load == onDisk.Ours.Load && l.Rival == onDisk.Rival {
+			return &l
+		}
+	}
+	return nil
+}

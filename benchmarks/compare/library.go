@@ -22,11 +22,14 @@ const (
 	libraryStretch = 2
 	// libraryPatience is how much longer than its length a run may take.
 	libraryPatience = 2 * time.Minute
+	// libraryLease is the lease that all libraries ask for.
+	libraryLease = 30 * time.Second
 )
 
 // library is a program that loads a server through a lock library, in place of ticketbench. It stays
 // for all rounds, so that its compiler warms up only once. For each line "CALLERS SECONDS [MODE]" of
-// its input it makes a run, and prints the seconds and pairs as JSON.
+// its input it makes a run, and prints the seconds and pairs as JSON. Before that, it may print {"begun": true} at the moment
+// from which it counts.
 type library struct {
 	language string
 	command  []string // server.libraryArgs follow it
@@ -58,8 +61,14 @@ func (s *server) libraryArgs() []string {
 	return []string{strings.Join(s.Addrs(), ",")}
 }
 
-// run starts the program if need be, and ends it after a failure.
-func (l *library) run(args []string, work load, length time.Duration, warmUp bool) (result benchmarks.Result, command string, err error) {
+// runResult is the outcome of a run. Only a library's has costs.
+type runResult struct {
+	benchmarks.Result
+	costs
+}
+
+// run starts the program if need be, and ends it after a failure. It calls begun when the program says that it counts.
+func (l *library) run(args []string, work load, length time.Duration, warmUp bool, begun func()) (result runResult, command string, err error) {
 	if length *= libraryStretch; warmUp {
 		length *= time.Duration(l.warmUps)
 	}
@@ -70,7 +79,16 @@ func (l *library) run(args []string, work load, length time.Duration, warmUp boo
 			return result, command, fmt.Errorf("%s: %w", command, err)
 		}
 	}
-	err = l.ask(line, length+libraryPatience, &result)
+	var answer struct {
+		runResult
+		Begun bool
+	}
+	err = l.ask(line, length+libraryPatience, &answer)
+	if err == nil && answer.Begun {
+		begun()
+		err = l.read(length+libraryPatience, &answer)
+	}
+	result = answer.runResult
 	if err == nil && result.Seconds <= 0 {
 		err = errors.New("it did not say how long it ran")
 	}
@@ -82,13 +100,18 @@ func (l *library) run(args []string, work load, length time.Duration, warmUp boo
 	return result, command, nil
 }
 
-// ask gives the program a line, and kills it unless it answers in time.
+// ask gives the program a line, and reads its answer.
 func (l *library) ask(line string, patience time.Duration, answer any) error {
-	process := l.process.Process
-	defer time.AfterFunc(patience, func() { _ = process.Kill() }).Stop()
 	if _, err := fmt.Fprintln(l.input, line); err != nil {
 		return err
 	}
+	return l.read(patience, answer)
+}
+
+// read kills the program unless it prints something in time.
+func (l *library) read(patience time.Duration, answer any) error {
+	process := l.process.Process
+	defer time.AfterFunc(patience, func() { _ = process.Kill() }).Stop()
 	return l.output.Decode(answer)
 }
 

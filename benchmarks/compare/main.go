@@ -45,12 +45,17 @@ func run(args []string) error {
 		action = func() error { return draw(home, readme) }
 	case slices.Equal(args, []string{"guard"}):
 		action = func() error { return c.guard(home) }
+	case slices.Equal(args, []string{"prune"}):
+		action = func() error { return prune(home, readme) }
 	case take("figure"):
 		parts, err = c.chooseFigure(args)
-		action = func() error { return c.run(parts, printRatios) }
+		action = func() error { return c.runAndPrint(parts, goalsNamed(args)) }
 	default:
+		if len(args) == 0 {
+			args = usualGroups
+		}
 		parts, err = c.choose(args)
-		action = func() error { return c.runAndDraw(parts, home, readme) }
+		action = func() error { return c.runAndDraw(parts, goalsNamed(args), home, readme) }
 	}
 	if err != nil {
 		return err
@@ -79,7 +84,21 @@ func needs(parts []part) (names []string) {
 	return slices.Compact(names)
 }
 
-func (c *comparison) runAndDraw(parts []part, home, readme string) error {
+// runAndPrint prints the verdict on each of goals or, if there are none, each ratio.
+func (c *comparison) runAndPrint(parts []part, goals []goal) error {
+	if len(goals) == 0 {
+		return c.run(parts, printRatios)
+	}
+	var measured results
+	err := c.run(parts, func(records results) error {
+		measured = append(measured, records...)
+		return nil
+	})
+	fmt.Println(strings.Join(measured.verdicts(goals), "\n"))
+	return err
+}
+
+func (c *comparison) runAndDraw(parts []part, goals []goal, home, readme string) error {
 	var saved results
 	err := c.run(parts, func(records results) error {
 		saved = append(saved, records...)
@@ -88,7 +107,7 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 	if len(saved) == 0 {
 		return err
 	}
-	for _, line := range saved.againstBaseline() {
+	for _, line := range slices.Concat(saved.againstBaseline(), saved.verdicts(goals)) {
 		c.logf("%s", line)
 	}
 	err = errors.Join(err, draw(home, readme))
@@ -99,11 +118,11 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 	return err
 }
 
-// choose returns the named parts and groups, or the groups that the pages need most if there is no name.
+// usualGroups are those that the pages need most.
+var usualGroups = []string{"ordinary", "recommended", "peers", "applications", "fleet", "fleet-costs"}
+
+// choose returns the named parts and groups, and the parts of the named goals.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
-	if len(names) == 0 {
-		names = []string{"recommended", "peers", "applications", "fleet", "fleet-costs"}
-	}
 	runs, err := fleetRuns()
 	if err != nil {
 		return nil, err
@@ -114,7 +133,7 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 			names[i] = "mass-expiry"
 		}
 	}
-	var known []string
+	chosen, known := c.ordinaryParts(goalsNamed(names)), goalNames()
 	for _, group := range []struct {
 		name  string
 		parts []part
@@ -136,15 +155,18 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, guard, or some of %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, prune, guard, or some of %s", name, strings.Join(known, ", "))
 		}
 	}
 	return chosen, nil
 }
 
-// chooseFigure returns a whole part, or one of throughputParts with only one of its loads.
+// chooseFigure returns the parts of some goals, another whole part, or one of throughputParts with only one of its loads.
 func (c *comparison) chooseFigure(args []string) ([]part, error) {
-	var names []string
+	names := goalNames()
+	if len(args) > 0 && !slices.ContainsFunc(args, func(arg string) bool { return !slices.Contains(names, arg) }) {
+		return c.ordinaryParts(goalsNamed(args)), nil
+	}
 	for _, p := range slices.Concat(c.recommendedParts(), c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
 		if slices.Equal(args, []string{p.name}) {
 			return []part{p}, nil

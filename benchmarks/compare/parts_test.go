@@ -29,9 +29,9 @@ func TestThePartsWithRealServers(t *testing.T) {
 	t.Setenv("REDIS_SERVERS", "redis-server")
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
-		"memory": 23, "disk": 26, "three": 12, "tls": 8, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
+		"memory": 23, "disk": 26, "three": 12, "tls": 8, "latency": 3, "hot": 6, "timeouts": 4, "held": 9, "idle": 3,
 		"failover": 2, "expiry": 1, "sizing": 7, "cpu-tls": 2,
-		"go-wire": 2, "http": 2, "recommended-go": 19, "fleet-go": 1, "handshakes": 3, "holders": 4,
+		"go-wire": 2, "http": 2, "recommended-go": 19, "disk-alone": 2, "fleet-go": 1, "handshakes": 3, "holders": 4,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -64,6 +64,9 @@ func checkRecord(t *testing.T, r record) {
 	}
 	if name, ok := map[string]string{"fleet-go": "kill.handshakes", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
 		_, complete = r.figure(name)
+	}
+	if r.Part == ordinaryDisk && r.Target == "ticketd" {
+		complete = r.AcquireP50 > 0 && r.LeaderCPU > 0 && r.Switches > 0
 	}
 	if r.Part == recommendedGo {
 		complete = r.PairsPerSec > 0

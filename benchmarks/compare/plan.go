@@ -14,7 +14,7 @@ type size struct {
 	rounds int
 	length time.Duration // of a run
 	warm   time.Duration // of the run before the rounds, which warms up and screens
-	many   int           // keys held, against fewKeys
+	many   int           // keys held
 	idle   int           // connections that do nothing
 	kills  int           // of leaders
 
@@ -113,6 +113,8 @@ const (
 	overTLS    = "in memory, over TLS"
 	onDisk     = "on disk: synced before the answer"
 	threeNodes = "three nodes, on one disk"
+
+	threeInMemory = "three nodes, in memory"
 )
 
 // part is a measurement on servers that run at the same time.
@@ -141,10 +143,9 @@ func (c *comparison) throughputParts() []part {
 // parts are the group "peers". Those that measure memory or need all processors are not pinned.
 func (c *comparison) parts() []part {
 	hot := each(c.besideRedis(c.inMemory("ticketd")), hotFew, hotMany)
-	hot[0].with(serial, hotFew, hotMany)
 	timeouts := each(c.besideRedis(c.inMemory("ticketd").holding(fewKeys)), tried)
 	timeouts[0].with(tried, waited)
-	held := append(c.besideRedis(c.inMemory("ticketd", c.maxKeys()).holding(c.size.many)), c.inMemory("ticketd", c.maxKeys()).holding(fewKeys))
+	held := c.besideRedis(c.inMemory("ticketd", c.maxKeys()).holding(c.size.many))
 	return slices.Concat(c.throughputParts(), []part{
 		{"latency", inMemory, c.rounds, pinned(each(append(plainRedis(c.besideRedis(c.inMemory("ticketd"))), c.echo()), paced))},
 		{"loops", inMemory, c.loops, c.loopServers()},

@@ -11,6 +11,12 @@ const (
 // javaWarmUps is high because ZooKeeper's three servers have to be compiled too.
 const javaWarmUps = 15
 
+// The commands of the Go libraries, whose callers each have a key of their own.
+const (
+	goDo        = "bin/ours -keys=own do"
+	goRedislock = "bin/rivals -keys=own redislock"
+)
+
 // The flags of these loads are the modes of benchmarks/clients/README.md.
 var (
 	goAlone       = load{"Go, one caller", 1, 1, 0, ""}
@@ -41,7 +47,6 @@ var (
 
 // recommendedParts compare three members on disk with what users would run instead, and with the baseline if there is one.
 func (c *comparison) recommendedParts() []part {
-	redis := func() *server { return plainRedis(c.besideRedis(&server{}))[1] }
 	fromGo := func(s *server, language, command string, loads []load) *server {
 		s.library = c.library(language, command, 1)
 		return s.with(loads...)
@@ -61,20 +66,20 @@ func (c *comparison) recommendedParts() []part {
 		baseline = clusters("baseline", "go-baseline", "bin/ours-baseline -keys=own do")
 	}
 	// In the middle, ticketd runs next in time to both the baseline and the rival.
-	goServers := slices.Concat(baseline, clusters("ticketd", "go", "bin/ours -keys=own do"), []*server{
+	goServers := slices.Concat(baseline, clusters("ticketd", "go", goDo), []*server{
 		c.syncedEcho().with(syncedWrites.loads...),
-		fromGo(redis(), "go", "bin/rivals -keys=own redislock", redislock.loads),
+		fromGo(c.oneRedis(), "go", goRedislock, redislock.loads),
 		fromGo(c.etcd(3), "go", "bin/rivals -keys=own etcd", etcdMutex.loads),
 	})
 	javaServers := []*server{
-		fromJava(redis(), "redisson", redisson.loads),
+		fromJava(c.oneRedis(), "redisson", redisson.loads),
 		fromJava(c.secureCluster("ticketd"), "ticketlock", []load{javaMany, javaOneKey}),
 		fromJava(c.zooKeeper(), "curator", curator.loads),
 	}
 	return []part{{recommendedGo, threeNodes, c.rounds, pinned(goServers)}, {recommendedJava, threeNodes, c.rounds, pinned(javaServers)}}
 }
 
-// recommendedLine is a line of the recommended setup's tables.
+// recommendedLine is a line of the tables of the recommended setup and of the ordinary caller.
 type recommendedLine struct {
 	pairing
 	Rival string

@@ -44,6 +44,7 @@ type record struct {
 	TimedOut    uint64       `json:"timed_out,omitempty"`
 	Errors      uint64       `json:"errors"`
 	Retries     uint64       `json:"retries"`
+	costs
 	// GeneratorLimited is the number of rounds in which the generator was the limit.
 	GeneratorLimited int `json:"generator_limited,omitempty"`
 	// Repeated is how many runs failed and were made again.
@@ -102,6 +103,7 @@ var (
 		"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone",
 		"wire": "ticketd under ticketbench", "http": "bare net/http handler", oldRelease: "ticketd 1.2.0",
 		"plain": "ticketd without TLS", "sync": "bare synced writes", "zookeeper": "ZooKeeper",
+		"relay": "bare relayed round trips", release130: "ticketd 1.3.0",
 	}
 )
 

@@ -31,6 +31,9 @@ type report struct {
 	Applications []applicationRow
 	Fleets       []fleetLine
 	Errors       uint64
+	Sources      []source
+
+	OrdinaryInMemory, OrdinaryOnDisk []recommendedLine
 
 	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing, Handshakes results
 	Expiry, MillionKeys, Sequencer                                     []reading
@@ -43,6 +46,8 @@ type section struct {
 
 func newReport(all results) *report {
 	r := &report{all: all, Recommended: all.recommendedLines(), Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r.OrdinaryInMemory, r.OrdinaryOnDisk = all.ordinaryLines()
+	r.Sources = all.sources()
 	r.Fleets, r.Handshakes, r.Holders = all.fleetLines(), all.ofPart("handshakes"), all.holderRuns()
 	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
 		r.Throughput = append(r.Throughput, all.sections(p.title, p.name, 0)...)
@@ -67,6 +72,21 @@ func newReport(all results) *report {
 	r.Expiry, r.MillionKeys = all.readings(expiryRows), all.readings(millionKeyRows)
 	r.Sequencer = all.readings(sequencerRows)
 	return r
+}
+
+// source says which code a comparison has measured.
+type source struct{ Day, Commit, CPU, Parts string }
+
+func (all results) sources() (sources []source) {
+	for _, records := range all.comparisons() {
+		var parts []string
+		for _, ofPart := range groupBy(records, func(r record) string { return r.Part }) {
+			parts = append(parts, "`"+ofPart[0].Part+"`")
+		}
+		day, _, _ := strings.Cut(records[0].Time, "T")
+		sources = append(sources, source{day, records[0].Commit, records[0].CPU, strings.Join(parts, ", ")})
+	}
+	return sources
 }
 
 // addMachine notes the hardware and the versions of a comparison, unless they are known.

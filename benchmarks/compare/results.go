@@ -44,14 +44,18 @@ func readResults(home string) (all results, err error) {
 	return all, nil
 }
 
+// file is where the records of r's comparison are kept.
+func (r record) file(home string) string {
+	return filepath.Join(home, "results", strings.ReplaceAll(r.Time, ":", "")+".jsonl")
+}
+
 // appendTo appends each record to the file of its comparison.
 func (all results) appendTo(home string) error {
-	dir := filepath.Join(home, "results")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(home, "results"), 0o755); err != nil {
 		return err
 	}
 	for _, r := range all {
-		f, err := os.OpenFile(filepath.Join(dir, strings.ReplaceAll(r.Time, ":", "")+".jsonl"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+		f, err := os.OpenFile(r.file(home), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 		if err != nil {
 			return err
 		}

@@ -30,6 +30,7 @@ type cell struct {
 	server   *server
 	load     load
 	runs     []benchmarks.Result
+	runCosts []costs
 	screened float64 // pairs per second in round 0
 	out      bool    // it failed, or lost the screening
 }
@@ -64,8 +65,9 @@ func (c *comparison) rounds(p part) (records results, err error) {
 	for _, r := range cells {
 		if r.runs != nil {
 			r.summarise(r.runs)
+			r.costs = medianCosts(r.runCosts)
 			text := fmt.Sprintf("%s, %s: %s, %d keys held: %.0f pairs/s", p.name, r.Load, r.Name(), r.Held, r.PairsPerSec)
-			if r.server.library == nil { // a library measures no percentiles
+			if r.server.library == nil { // a library measures no percentiles of pairs
 				text += fmt.Sprintf(", p50 %.0f µs, p99 %.0f µs", r.P50, r.P99)
 			}
 			c.logf("%s", text)
@@ -87,11 +89,22 @@ func screen(cells []*cell) {
 }
 
 // runOnce also returns the command of the run.
-func (c *comparison) runOnce(s *server, l load, length time.Duration, warmUp bool) (benchmarks.Result, string, error) {
+func (c *comparison) runOnce(s *server, l load, length time.Duration, warmUp bool) (result runResult, command string, err error) {
 	if s.library == nil {
-		return c.bench(s, length, l.args())
+		result.Result, command, err = c.bench(s, length, l.args())
+		return result, command, err
 	}
-	return s.library.run(s.libraryArgs(), l, length, warmUp)
+	var before []nodeUsage
+	var beforeErr error
+	result, command, err = s.library.run(s.libraryArgs(), l, length, warmUp, func() { before, beforeErr = s.usageOfNodes() })
+	if err != nil {
+		return result, command, err
+	}
+	after, afterErr := s.usageOfNodes()
+	if err = errors.Join(beforeErr, afterErr); err == nil && result.Pairs > 0 {
+		result.charge(before, after, result.Pairs)
+	}
+	return result, command, err
 }
 
 func (c *comparison) runCell(cell *cell, warmUp bool) error {
@@ -114,6 +127,6 @@ func (c *comparison) runCell(cell *cell, warmUp bool) error {
 		c.logf("omitting a run in which no pair finished: %s", command)
 		return nil
 	}
-	cell.Command, cell.runs = command, append(cell.runs, result)
+	cell.Command, cell.runs, cell.runCosts = command, append(cell.runs, result.Result), append(cell.runCosts, result.costs)
 	return nil
 }

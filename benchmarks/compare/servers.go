@@ -20,6 +20,9 @@ import (
 // oldRelease is the target of the last release whose servers did not queue TLS handshakes.
 const oldRelease = "ticketd-1.2.0"
 
+// release130 is the target of the release with which the goals on disk compare.
+const release130 = "ticketd-1.3.0"
+
 // server is a server, cluster or disk that takes part in a comparison.
 type server struct {
 	target  string // a key of serverNames
@@ -80,7 +83,7 @@ func (s *server) protocol() string {
 	switch s.target {
 	case "baseline", "wire", "plain":
 		return "ticketd"
-	case "sync":
+	case "sync", "relay":
 		return "echo"
 	}
 	return s.target
@@ -93,8 +96,8 @@ func (c *comparison) ticketdProgram(target string) string {
 	switch target {
 	case "baseline":
 		return os.Getenv("BASELINE")
-	case oldRelease:
-		return c.program(oldRelease)
+	case oldRelease, release130:
+		return c.program(target)
 	}
 	return c.program("ticketd")
 }
@@ -142,6 +145,21 @@ func (c *comparison) secureCluster(target string) *server {
 	return s
 }
 
+// secureClusterInMemory is secureCluster without disks. It grants nothing for the first libraryLease.
+func (c *comparison) secureClusterInMemory() *server {
+	s := &server{target: "ticketd", adminSecret: rand.Text(),
+		command: fmt.Sprintf("three nodes of ticketd serve --cluster=NAME --members=LIST --memory --max-lease=%v, with secrets, and TLS", libraryLease)}
+	s.create = func() (nodes, error) {
+		options, err := c.secureOptions(s)
+		if err != nil {
+			return nil, err
+		}
+		options.MaxLeaseInMemory = libraryLease
+		return cluster.New(options)
+	}
+	return s
+}
+
 // secureOptions writes the secrets of a secure cluster, and describes its members.
 func (c *comparison) secureOptions(s *server) (_ cluster.Options, err error) {
 	dir := filepath.Join(c.scratch, "secure-"+s.target)
@@ -175,6 +193,9 @@ func (c *comparison) besideRedis(ours *server, args ...string) []*server {
 func plainRedis(servers []*server) []*server {
 	return []*server{servers[0], servers[2*len(redisPrograms())-1]}
 }
+
+// oneRedis is the last Redis, in memory, without TLS and without I/O threads.
+func (c *comparison) oneRedis() *server { return plainRedis(c.besideRedis(&server{}))[1] }
 
 func (c *comparison) redis(program, variant string, like *server, args []string) *server {
 	return &server{target: "redis", variant: variant, tls: like.tls, held: like.held, command: fmt.Sprintf("redis-server %q", args),
@@ -219,14 +240,22 @@ func (c *comparison) zooKeeper() *server {
 		}}
 }
 
-// syncedEcho shows the least that a replicated write costs. The first process stands for a leader, and the second for a follower.
+// syncedEcho shows the least that a replicated write costs.
 func (c *comparison) syncedEcho() *server {
-	return &server{target: "sync", command: "syncserver relay, in front of syncserver write (benchmarks/syncserver)",
+	return c.behindRelay("sync", "write", filepath.Join(c.scratch, "synced"))
+}
+
+// relayedEcho shows the least that replication in memory costs.
+func (c *comparison) relayedEcho() *server { return c.behindRelay("relay", "echo") }
+
+// behindRelay has a first process that stands for a leader, and a second for a follower, which gets mode and args.
+func (c *comparison) behindRelay(target, mode string, args ...string) *server {
+	return &server{target: target, command: "syncserver relay, in front of syncserver " + mode + " (benchmarks/syncserver)",
 		create: newProcesses(2, func(p *processes, i int) *exec.Cmd {
 			if i == 0 {
 				return exec.Command(c.program("syncserver"), "relay", p.addrs[0], p.addrs[1])
 			}
-			return exec.Command(c.program("syncserver"), "write", p.addrs[1], filepath.Join(c.scratch, "synced"))
+			return exec.Command(c.program("syncserver"), append([]string{mode, p.addrs[1]}, args...)...)
 		})}
 }
 

@@ -1,8 +1,10 @@
 // Syncserver shows the least that a replicated write costs: a round trip to a leader, another to a follower, and one
-// synced write there. The relay stands for the leader. The writer echoes its input once that is on disk.
+// synced write there. The relay stands for the leader. The follower echoes its input: with "write" once that is on disk,
+// and with "echo" at once, as in a cluster in memory.
 //
-//	syncserver relay HOST:PORT WRITER_HOST:PORT
+//	syncserver relay HOST:PORT FOLLOWER_HOST:PORT
 //	syncserver write HOST:PORT FILE
+//	syncserver echo HOST:PORT
 package main
 
 import (
@@ -28,12 +30,16 @@ func main() {
 
 // run serves one connection at a time, and returns only with an error.
 func run(args []string) error {
-	if len(args) != 3 || args[0] != "relay" && args[0] != "write" {
-		return errors.New("usage: relay HOST:PORT WRITER_HOST:PORT, or write HOST:PORT FILE")
-	}
-	serve := relay
-	if args[0] == "write" {
-		serve = write
+	var serve func(net.Conn) error
+	switch {
+	case len(args) == 3 && args[0] == "relay":
+		serve = func(conn net.Conn) error { return relay(conn, args[2]) }
+	case len(args) == 3 && args[0] == "write":
+		serve = func(conn net.Conn) error { return write(conn, args[2]) }
+	case len(args) == 2 && args[0] == "echo":
+		serve = func(conn net.Conn) error { return echoAfter(conn, func([]byte) error { return nil }) }
+	default:
+		return errors.New("usage: relay HOST:PORT FOLLOWER_HOST:PORT, write HOST:PORT FILE, or echo HOST:PORT")
 	}
 	listener, err := net.Listen("tcp", args[1])
 	if err != nil {
@@ -45,23 +51,23 @@ func run(args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(serve(conn, args[2]), conn.Close()); err != nil {
+		if err := errors.Join(serve(conn), conn.Close()); err != nil {
 			return err
 		}
 	}
 }
 
 func relay(conn net.Conn, addr string) error {
-	writer, err := net.Dial("tcp", addr)
+	follower, err := net.Dial("tcp", addr)
 	if err != nil {
 		return err
 	}
-	defer writer.Close()
+	defer follower.Close()
 	return echoAfter(conn, func(request []byte) error {
-		if _, err := writer.Write(request); err != nil {
+		if _, err := follower.Write(request); err != nil {
 			return err
 		}
-		_, err := io.ReadFull(writer, request)
+		_, err := io.ReadFull(follower, request)
 		return err
 	})
 }

@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.LongAccumulator;
+import java.util.stream.LongStream;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
@@ -100,27 +100,34 @@ final class Load {
 
     private static void run(ExecutorService threads, Locks locks, int callers, double seconds, boolean oneKey)
             throws InterruptedException, ExecutionException {
+        System.out.println("{\"begun\": true}");
         long began = System.nanoTime();
-        LongAccumulator longestWait = new LongAccumulator(Math::max, 0);
-        List<Callable<Long>> loops = new ArrayList<>();
+        List<Callable<LongStream>> loops = new ArrayList<>();
         for (int caller = 0; caller < callers; caller++) {
             String key = "key-" + (oneKey ? 0 : caller);
             loops.add(() -> {
-                long pairs = 0;
+                LongStream.Builder waits = LongStream.builder();
                 for (long asked = System.nanoTime(); asked - began < seconds * 1e9; asked = System.nanoTime()) {
                     AutoCloseable held = locks.acquire(key);
-                    longestWait.accumulate(System.nanoTime() - asked);
+                    waits.add(System.nanoTime() - asked);
                     held.close();
-                    pairs++;
                 }
-                return pairs;
+                return waits.build();
             });
         }
-        long total = 0;
-        for (Future<Long> pairs : threads.invokeAll(loops)) {
-            total += pairs.get();
+        List<Future<LongStream>> ended = threads.invokeAll(loops);
+        double took = (System.nanoTime() - began) / 1e9;
+        LongStream.Builder all = LongStream.builder();
+        for (Future<LongStream> waits : ended) {
+            waits.get().forEach(all);
         }
-        System.out.println("{\"seconds\": " + (System.nanoTime() - began) / 1e9 + ", \"pairs\": " + total
-                + ", \"max_us\": " + longestWait.get() / 1000 + "}");
+        long[] sorted = all.build().sorted().toArray();
+        System.out.println("{\"seconds\": " + took + ", \"pairs\": " + sorted.length + ", \"acquire_p50_us\": " + micros(sorted, 50)
+                + ", \"acquire_p99_us\": " + micros(sorted, 99) + ", \"max_us\": " + micros(sorted, 100) + "}");
+    }
+
+    /** Returns a percentile of sorted nanoseconds, or 0 if there are none. */
+    private static long micros(long[] sorted, long percent) {
+        return sorted.length == 0 ? 0 : sorted[(int) ((sorted.length - 1) * percent / 100)] / 1000;
     }
 }

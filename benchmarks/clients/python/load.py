@@ -1,11 +1,17 @@
 """Loads a server through one library, and prints the figures of each run as JSON.
 
-`load.py ticketlock|redis-py ADDRESS` makes a run for each line "CALLERS SECONDS" of its input.
+`load.py ticketlock|redis-py ADDRESSES [CA_FILE SECRET_FILE]` makes a run for each line "CALLERS SECONDS [processes]" of its input.
+The callers are threads that share a client, or processes that each have one.
 """
 
+import concurrent.futures
 import contextlib
+import functools
 import importlib
 import json
+import multiprocessing
+import os
+import pathlib
 import sys
 import threading
 import time
@@ -14,46 +20,74 @@ from collections.abc import Callable
 WARM_UP = 0.5
 LEASE = 30
 
-NewLock = Callable[[str, float], contextlib.AbstractContextManager[object]]
+NewLock = Callable[[str], contextlib.AbstractContextManager[object]]
 
 
-def connect(library: str, address: str) -> NewLock:
+def connect(library: str, addresses: str, *files: str) -> NewLock:
     if library == "redis-py":
-        server = importlib.import_module("redis").Redis.from_url(f"redis://{address}")
-        return lambda key, lease: server.lock(key, timeout=lease)
+        server = importlib.import_module("redis").Redis.from_url(f"redis://{addresses}")
+        return lambda key: server.lock(key, timeout=LEASE)
     import ticketlock
 
-    client = ticketlock.Client(address)
-    return lambda key, lease: ticketlock.lock(key, lease=lease, client=client)
+    if files:
+        ca_file, secret_file = files
+        client = ticketlock.Client(addresses, secret=pathlib.Path(secret_file).read_bytes(), tls=ca_file)
+    else:
+        client = ticketlock.Client(addresses)
+    return lambda key: ticketlock.lock(key, lease=LEASE, client=client)
 
 
-def pairs(new_lock: NewLock, threads: int, seconds: float) -> dict[str, float]:
-    """Each thread takes and releases a key of its own, as fast as it can."""
-    counts, running = [0] * threads, True
+@functools.cache
+def locks_of(_pid: int) -> NewLock:
+    """Returns the one client of a process."""
+    return connect(*sys.argv[1:])
 
-    def work(number: int) -> None:
-        key = f"bench:{number}"
-        while running:
-            with new_lock(key, LEASE):
-                counts[number] += 1
 
-    workers = [threading.Thread(target=work, args=(number,)) for number in range(threads)]
-    for worker in workers:
-        worker.start()
-    time.sleep(WARM_UP)
-    before, began = sum(counts), time.monotonic()
-    time.sleep(seconds)
-    count, took = sum(counts) - before, time.monotonic() - began
-    failed, running = not all(worker.is_alive() for worker in workers), False
-    for worker in workers:
-        worker.join()
-    if failed:
-        sys.exit("a thread has failed")
-    return {"seconds": took, "pairs": count}
+def call(number: int, begin: float, end: float) -> list[float]:
+    """Takes and releases a key of its own until end, as fast as it can. Returns the seconds of each acquire since begin."""
+    new_lock, key, waits = locks_of(os.getpid()), f"bench:{number}", []
+    while (asked := time.monotonic()) < end:
+        with new_lock(key):
+            if asked >= begin:
+                waits.append(time.monotonic() - asked)
+    return waits
+
+
+def end_with_parent() -> None:
+    """Keeps a worker from waiting for ever if this program is killed."""
+
+    def watch() -> None:
+        if parent := multiprocessing.parent_process():
+            parent.join()
+            os._exit(0)
+
+    threading.Thread(target=watch, daemon=True).start()
+
+
+@functools.cache
+def workers(callers: int, mode: str = "") -> concurrent.futures.Executor:
+    """The workers stay for all runs, and so do their connections."""
+    locks_of(os.getpid())  # otherwise each thread could make a client, and each process would import the library
+    if mode == "processes":
+        return concurrent.futures.ProcessPoolExecutor(callers, multiprocessing.get_context("fork"), end_with_parent)
+    if mode:
+        sys.exit(f"unknown mode {mode}")
+    return concurrent.futures.ThreadPoolExecutor(callers)
+
+
+def run(callers: int, seconds: float, *mode: str) -> dict[str, float]:
+    pool = workers(callers, *mode)
+    begin = time.monotonic() + WARM_UP
+    calls = [pool.submit(call, number, begin, begin + seconds) for number in range(callers)]
+    time.sleep(max(begin - time.monotonic(), 0))
+    print(json.dumps({"begun": True}), flush=True)
+    waits = sorted(wait for each in calls for wait in each.result())
+    figures = {"seconds": seconds, "pairs": len(waits)}
+    if waits:
+        figures |= {f"acquire_p{p}_us": 1e6 * waits[len(waits) * p // 100] for p in (50, 99)}
+    return figures
 
 
 if __name__ == "__main__":
-    _, library, address = sys.argv
-    new_lock = connect(library, address)
-    for callers, seconds in map(str.split, sys.stdin):
-        print(json.dumps(pairs(new_lock, int(callers), float(seconds))), flush=True)
+    for callers, seconds, *mode in map(str.split, sys.stdin):
+        print(json.dumps(run(int(callers), float(seconds), *mode)), flush=True)

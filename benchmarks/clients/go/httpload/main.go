@@ -29,7 +29,9 @@ func pairs(r load.Run) (load.Figures, error) {
 		defer conn.Close()
 		callers[i] = caller{host: r.Addrs[0], requests: conn, responses: bufio.NewReader(conn)}
 	}
-	return r.Pairs(func(_ context.Context, goroutine int, key string) error { return callers[goroutine].pair(key) })
+	return r.Pairs(func(_ context.Context, goroutine int, key string, granted func()) error {
+		return callers[goroutine].pair(key, granted)
+	})
 }
 
 type caller struct {
@@ -39,7 +41,7 @@ type caller struct {
 	body      bytes.Buffer // of the last response
 }
 
-func (c *caller) pair(key string) error {
+func (c *caller) pair(key string, granted func()) error {
 	if err := c.post("/acquire", "key="+key); err != nil {
 		return err
 	}
@@ -48,6 +50,7 @@ func (c *caller) pair(key string) error {
 	if !found {
 		return fmt.Errorf("/acquire answered without a token: %s", &c.body)
 	}
+	granted()
 	return c.post("/release", "key="+key+"&token="+string(token))
 }
 

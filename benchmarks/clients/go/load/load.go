@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,6 +50,8 @@ type Figures struct {
 	ProcessorSeconds float64 `json:"generator_cpu_s"`
 	Allocations      float64 `json:"allocations"`
 	Writes           float64 `json:"writes"`
+	AcquireP50       float64 `json:"acquire_p50_us"`
+	AcquireP99       float64 `json:"acquire_p99_us"`
 }
 
 // Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES [CA_FILE SECRET_FILE]". For each line
@@ -97,13 +100,14 @@ func (r Run) withLine(line string) (Run, error) {
 	return r, nil
 }
 
-// Pair acquires and releases key for the goroutine with the given number, from 0.
-type Pair func(ctx context.Context, goroutine int, key string) error
+// Pair acquires and releases key for the goroutine with the given number, from 0. In between, it calls granted.
+type Pair func(ctx context.Context, goroutine int, key string, granted func()) error
 
-// Pairs has each goroutine call pair again and again.
+// Pairs has each goroutine call pair again and again. After the warm-up, it prints that the measurement has begun.
 func (r Run) Pairs(pair Pair) (Figures, error) {
-	var stop atomic.Bool
+	var measuring, stop atomic.Bool
 	var count atomic.Int64
+	waits := make([][]time.Duration, r.Goroutines)
 	ctx, cancel := context.WithCancel(context.Background()) // as an application's, it can be cancelled
 	defer cancel()
 	wait := InParallel(r.Goroutines, func(goroutine int) error {
@@ -112,11 +116,18 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 			key = Key(0)
 		}
 		prefix := append(make([]byte, 0, 64), key+"/"...)
+		var asked time.Duration
+		granted := func() {
+			if measuring.Load() {
+				waits[goroutine] = append(waits[goroutine], time.Since(start)-asked)
+			}
+		}
 		for n := int64(0); !stop.Load(); n++ {
 			if r.Keys == Unique {
 				key = string(strconv.AppendInt(prefix, n, 10))
 			}
-			if err := pair(ctx, goroutine, key); err != nil {
+			asked = time.Since(start)
+			if err := pair(ctx, goroutine, key, granted); err != nil {
 				return err
 			}
 			count.Add(1)
@@ -124,9 +135,16 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 		return nil
 	})
 	time.Sleep(warmUp)
+	fmt.Println(`{"begun": true}`)
+	measuring.Store(true)
 	got, err := Measure(r.Duration, count.Load)
 	stop.Store(true)
-	return got, errors.Join(err, wait())
+	err = errors.Join(err, wait())
+	if all := slices.Concat(waits...); len(all) > 0 {
+		slices.Sort(all)
+		got.AcquireP50, got.AcquireP99 = all[len(all)/2].Seconds()*1e6, all[len(all)*99/100].Seconds()*1e6
+	}
+	return got, err
 }
 
 // Key is a key that no other goroutine or process uses.

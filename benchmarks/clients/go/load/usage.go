@@ -15,8 +15,10 @@ func Measure(d time.Duration, pairs func() int64) (Figures, error) {
 	a, errBefore := soFar(pairs)
 	time.Sleep(d)
 	b, errAfter := soFar(pairs)
-	return Figures{b.Seconds - a.Seconds, b.Pairs - a.Pairs, b.ProcessorSeconds - a.ProcessorSeconds, b.Allocations - a.Allocations, b.Writes - a.Writes},
-		errors.Join(errBefore, errAfter)
+	return Figures{
+		Seconds: b.Seconds - a.Seconds, Pairs: b.Pairs - a.Pairs, ProcessorSeconds: b.ProcessorSeconds - a.ProcessorSeconds,
+		Allocations: b.Allocations - a.Allocations, Writes: b.Writes - a.Writes,
+	}, errors.Join(errBefore, errAfter)
 }
 
 var start = time.Now()
@@ -28,7 +30,10 @@ func soFar(pairs func() int64) (f Figures, err error) {
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &times); err != nil {
 		return f, err
 	}
-	f = Figures{time.Since(start).Seconds(), float64(pairs()), float64(times.Utime.Nano()+times.Stime.Nano()) / 1e9, float64(memory.Mallocs), 0}
+	f = Figures{
+		Seconds: time.Since(start).Seconds(), Pairs: float64(pairs()),
+		ProcessorSeconds: float64(times.Utime.Nano()+times.Stime.Nano()) / 1e9, Allocations: float64(memory.Mallocs),
+	}
 	counters, err := os.ReadFile("/proc/self/io")
 	if err == nil {
 		_, writes, _ := strings.Cut(string(counters), "syscw:")

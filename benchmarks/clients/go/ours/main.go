@@ -14,7 +14,7 @@ func main() {
 }
 
 // repeat returns the workload in which each goroutine calls pair again and again.
-func repeat(pair func(context.Context, *client.Client, string) error) func(load.Run) (load.Figures, error) {
+func repeat(pair func(context.Context, *client.Client, string, func()) error) func(load.Run) (load.Figures, error) {
 	return func(r load.Run) (load.Figures, error) {
 		var options []client.Option
 		if r.CAFile != "" {
@@ -29,22 +29,26 @@ func repeat(pair func(context.Context, *client.Client, string) error) func(load.
 			defer c.Close()
 			clients[i] = c
 		}
-		return r.Pairs(func(ctx context.Context, goroutine int, key string) error {
-			return pair(ctx, clients[goroutine%len(clients)], key)
+		return r.Pairs(func(ctx context.Context, goroutine int, key string, granted func()) error {
+			return pair(ctx, clients[goroutine%len(clients)], key, granted)
 		})
 	}
 }
 
 // tryAndRelease tries once, as redislock does.
-func tryAndRelease(ctx context.Context, c *client.Client, key string) error {
+func tryAndRelease(ctx context.Context, c *client.Client, key string, granted func()) error {
 	lock, err := c.TryAcquire(ctx, key)
 	if err != nil {
 		return err
 	}
+	granted()
 	return lock.Release(ctx)
 }
 
 // do makes a pair with the one call that applications use, which also sets up renewal.
-func do(ctx context.Context, c *client.Client, key string) error {
-	return c.Do(ctx, key, func(context.Context, *client.Lock) error { return nil })
+func do(ctx context.Context, c *client.Client, key string, granted func()) error {
+	return c.Do(ctx, key, func(context.Context, *client.Lock) error {
+		granted()
+		return nil
+	})
 }

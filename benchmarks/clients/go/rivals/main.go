@@ -29,11 +29,12 @@ func redisPairs(r load.Run) (load.Figures, error) {
 		defer c.Close()
 		clients[i] = redislock.New(c)
 	}
-	return r.Pairs(func(ctx context.Context, goroutine int, key string) error {
+	return r.Pairs(func(ctx context.Context, goroutine int, key string, granted func()) error {
 		lock, err := clients[goroutine%len(clients)].Obtain(ctx, key, lease, nil)
 		if err != nil {
 			return err
 		}
+		granted()
 		return lock.Release(ctx)
 	})
 }
@@ -54,11 +55,12 @@ func etcdPairs(r load.Run) (load.Figures, error) {
 	if err != nil {
 		return load.Figures{}, err
 	}
-	got, err := r.Pairs(func(ctx context.Context, goroutine int, key string) error {
+	got, err := r.Pairs(func(ctx context.Context, goroutine int, key string, granted func()) error {
 		mutex := concurrency.NewMutex(sessions[goroutine], key)
 		if err := mutex.Lock(ctx); err != nil {
 			return err
 		}
+		granted()
 		return mutex.Unlock(ctx)
 	})
 	// Otherwise the leases would expire during a later run, and slow it down.

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// prune deletes the records that no page shows, and regenerates the pages.
+func prune(home, readme string) error {
+	all, err := readResults(home)
+	if err != nil {
+		return err
+	}
+	kept, err := all.shown()
+	if err != nil {
+		return err
+	}
+	// The new files are complete before the first old one goes.
+	staging, err := os.MkdirTemp(home, "pruned")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(staging)
+	if err := kept.appendTo(staging); err != nil {
+		return err
+	}
+	for _, records := range all.comparisons() {
+		err := os.Rename(records[0].file(staging), records[0].file(home))
+		if os.IsNotExist(err) {
+			err = os.Remove(records[0].file(home))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	fmt.Printf("Kept %d of %d records in %s.\n", len(kept), len(all), filepath.Join(home, "results"))
+	return draw(home, readme)
+}
+
+// shown leaves out the records without which the tables and charts stay the same, beginning with the oldest. The variants of
+// Redis stay or go together, because the slower one shows that the faster was chosen. The guard uses only figures that a table has.
+func (all results) shown() (results, error) {
+	want, err := all.tablesAndCharts()
+	if err != nil {
+		return nil, err
+	}
+	figure := func(r record) string { return fmt.Sprint(r.Time, r.key()) }
+	for _, variants := range groupBy(all, figure) {
+		without := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Time == variants[0].Time && r.key() == variants[0].key() })
+		got, err := without.tablesAndCharts()
+		if err != nil {
+			return nil, err
+		}
+		if got == want {
+			all = without
+		}
+	}
+	return all, nil
+}
+
+// tablesAndCharts is what the pages show, without the lines that sum up all records.
+func (all results) tablesAndCharts() (string, error) {
+	r := newReport(all)
+	r.all, r.Machines, r.Versions, r.Sources, r.Errors = nil, nil, nil, nil, 0
+	var text strings.Builder
+	if err := templates.Execute(&text, r); err != nil {
+		return "", err
+	}
+	err := json.NewEncoder(&text).Encode(r.series())
+	return text.String(), err
+}

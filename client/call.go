@@ -106,7 +106,7 @@ func (c *Client) awaitBriefly(ctx context.Context, cn *conn, cl *call) {
 // sleep returns when cl is rung or ctx is done.
 func (cl *call) sleep(ctx context.Context) {
 	cancelled := ctx.Done()
-	if cancelled == nil {
+	if cancelled == nil || len(cl.wake) > 0 { // a caller that has read its own answer is rung already
 		<-cl.wake // much cheaper than a select
 		return
 	}

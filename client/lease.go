@@ -36,6 +36,7 @@ type leaseState struct {
 	watched bool
 	alarm   alarm
 	holders []*holder     // while there are any, the lease is renewed
+	room    [1]*holder    // spares the first holder an allocation
 	lost    chan struct{} // made on demand; closed exactly when ending leaves notEnded
 	renewed chan struct{} // made on demand
 
@@ -208,7 +209,7 @@ func (l *grant) renewalFailed(err error) {
 func (l *grant) isLost() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.leftAt(l.pool.client.now()) == 0 && l.ending != givenUp
+	return l.ending != givenUp && l.leftAt(l.pool.client.now()) == 0
 }
 
 func (l *grant) isDetached() bool {

@@ -62,7 +62,7 @@ const (
 
 func newGrant(p *pool, r *request, got answer) *grant {
 	l := &grant{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedOn: got.from, limit: r.limit, forGateway: r.caller != nil}
-	l.handle.grant = l
+	l.handle.grant, l.holders = l, l.room[:0]
 	if r.limit == 0 || len(r.keys) > 1 {
 		l.place = -1
 	}

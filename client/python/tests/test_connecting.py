@@ -4,6 +4,7 @@ import math
 import os
 import pathlib
 import pickle
+import socket
 import ssl
 import subprocess
 import sys
@@ -14,6 +15,7 @@ from support import PATIENCE, Case, in_thread, take, until
 from ticketd import BINARY, Server, free_port, secret_file
 
 from ticketlock import AuthFailed, Client, Denied, Unavailable, lock
+from ticketlock._stream import TLSStream
 
 
 def use(client, key="k"):
@@ -114,6 +116,37 @@ class Connecting(Case):
             self.assertEqual([is_resumed() for _ in range(3)], [False, True, True])
             self.file((theirs / "ca.crt").read_text())
             self.assertRaisesRegex(Unavailable, "untrusted certificate", is_resumed)
+
+    def test_tls_gives_all_whole_records_however_they_arrive(self):
+        subprocess.run([BINARY, "certs", "a.example"], cwd=self.dir, check=True, capture_output=True)
+        host = self.dir / "ticketd-secrets" / "a.example"
+        context, incoming, outgoing = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.MemoryBIO(), ssl.MemoryBIO()
+        context.load_cert_chain(host / "tls.crt", host / "tls.key")
+        server = context.wrap_bio(incoming, outgoing, server_side=True)
+        near, far = map(self.enterContext, socket.socketpair())
+        near.setblocking(False)
+        stream = TLSStream(near, ssl.create_default_context(cafile=host / "ca.crt"), mock.Mock(host="a.example"), {})
+
+        def receive(records):
+            far.sendall(records)
+            return stream.receive()
+
+        stream.send(b"")
+        incoming.write(far.recv(65536))
+        self.assertRaises(ssl.SSLWantReadError, server.do_handshake)
+        self.assertEqual(receive(outgoing.read()), b"")
+        incoming.write(far.recv(65536))
+        server.do_handshake()
+        for data in b"first", b"x" * 20_000, b"last":  # the second takes two records
+            server.write(data)
+        records = outgoing.read()
+        self.assertEqual(receive(records[:-1]), b"first" + b"x" * 20_000)
+        self.assertEqual(receive(records[-1:]), b"last")
+        self.assertEqual(stream.receive(), b"")
+        server.write(b"goodbye")
+        self.assertRaises(ssl.SSLWantReadError, server.unwrap)
+        self.assertEqual(receive(outgoing.read()), b"goodbye")
+        self.assertRaises(EOFError, stream.receive)
 
     def test_ipv6_after_a_dead_address(self):
         address = f"[::1]:{free_port()}"

@@ -92,11 +92,15 @@ class TLSStream(Stream):
     def receive(self) -> bytes:
         self._incoming.write(super().receive())
         data = b""
-        with contextlib.suppress(self._needs_more):
-            while chunk := self._tls.read(CHUNK):  # this also continues the handshake
+        try:
+            while chunk := self._tls.read(CHUNK):  # a whole record; this also continues the handshake
                 data += chunk
+                if not self._incoming.pending:  # another read would only raise an exception, which is slow
+                    break
             if not data:
                 raise EOFError
+        except self._needs_more:
+            pass
         if self._outgoing.pending:
             self.send(b"")
         return data

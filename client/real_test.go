@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -108,18 +109,20 @@ func TestTLSSessionsAreResumedUntilTheCAFileChanges(t *testing.T) {
 func TestDialExplainsATLSMismatch(t *testing.T) {
 	t.Parallel()
 	running := common.running()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	_, err := client.Dial(ctx, []string{running.TLS}, client.WithTLS(nil))
+	// The first handshake of a process would read the system's certificates, which are hundreds of files.
+	if _, err := x509.SystemCertPool(); err != nil {
+		t.Fatal(err)
+	}
+	_, err := client.Dial(t.Context(), []string{running.TLS}, client.WithTLS(nil), client.WithLeaderTimeout(time.Minute))
 	var untrusted *tls.CertificateVerificationError
 	if !errors.Is(err, client.ErrUnavailable) || !errors.As(err, &untrusted) {
 		t.Errorf("an untrusted certificate: %v", err)
 	}
-	_, err = client.Dial(t.Context(), servers(), client.WithTLS(common.trust))
+	_, err = client.Dial(t.Context(), servers(), client.WithTLS(common.trust), client.WithLeaderTimeout(time.Minute))
 	if !errors.Is(err, client.ErrProtocol) || !strings.Contains(err.Error(), "does not use TLS") {
 		t.Errorf("TLS to a plain port: %v", err)
 	}
-	ctx, cancel = context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if _, err = client.Dial(ctx, []string{running.TLS}); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("plain to a TLS port: %v", err)

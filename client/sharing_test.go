@@ -92,8 +92,8 @@ func TestAStreamOfReadersDoesNotStarveAWriter(t *testing.T) {
 	writer.Wait()
 }
 
+// This test runs alone. Beside its goroutines, those of other tests would wait for seconds for their turn on a processor.
 func TestTenThousandCallsWaitOnOneClient(t *testing.T) {
-	t.Parallel()
 	s := servertest.Start(t)
 	c := dial(t, s.Addrs())
 	const keys = 10

@@ -66,7 +66,8 @@ const (
 	crowdSize = 64
 	// A caller waits dialHeadStart for one dial before the next endpoint is tried too, and
 	// secondDialTime before the same one is. Work in the background waits at least dialHeadStart for
-	// either, and at most patientHeadStartMax and patientSecondDialMax. See paceOf.
+	// either, and at most patientHeadStartMax and patientSecondDialMax. Only a renewal waits longer, and
+	// only for a dial that has connected. See paceOf.
 	dialHeadStart        = 250 * time.Millisecond
 	secondDialTime       = 2 * time.Second
 	patientHeadStartMax  = 3 * time.Second

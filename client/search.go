@@ -82,6 +82,7 @@ type pace struct {
 
 	// A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
 	handshake time.Duration // replaces headStart and secondDial for such a dial, if it is longer
+	backwards bool          // the endpoints are tried in reverse order
 }
 
 // secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
@@ -98,7 +99,7 @@ func (p *pool) paceOf(r *request, now time.Duration) pace {
 	if r.patient {
 		pace := patientPace(r.deadline - now)
 		if r.op == proto.OpKeep {
-			pace.handshake = (r.deadline - now) / 3
+			pace.handshake, pace.backwards = (r.deadline-now)/3, p.searchesBackwards
 		}
 		return pace
 	}
@@ -138,7 +139,8 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 	for {
 		p.mu.Lock()
 		now := p.client.now()
-		wakeAt := p.advance(now, p.paceOf(r, now), r.keys)
+		p.search.keys = r.keys
+		wakeAt := p.advance(now, p.paceOf(r, now))
 		cn, news := p.current.Load(), p.search.news
 		warn := cn == nil && p.shouldWarn(r, now)
 		p.mu.Unlock()
@@ -178,10 +180,9 @@ func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 	return true
 }
 
-// advance takes the steps that are due, and returns when the next one is. keys are for probes. The caller holds mu.
-func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time.Duration) {
+// advance takes the steps that are due, and returns when the next one is. The caller holds mu.
+func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
 	s := &p.search
-	s.keys = keys
 	for p.current.Load() == nil {
 		if !s.begun {
 			s.begun, s.beganAt = true, now
@@ -190,8 +191,10 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		if s.naming != "" {
 			return now + lookupPatience
 		}
-		if s.dial != nil && !isClosed(s.dial.done) && now < s.dialAt+p.headStart(pace) {
-			return s.dialAt + p.headStart(pace)
+		if s.dial != nil && !isClosed(s.dial.done) {
+			if due := s.dialAt + p.headStart(pace); now < due {
+				return due
+			}
 		}
 		s.dial = nil
 		e := p.nextEndpoint(pace)
@@ -216,8 +219,8 @@ func (p *pool) advance(now time.Duration, pace pace, keys []string) (wakeAt time
 		}
 		s.tried, s.last = append(s.tried, e), e
 		switch running := p.youngestAttempt(e); {
-		case cn != nil && e != s.named && cn.takesProbe(keys):
-			s.dial, s.dialAt = p.startProbe(cn, keys), now
+		case cn != nil && e != s.named && cn.takesProbe(s.keys):
+			s.dial, s.dialAt = p.startProbe(cn, s.keys), now
 		case cn != nil:
 			p.use(cn)
 		case running == nil || now-running.beganAt >= pace.secondDialTo(e):
@@ -274,7 +277,7 @@ func (p *pool) nextEndpoint(pace pace) *endpoint {
 		return nil
 	}
 	all := p.endpoints()
-	if pace.handshake > 0 && p.searchesBackwards {
+	if pace.backwards {
 		slices.Reverse(all)
 	}
 	behind := slices.Index(all, s.last) + 1

@@ -34,10 +34,8 @@ class Pace:
 
     def add(self, request: Request) -> None:
         self.only_renewals &= request.origin is Origin.RENEWAL
-        if request.origin is Origin.CALLER:
-            self.has_caller = True
-        elif request.origin is Origin.RENEWAL:
-            self.lease_ends = min(self.lease_ends, request.deadline, request.needed_by)
+        self.has_caller |= request.origin is Origin.CALLER
+        self.lease_ends = min(self.lease_ends, request.renew_by)
 
     def pause(self, time: float, caller_rounds: int) -> float:
         pause = _clamp((self.lease_ends - time) / 10, PAUSE_MIN, PATIENT_PAUSE_MAX)

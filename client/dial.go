@@ -28,7 +28,7 @@ type attempt struct {
 
 func (a *attempt) isConnected() bool { return a.socket.Load() != nil }
 
-// waitsForProcessor reports whether the dial could go on if this process had the time.
+// waitsForProcessor reports whether only a lack of processor time holds up the dial: it is queued, or has unread bytes.
 func (a *attempt) waitsForProcessor() bool {
 	return a.queued.Load() || a.isConnected() && hasUnread(*a.socket.Load())
 }
@@ -87,7 +87,8 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	p.start(cn)
 	switch current, s := p.current.Load(), &p.search; {
 	case current == nil && s.leader != nil && s.leader != e && isOnlyOne && cn.takesProbe(s.keys):
-		// Requests would probably be redirected, which would close cn, and each round would need another handshake.
+		// Another member is said to lead, so a request on cn would probably be redirected, which closes cn. Each round of
+		// the search would then need another handshake. A probe leaves cn open.
 		p.startProbe(cn, s.keys)
 	case current == nil, current.endpoint == e:
 		p.use(cn)
@@ -108,7 +109,7 @@ func (p *pool) dialFailed(s *server) {
 // serverFailed passes err to the requests that wait for the search. The caller holds mu.
 func (p *pool) serverFailed(s *server, err error) {
 	s.misconfigured = misconfigured(err)
-	if p.current.Load() == nil { // otherwise it was only for a spare
+	if p.current.Load() == nil { // otherwise the failed dial was only for a spare, and no request waits for it
 		p.recordFailure(s, err)
 		p.search.tell(err)
 	}

@@ -94,14 +94,14 @@ const (
 	handshakeStallMin = 5 * time.Second
 
 	// firstSpareDelay saves short-lived clients the cost of a spare. Later spares wait longer, so that
-	// they do not compete with the renewals of a fleet after a restart, and longest if the client has one already.
+	// they do not compete with the renewals of a fleet after a restart. The delay is longest if the client already has a spare.
 	firstSpareDelay        = 100 * time.Millisecond
 	spareDelayMin          = time.Second
 	spareDelayMax          = 5 * time.Second
 	furtherSpareDelayMin   = 5 * time.Second
 	furtherSpareDelayMax   = time.Minute
 	spareDelayAfterRefusal = time.Minute
-	// spareLookupEvery is how often names are looked up while no member lacks a connection.
+	// spareLookupEvery is how often names are looked up, to find new members, while every known member has a connection.
 	spareLookupEvery = time.Minute
 	// A connection that has not been used for idleTime is closed, at most idleCheckEvery later.
 	idleTime       = 20 * time.Second

@@ -27,17 +27,17 @@ type search struct {
 	tried   []*endpoint
 
 	first  *endpoint // the presumed leader, which comes before the others; may be nil
-	named  *endpoint // first, if a server has said that it leads; otherwise nil
-	leader *endpoint // the leader that a server has named last; unlike named, it stays after its try; may be nil
+	named  *endpoint // equals first if a server has said that first leads; otherwise nil
+	leader *endpoint // the leader that a server has named last, or nil; unlike named, it is kept after it has been tried
 	naming string    // a leader whose name is being looked up to find first, or ""
-	listed string    // the latest leader whose name has turned out to stand for one of the endpoints, or ""
+	listed string    // the last name of a leader that a lookup has resolved to one of the endpoints, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
 
-	dial   *attempt // the dial or probe that has its head start, or nil
+	dial   *attempt // the dial or probe that the search waits for before it tries the next endpoint, or nil
 	dialAt time.Duration
 	usedAt time.Duration // when the current connection became that
 
-	keys        []string      // of the latest request that has taken a step, for probes
+	keys        []string      // the keys of the last request that advanced the search; probes use them
 	silentSince time.Duration // see passOverSilent; 0 if no answer has been late
 
 	news     *news
@@ -81,11 +81,11 @@ type pace struct {
 	secondDial time.Duration // before the same endpoint is
 
 	// A dial that has connected may wait behind the handshakes of a whole fleet, and more dials would slow them all.
-	handshake time.Duration // replaces headStart and secondDial for such a dial, if it is longer
+	handshake time.Duration // how long to wait for such a dial, if that is longer than headStart or secondDial
 	backwards bool          // the endpoints are tried in reverse order
 }
 
-// secondDialTo is how old the latest dial or probe of e must be before e is dialled beside it.
+// secondDialTo returns how old the latest dial or probe of e must be before another dial to e may begin.
 func (p pace) secondDialTo(e *endpoint) time.Duration {
 	if slices.ContainsFunc(e.dials, (*attempt).isConnected) {
 		return max(p.secondDial, p.handshake)
@@ -180,7 +180,7 @@ func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 	return true
 }
 
-// advance takes the steps that are due, and returns when the next one is. The caller holds mu.
+// advance takes the steps that are due, and returns when the next one is due. The caller holds mu.
 func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
 	s := &p.search
 	for p.current.Load() == nil {
@@ -233,8 +233,9 @@ func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
 	return now
 }
 
-// headStart is how long the search waits for its latest dial or probe. A handshake gets the longer time only if it is
-// with the leader that a server has named, or if there is no spare to ask instead. The caller holds mu.
+// headStart returns how long the search waits for its latest dial or probe. A dial that is in its handshakes gets
+// pace.handshake only if it goes to the leader that a server has named, or if there is no spare to ask instead.
+// The caller holds mu.
 func (p *pool) headStart(pace pace) time.Duration {
 	s := &p.search
 	toLeader := s.leader != nil && slices.Contains(s.leader.dials, s.dial)
@@ -245,11 +246,11 @@ func (p *pool) headStart(pace pace) time.Duration {
 	return pace.headStart
 }
 
-// isShortOfTime reports whether the process has not had the time to read what a member has sent to a spare, or to go
-// on with a dial. Either may make another dial needless. The caller holds mu.
+// isShortOfTime reports whether the process is behind with its work: a spare has unread bytes, or a dial waits for a
+// processor. Catching up may find the leader, so the search begins no new dial meanwhile. The caller holds mu.
 func (p *pool) isShortOfTime() bool {
 	hasWaitingDial := func(e *endpoint) bool { return slices.ContainsFunc(e.dials, (*attempt).waitsForProcessor) }
-	// Without a crowd, a dial with unread bytes is more likely to be stuck in a callback of the application.
+	// Unless very many dials are under way, one with unread bytes is probably stuck in a callback of the application.
 	if isCrowded() && slices.ContainsFunc(p.endpoints(), hasWaitingDial) {
 		return true
 	}

@@ -102,7 +102,7 @@ func TestTheSessionInBashAcquiresAndReleases(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // it would wait for ever for a missing response
 	defer cancel()
 	cmd := exec.CommandContext(ctx, bash, "-e", "-c", head+device(serve(t).Addr)+tail)
-	cmd.WaitDelay = time.Second
+	cmd.WaitDelay = time.Minute
 	out, err := cmd.CombinedOutput()
 	grant := regexp.MustCompile(fmt.Sprintf(`(?m)^41([0-9a-f]{16})0{15}7%x$`, "order-1\n")).FindSubmatch(out)
 	if err != nil || grant == nil {

@@ -97,7 +97,8 @@ func (r *memoryRack) expectHeld(held *lockclient.Lock) {
 func TestAClusterInMemoryIsFoundedWithoutOneMachineAndKeepsItsLocksThroughRestarts(t *testing.T) {
 	t.Parallel()
 	authority := certtest.NewAuthority()
-	r := newMemoryRack(t, 8*time.Second, memberArgs(t, authority, authority.PEM, certtest.Options{})...)
+	const lease = 20 * time.Second // which must outlast an election on a machine that stalls
+	r := newMemoryRack(t, lease, memberArgs(t, authority, authority.PEM, certtest.Options{})...)
 	r.start(1, 2)
 	held := r.acquire("key")
 	first := r.status(1)

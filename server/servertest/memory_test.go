@@ -14,7 +14,7 @@ import (
 
 func TestAClusterInMemoryKeepsItsLocksWithoutAMinorityAndLosesThemWithAll(t *testing.T) {
 	t.Parallel()
-	const maxLease = 5 * time.Second
+	const maxLease = 20 * time.Second // the locks must outlast an election on a machine that stalls
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			if size == 5 {

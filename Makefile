@@ -32,11 +32,16 @@ TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -par
 # What users run or import. The product is these packages and all of ours that they import.
 SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
 PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' $(SHIPPED))
+# The tests of these take minutes and seldom fail: the tools for benchmarks and faults, and how we publish.
+TEST_NIGHTLY := ./benchmarks/... ./cmd/ticketbench ./cmd/ticketjepsen ./cmd/ticketsim ./jepsen ./jepsen/external \
+                ./jepsen/report ./jepsen/testbed ./jepsen/workload ./test/module ./test/release
+# `make lint` runs test/lint.
+TESTED       = $(filter-out $(shell $(GO) list ./test/lint $(if $(NIGHTLY),,$(TEST_NIGHTLY))),$(shell $(GO) list ./...))
 # Packages without goroutines, where the race detector would only cost time.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
-# CI has no time to race the tests of these: the first two take minutes, and the small ones also run
+# CI has no time to race the tests of these: the first three take minutes, and the small ones also run
 # in the tests of the packages that import them. Two of those own goroutines, and stay in CI.
-RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd \
+RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd ./cmd/ticket \
                  ./internal/... ./cmd/internal/... ./cmd/ticket/internal/... ./loop/internal/... ./node/...))
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
@@ -103,9 +108,13 @@ demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the
 ##@ Test
 
 .PHONY: test
-test: need-go ## all tests that need only Go and this machine
+test: need-go ## the product's tests, shortened, except those of cmd/ticketd, which start many processes
 	@echo "Compiling and testing; this takes a few minutes."
-	$(TEST) ./...
+	$(TEST) -short $(filter-out %/cmd/ticketd,$(PRODUCT)) ./lock/lockmodel
+
+.PHONY: test-full
+test-full: need-go ## those unshortened, with cmd/ticketd, changes of members and simulations; with NIGHTLY=1, also the tools
+	$(TEST) $(TESTED)
 
 .PHONY: need-gcc
 need-gcc:
@@ -113,7 +122,7 @@ need-gcc:
 
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
-	$(TEST) -short -tags invariants $(PURE)
+	$(TEST) -short -tags invariants $(if $(NIGHTLY),$(PURE),./lock/...)
 	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools
@@ -194,11 +203,19 @@ fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=100000x inputs each)
 interop: build ## the published Python and Rust clients against our server; with NIGHTLY=1, also their own tests
 	test/interop/run
 
+.PHONY: interop-python
+interop-python: build ## only our cases for the published Python client, which need no Rust
+	test/interop/run python
+
 .PHONY: python
-python: build ## test our Python package with the oldest and the newest Python
+python: build ## test our Python package with the oldest Python
 	client/python/tests/run
 	@.ci/install redis-server
 	client/python/integration/run redis client/python/integration/test_{differential,fixture}.py # one installation serves all
+
+.PHONY: python-newest
+python-newest: build ## its own tests with the newest Python too
+	NIGHTLY=1 client/python/tests/run
 
 .PHONY: redis-py
 redis-py: build ## test our class with redis-py's own tests, with its older versions, and against Redis (NIGHTLY=1: 500 sequences)
@@ -423,9 +440,9 @@ test-programs:
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
-	@.ci/parts "modules build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
-	  "conformance interop python typescript java demo jpa jepsen compat" \
-	  "test race" \
+	@.ci/parts "modules build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=100 \
+	  "conformance interop-python python typescript java demo jpa jepsen compat" \
+	  "test-full race" \
 	  "lint sim explore"
 
 # The tests sync to the disk, so only a lane that hardly uses it runs beside them. The last stage
@@ -434,8 +451,8 @@ ci: test-programs ## what CI runs, and how long each part took
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
 	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
-	  --then NIGHTLY=1 test fuzz-go \
-	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
+	  --then NIGHTLY=1 test-full fuzz-go \
+	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
 	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes compat race race-tools lint-other actionlint fuzz-clients random-mutants"

@@ -23,7 +23,7 @@ const (
 
 func TestRandomFaultsEndInServiceOrADocumentedRepair(t *testing.T) {
 	first, repairs := need.Seed(t), map[string]int{}
-	for i := range need.Size[uint64](200, 5000) {
+	for i := range need.Size[uint64](80, 5000) {
 		if w := run(first+i, repairs); w.err != nil {
 			t.Fatalf("TEST_SEED=%d: %v\n%s", first+i, w.err, strings.Join(w.trace, "\n"))
 		}

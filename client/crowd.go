@@ -7,10 +7,11 @@ import (
 )
 
 // This file is for a process with very many Clients, which all dial at once when they lose their server. If all those dials
-// began together, they would share the processors and all finish late. So beyond crowdSize, one dial begins in each pass of
-// Go's scheduler, behind the work of the dials that are under way. A turn ends with that pass, so dials that hang hold up no others.
+// began together, they would share the processors and all finish late. So while more than crowdSize dials are under
+// way, new ones begin one at a time, and each first yields the processor to the goroutines that are ready to run.
+// A dial does not wait for earlier dials to end, so those that hang hold up no others.
 
-// crowd has the dials of all Clients in this process.
+// crowd counts the dials of all Clients in this process. A dial holds turn while it yields the processor.
 var crowd struct {
 	dials atomic.Int64
 	turn  sync.Mutex

@@ -11,15 +11,15 @@ import (
 // in use, and none once it is idle.
 //
 // A connection that has never been the current one is a spare. When its member becomes the leader, the client
-// needs no handshake, which a whole fleet would otherwise begin just when its leases are at risk. Spares also
-// bring the announcement of a new leader. That matters if the old one's machine vanishes, which closes nothing.
+// needs no handshake, which a whole fleet would otherwise begin just when its leases are at risk. A member also
+// announces a new leader on a spare. That matters if the old leader's machine vanishes without closing its connections.
 
 // spareState is guarded by the pool's mu.
 type spareState struct {
 	dialAt       time.Duration // when to dial the next spare; 0 if that has not been decided
-	isFurther    bool          // dialAt was chosen while the client had a connection to another member
+	isFurther    bool          // dialAt is for a further spare: the client was already connected to a second member
 	refusedUntil time.Duration // no spare is dialled before this, because a member has refused the secret
-	last         *endpoint     // that was dialled for a spare; nil before the first
+	last         *endpoint     // the endpoint that was last dialled for a spare; nil before the first
 }
 
 // tendSoon has ring called, after a change to the connections or the endpoints. The caller holds mu.
@@ -85,7 +85,7 @@ func (p *pool) tendSpares(now time.Duration, keys []string) (next time.Duration)
 	if due := p.spare.due(now, isFurther); now < due {
 		return due
 	}
-	if isCrowded() { // other Clients of this process may need the time to save their locks
+	if isCrowded() { // leave the processors to the dials of other Clients, whose locks may be at risk
 		return now + spareDelayMin
 	}
 	if isFurther && !p.mayAddSpare(connected, keys) {
@@ -119,11 +119,11 @@ func (s *spareState) due(now time.Duration, isFurther bool) time.Duration {
 	return max(s.dialAt, s.refusedUntil)
 }
 
-// mayAddSpare reports whether a further spare may be dialled. All addresses of a load balancer lead to the leader,
-// where further spares would only use up a quota. So if conns has spares, one of them must have refused a probe, which
-// shows that it leads to a follower. Until then, mayAddSpare probes one to find out. The caller holds mu.
+// mayAddSpare reports whether a further spare may be dialled. Behind a load balancer every address leads to the leader,
+// so further spares would only use up a quota. If conns has spares, one of them must therefore have refused a probe, which
+// shows that it leads to a follower. If none has, mayAddSpare starts a probe to find out. The caller holds mu.
 func (p *pool) mayAddSpare(conns []*conn, keys []string) bool {
-	spares := slices.DeleteFunc(conns, func(cn *conn) bool { return cn.wasCurrent }) // a refused probe would close a former current one
+	spares := slices.DeleteFunc(conns, func(cn *conn) bool { return cn.wasCurrent }) // a refusal would close such a connection
 	if len(spares) == 0 || slices.ContainsFunc(spares, func(cn *conn) bool { return cn.refusedProbe }) {
 		return true
 	}
@@ -136,8 +136,8 @@ func (p *pool) mayAddSpare(conns []*conn, keys []string) bool {
 	return false
 }
 
-// otherMembers looks at all members but that of current. It returns one connection to each that has any,
-// and the endpoints of the rest. The caller holds mu.
+// otherMembers looks at the members that current does not lead to. It returns one connection for each member that the
+// client is connected to, and the endpoints of the other members. The caller holds mu.
 func (p *pool) otherMembers(current *conn) (connected []*conn, missing []*endpoint) {
 	reached := []*endpoint{current.endpoint}
 	isReached := func(e *endpoint) bool {
@@ -152,8 +152,8 @@ func (p *pool) otherMembers(current *conn) (connected []*conn, missing []*endpoi
 	return connected, slices.DeleteFunc(all, isReached)
 }
 
-// isSameMember takes each of several addresses for one member. A client's only address may stand for all members.
-// The caller holds mu.
+// isSameMember reports whether two endpoints lead to the same member. If the client was given several addresses, each is one
+// member, whatever it resolves to. If it was given only one, each machine behind that name is a member. The caller holds mu.
 func (p *pool) isSameMember(a, b *endpoint) bool {
 	return a.server == b.server && (len(p.servers) > 1 || !a.isAnotherMachine(b))
 }

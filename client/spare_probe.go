@@ -3,8 +3,8 @@ package client
 // This file asks the member behind a spare whether it leads, without losing the connection.
 //
 // A member that does not lead refuses a request with a redirect or with "no leader". Neither says which request it
-// means, so a connection that has carried requests must then be closed. But if a probe is all that is open on a
-// connection, the refusal is its answer, and the connection can stay for the time when that member leads.
+// refuses, so a connection that has carried requests must then be closed. But if a probe is the only request on a
+// connection, the refusal must be its answer. The connection can then stay open, in case that member becomes the leader.
 
 // takesProbe reports whether c is a spare that can be sent a probe for keys. The caller holds the pool's mu.
 func (c *conn) takesProbe(keys []string) bool {
@@ -82,7 +82,8 @@ func (p *pool) probeRefused(cn *conn, cause error) (kept bool) {
 	}
 	p.endProbe(cn, cause)
 	p.noteFailure(cn.endpoint, cause)
-	// A load balancer may have tied this connection to a former leader. Only a new one then reaches the next.
+	// If the member keeps naming a leader whose address the client does not have, a load balancer may be in between.
+	// It would keep this connection at the former leader, and only a new connection would reach the new one.
 	s := &p.search
 	namesStranger := isMoved && !moved.known && moved.addr != s.listed
 	mayBeTied := namesStranger && s.begun && p.client.now()-s.beganAt >= secondDialTime

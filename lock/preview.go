@@ -14,7 +14,7 @@ type Sent struct {
 	Conn       Conn
 	Number     uint64 // the request's number, or its owner in older requests
 	Token      uint64 // of a release or a renewal
-	Try        int    // a withdrawal counts as the highest try of its acquire
+	Try        int    // of an acquire; math.MaxInt for a withdrawal, which supersedes every try
 	FirstKey   []byte
 	Keys       int
 
@@ -69,7 +69,7 @@ func DeleteRequests(batch []byte, unwanted func(*Sent) bool) []byte {
 // Holds reports whether the token of s holds its key.
 func (t *Table) Holds(s *Sent) bool { return t.holderWithToken(t.keys.find(s.FirstKey), s.Token) != 0 }
 
-// Repeats reports whether the acquire s would take the place of a waiter or a grant.
+// Repeats reports whether the acquire s is the retry of one that is waiting or has been granted.
 func (t *Table) Repeats(s *Sent) bool {
 	if s.Repeatable {
 		return t.waiters.byRequest[s.Number] != 0 || t.grants.ofRequest(s.Number) != 0

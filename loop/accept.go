@@ -55,8 +55,8 @@ func (s *Server) ConnsMax() int {
 	return min(s.cfg.MaxConns, s.gate.descriptors-int(s.gate.lent.Load()))
 }
 
-// Connections counts the authenticated lock clients of this server, by name and by host. The name of a secret that
-// has none is empty, and a revoked secret keeps its last. Any goroutine.
+// Connections counts the authenticated lock clients of this server, by name and by host. A secret without a name counts
+// under the empty name, and a revoked secret under the name that it had. Any goroutine.
 func (s *Server) Connections() admission.Counts { return s.gate.registry.Counts() }
 
 // takeSlot counts a client in gate.conns, unless the server is full or stopping.

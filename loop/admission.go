@@ -12,17 +12,18 @@ import (
 // Package admission has the rules, and this file carries them out. A newcomer is pending while it authenticates.
 // Then it looks for a slot in three steps, and no goroutine waits for another:
 //
-//  1. findSlot chooses a victim in a round of the sequencer, because only the table knows of bound locks.
-//  2. handOverSlot runs on the victim's loop, and closes the victim. If that is no longer idle, step 1 is repeated.
+//  1. findSlot chooses a victim in a round of the sequencer, because only the table knows whether
+//     --release-on-disconnect has bound a lock to a connection.
+//  2. handOverSlot runs on the victim's loop, and closes the victim. If the victim is no longer idle, step 1 is repeated.
 //  3. endSearch runs on the newcomer's loop. It opens the connection, in a slot or in the reserve, or refuses it.
 //
-// No error frame fits a refusal after the challenge: released clients give up after an error that they do not know,
-// and dial again at once after one that they know. So the server just closes the connection. To let newer clients
-// understand that, the challenge says that the server is full. They then send no request until a keep-alive admits them.
+// A client that is refused after the challenge gets no error frame. Older clients would give up after an error that they do
+// not know, and dial again at once after one that they know. So the server just closes the connection. The challenge tells
+// newer clients that the server is full, so they expect that. They send no request until a keep-alive admits them.
 //
-// A client must ask for the reserve, by sending a keep-alive behind its digest. That keeps out released clients, whose
-// calls would fail with other errors in the reserve than at a refusal. A newcomer that cannot evict anybody gets a
-// rejection in place of the challenge. If it answers the rejection with a keep-alive, the challenge follows after all.
+// A client asks for the reserve by sending a keep-alive behind its digest. Older clients do not ask, and normally stay out:
+// in the reserve, their calls would fail with different errors than at a refusal. A newcomer that cannot evict anybody gets
+// a rejection in place of the challenge. If it answers the rejection with a keep-alive, it gets the challenge after all.
 
 // markBusy keeps c from being evicted until it has been sent all its answers.
 func (c *conn) markBusy()    { c.entry.IdleAt.Store(admission.InUse) }
@@ -37,8 +38,8 @@ func (f *frontend) markIdle(c *conn, now consensus.MonotonicTime) {
 	}
 }
 
-// checkIdleAt returns entry.IdleAt. It first marks c as busy if an answer to c is unsent. That can be so without
-// markBusy, because the edge answers some requests without the sequencer, such as denied ones.
+// checkIdleAt returns entry.IdleAt. It first marks c as busy if an answer to c is unsent. That can happen without
+// a call of markBusy, because the edge answers some requests without the sequencer, such as denied ones.
 func (c *conn) checkIdleAt() consensus.MonotonicTime {
 	if c.edge != nil && (c.link.buffered() > 0 || !c.edge.Idle()) {
 		c.markBusy()
@@ -84,7 +85,7 @@ func (f *frontend) findSlot(c *conn) {
 
 func connOf(entry *admission.Conn) *conn { return entry.Context.(*conn) }
 
-// handOverSlot is step 2, and f is the newcomer's frontend.
+// handOverSlot is step 2. It runs on the victim's loop, although f is the newcomer's frontend.
 func (f *frontend) handOverSlot(v admission.Victim) {
 	newcomer, evicted := connOf(v.For), f.gate.evict(v)
 	f.call(func() {
@@ -180,8 +181,8 @@ func (f *frontend) occupySlot(c *conn) {
 	}
 }
 
-// checkQuota ends the trial of a connection beyond its quota if its name has room now, or if it holds a lock. The edge
-// shows the latter by clearing Surplus at a grant or a renewal.
+// checkQuota admits a connection that was beyond its quota, if its name has room now or if it has turned out to hold a lock.
+// The edge reports a held lock by clearing Surplus at a grant or a renewal.
 func (f *frontend) checkQuota(c *conn) {
 	if c.overQuota {
 		c.overQuota = f.gate.registry.Add(&c.entry, !c.edge.Surplus)
@@ -192,9 +193,9 @@ func (f *frontend) checkQuota(c *conn) {
 // inReserve is only meaningful for an open connection.
 func (c *conn) inReserve() bool { return !c.hasSlot && !c.protocol.gateway }
 
-// review is called at the deadline of an open connection, and sends a keep-alive if one is due. Two kinds of connections are
-// on trial: they are open only because they may have come to renew a lock. One in the reserve now looks for a slot again.
-// One beyond its name's quota is closed once it has been idle for trialTime.
+// review is called at the deadline of an open connection, and sends a keep-alive if one is due. It also checks the connections
+// that are open only because they may have come to renew a lock. If c is in the reserve, it looks for a slot again.
+// If c is beyond its name's quota, it is closed once it has been idle for trialTime.
 func (f *frontend) review(c *conn) {
 	f.checkQuota(c)
 	f.keepAlive(c)

@@ -45,8 +45,9 @@ func (l *pendingList) add(host string, now consensus.MonotonicTime, rejected boo
 	return p
 }
 
-// toPushOut returns the index of the connection that must make way for a newcomer, or -1. That is the oldest
-// that is rejected, has been pending for pendingStay, or comes from a host with more than its fair share.
+// toPushOut returns the index of the connection that must make way for a newcomer, or -1. The first choice is a rejected
+// connection, and the second one that has been pending for pendingStay. The third, unless the newcomer is rejected itself,
+// is from the host with the most pending connections, if that is above its fair share. Each time the oldest goes.
 func (l *pendingList) toPushOut(newcomer *pendingConn) int {
 	if i := slices.IndexFunc(l.conns, func(p *pendingConn) bool { return p.rejected.Load() }); i >= 0 {
 		return i
@@ -66,7 +67,7 @@ func (l *pendingList) toPushOut(newcomer *pendingConn) int {
 }
 
 // setClose says how p is closed from now on, and reports whether it is still in the list. While a connection is on its way
-// to an event loop, its close does nothing. The loop then learns from setClose whether it has been pushed out.
+// to an event loop, p.close does nothing. The loop then learns from setClose whether it has been pushed out.
 func (l *pendingList) setClose(p *pendingConn, close func()) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

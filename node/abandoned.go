@@ -2,11 +2,11 @@ package node
 
 import "ticketing/node/exchange"
 
-// A leader that stops proposing owes an answer to each queued request, and there may be millions. To make them all in
-// one round would double its memory and delay its heartbeats. So it answers a slice in each round, in the order of the
-// turns. Holders and light clients are then the first to be sent to the next leader.
+// A leader that stops proposing owes an answer to each queued request, and there may be millions. Answering them all in
+// one round would double its memory and delay its heartbeats. So each round answers about entryBytes of them, in the order
+// in which they would have been served. Holders and light clients are then the first to be sent to the next leader.
 
-// abandonQueues makes sure that no queued command gets a place in the log.
+// abandonQueues sets the queues aside, so that their commands are answered but never proposed.
 func (n *Node) abandonQueues() {
 	n.queues.resume()
 	if !n.queues.empty() {

@@ -29,7 +29,7 @@ const (
 	drainQueuesMax = second / 2
 
 	// The window is at least half an entry, which is about 3,000 requests, and at most windowEntriesMax entries,
-	// which is as many as the log lets be in flight.
+	// which is as many as the log allows in flight.
 	windowEntriesMax = 16
 
 	// A renewal is routine once one of routineLeaseParts of its lease has passed, and while routineLeftMin

@@ -9,15 +9,18 @@ import (
 
 // Overload
 //
-// A request waits for all that is ahead of it in the log. So the leader keeps the log short (window.go), and queues
-// the other commands (queues.go). They take turns (turns.go), in which the renewals of held locks have half of the
-// log to themselves. Nobody is refused, because released clients fail on "busy".
+// A request waits for every command that is ahead of it in the log. So the leader limits how many commands are
+// undecided (window.go), and queues the others (queues.go). The queues take turns (turns.go), and half of the bytes
+// that leave them are reserved for renewals of held locks. No request is refused, because the clients of
+// earlier versions report "busy" as a failure.
 //
-// A command may therefore pass an earlier one. It never passes these:
+// A command "has its place in the log" once it is in Node.pending, where its order is fixed. It may not be proposed yet.
+//
+// A queued command may be overtaken by a later one. But no command overtakes any of these:
 //
 //   - A request with the same token on its connection, because clients match answers by that order. So all such
 //     requests are in one queue. See queues.add.
-//   - The Identify of its caller, because the table checks the name of the caller's secret. See identify.
+//   - The Identify command that names its caller, because the table checks the name of the caller's secret. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
 
 // admit gives an edge's commands their place in the log, or queues them. Commands without a connection are never
@@ -27,7 +30,7 @@ func (n *Node) admit(b *exchange.Batch, commands []byte) {
 	q := n.queues
 	if b.Disconnect && q.conns[b.Conn] != nil {
 		q.conns[b.Conn].closed = true
-		n.takeAll(q.conns[b.Conn], func(r *run) []byte { // nobody would hear of a grant or an inspection
+		n.takeAll(q.conns[b.Conn], func(r *run) []byte { // the client is gone, so drop its acquires and inspects
 			return lock.DeleteRequests(r.commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
 		})
 		return
@@ -40,14 +43,16 @@ func (n *Node) admit(b *exchange.Batch, commands []byte) {
 	}
 }
 
-// goesFirst reports whether r renews a held lock. The table of a new leader may still lack the newest grants.
+// goesFirst reports whether r renews a held lock. The table of a new leader may still lack the newest grants, so
+// until it has caught up, any token above its last one is taken to hold a lock.
 func (n *Node) goesFirst(r *lock.Sent) bool {
 	return r.Renews() && (n.table.Holds(r) || n.lead.phase == termAhead && r.Token > n.table.LastToken())
 }
 
 func (n *Node) hasRoom() bool { return n.pending.unsettledBytes() < n.window.bytes }
 
-// servesQueues reports whether commands are queued, and this node still means to decide them.
+// servesQueues reports whether there are queued commands that this node will still propose. A draining node
+// proposes them only for a limited time.
 func (n *Node) servesQueues() bool {
 	return !n.queues.empty() && (!n.drain.begun() || n.now < n.drain.queuesUntil)
 }
@@ -115,8 +120,9 @@ func (n *Node) disconnectFirst(commands []byte) {
 	}
 }
 
-// takeRun calls queues.take. If r was the last run of its connection, it then logs the connection's disconnect or newest
-// Identify. If the edge has asked to be told when the connection's commands are decided, it also arranges that.
+// takeRun passes r to use, as queues.take does. If that empties the queues of r's connection, it does what had to wait
+// for them. It logs the connection's disconnect, or else its newest Identify. And it sets the mark with which the edge
+// has asked to be told when the connection's commands are decided.
 func (n *Node) takeRun(r *run, use func(*run) (rest []byte)) {
 	if !n.queues.take(r, use) {
 		return
@@ -139,9 +145,9 @@ func (n *Node) takeAll(c *connQueues, use func(*run) (rest []byte)) {
 	}
 }
 
-// boundMemory drops the requests of the connection that has the most, until the queues fit. Its client finds it
-// closed, and repeats them. A connection with at most BatchBytes is never dropped, because that would free
-// no more memory than its read buffer takes anyway.
+// boundMemory keeps the queues within their limit. It drops the requests of the connection with the most queued bytes,
+// and has that connection closed, so that the client repeats them. A connection with at most BatchBytes is never
+// dropped, because that would free no more memory than its read buffer takes anyway.
 func (n *Node) boundMemory() {
 	for n.queues.memory() > cmp.Or(n.cfg.QueueBytesMax, pendingBytesMax) {
 		heaviest := &connQueues{bytes: exchange.BatchBytes}

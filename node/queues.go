@@ -11,7 +11,7 @@ import (
 // queues hold the commands for which the window has no room yet.
 type queues struct {
 	turns
-	conns      map[lock.Conn]*connQueues // those that have runs
+	conns      map[lock.Conn]*connQueues // the connections that have queued commands
 	tokens     map[connToken]tokenQueue  // which queue has the requests with a token; see connQueues.indexed
 	bytes      int                       // of all commands
 	tombstones tombstones
@@ -24,13 +24,14 @@ type connQueues struct {
 	bytes   int
 	logged  string // the connection's last Identify in the log
 	latest  string // the last Identify that the edge has sent for it
-	indexed bool   // it may have several queues, for renewals or for several tenants, so queues.tokens tracks it
+	indexed bool   // queues.tokens tracks its requests, because they may be in several queues: of renewals, or of tenants
 	marked  bool   // the edge is to be told when its runs are decided
 	closed  bool   // its disconnect waits behind its runs
 }
 
-// run is the commands that are taken from a queue in one turn. They have one connection and caller. A run that is
-// taken before its turn is removed from connQueues.runs at once, but stays in its queue until its turn comes.
+// run is a batch of commands from one connection and one caller, which leave their queue together in one turn.
+// A run can also be taken out of turn, as when its connection closes. It is then removed from connQueues.runs
+// at once, but stays in its queue, empty, until its turn comes.
 type run struct {
 	exchange.Batch
 	commands   []byte
@@ -45,7 +46,7 @@ type connToken struct {
 	token uint64
 }
 
-// tokenQueue is the one queue that has all requests of a connection with a token.
+// tokenQueue names the queue that has a connection's requests with one token, and counts those requests.
 type tokenQueue struct {
 	queue    *share
 	requests int
@@ -65,8 +66,8 @@ func (q *queues) memory() int {
 	return q.bytes + (q.tombstones.older.runs+q.tombstones.newer.runs)*runBytes + (q.tombstones.len()+len(q.tokens))*mapEntryBytes
 }
 
-// add copies the commands of b to their queues. goesFirst selects the renewals for the renewals' share. A command
-// whose token is queued for its connection already joins the same queue.
+// add copies the commands of b to their queues. goesFirst selects the renewals for the renewals' share. If the
+// connection has already queued a command with the same token, the new command joins that queue.
 func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Sent) bool) {
 	commands, identifies := bytes.CutPrefix(commands, []byte(b.Identify))
 	c := q.conns[b.Conn]
@@ -104,8 +105,9 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 	}
 }
 
-// demote moves a connection's renewals of a grant to its queue for other commands, and returns that queue. The release
-// of the grant can then follow the renewals, and still keep its order with the connection's acquires.
+// demote moves a connection's renewals of one grant into the connection's queue for other commands, and returns that
+// queue. A release of the grant must stay behind those renewals and in order with the connection's acquires,
+// which is possible only if all are in one queue.
 func (q *queues) demote(renewals, others *share) *share {
 	for _, r := range renewals.runs {
 		q.take(r, func(*run) []byte {
@@ -149,8 +151,8 @@ func (q *queues) countTokens(r *run, commands []byte, step int) {
 	}
 }
 
-// take calls use with r, and keeps only the commands that use returns. It removes r if there are none,
-// and reports whether r was the last run of its connection.
+// take passes r to use, which consumes commands and returns those that must stay queued. If none stay, r is removed
+// from its connection. take reports whether the connection has no runs left after that.
 func (q *queues) take(r *run, use func(*run) (rest []byte)) (last bool) {
 	if r.element == nil {
 		return false

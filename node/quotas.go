@@ -9,20 +9,21 @@ import (
 	"ticketing/node/exchange"
 )
 
-// A quota is no rule of the log: members may have different rights files, and older releases know none. So the leader
-// answers "busy" just before an acquire would get its place in the log, and the table never hears of it.
+// The lock table cannot enforce quotas. All members must apply the log alike, but they may have different rights files,
+// and older versions have no quotas. So the leader answers "busy" just before an acquire would get its place in
+// the log, and the table never sees that acquire.
 //
 // The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. Those
 // acquires may exceed the quota by overshootKeys. Beyond that, the tenant's commands wait until an entry is applied and
 // the counts are newer. The retry of an accepted acquire is never refused.
 
-// Quotas has the quota of each tenant. It must not be modified, so a reload makes a new map.
+// Quotas has the quota of each tenant. It must not be modified: a reload makes a new map.
 type Quotas map[string]quota.Quota
 
 // QuotaRefusals counts the acquires that were refused for each of a tenant's quotas.
 type QuotaRefusals struct{ Keys, Waiters, Connections uint64 }
 
-// quotas is what the sequencer knows of the tenants that have had a quota.
+// quotas counts refusals, and tracks the unapplied acquires of the tenants that have a quota.
 type quotas struct {
 	refusals  map[string]QuotaRefusals // by tenant
 	unapplied []unappliedKey           // in the order of the log
@@ -30,7 +31,7 @@ type quotas struct {
 	lastEnd   map[string]uint64        // for each key in unapplied, the highest unappliedKey.end
 }
 
-// unappliedKey is a key of an acquire that has its place in the log.
+// unappliedKey is a key of an acquire that has its place in the log, but is not applied yet.
 type unappliedKey struct {
 	key, tenant string
 	end         uint64 // the value of pending.added just after the acquire was added
@@ -39,8 +40,8 @@ type unappliedKey struct {
 // QuotaRefusals returns how many acquires of a tenant this node has refused since it started.
 func (n *Node) QuotaRefusals(name string) QuotaRefusals { return n.quotas.refusals[name] }
 
-// place gives commands their place in the log, except for the acquires beyond a quota. It returns those that must wait
-// until an entry has been applied.
+// place gives commands their place in the log, except for the acquires beyond a quota. If an acquire cannot be judged until
+// another entry has been applied, place stops there, and returns that acquire and the commands behind it.
 func (n *Node) place(b *exchange.Batch, commands []byte) (rest []byte) {
 	if n.cfg.Quotas != nil {
 		if q := n.cfg.Quotas()[b.Name]; q != (quota.Quota{}) {
@@ -82,7 +83,7 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 		case unapplied+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
 			return rest
 		case unapplied > 0 && unapplied+r.Keys-overshoot > waitersLeft && !repeats && n.table.MayWait(r) && qs.wanted(r):
-			return rest // an unapplied acquire may make r a waiter beyond the overshoot, so r is judged after that one
+			return rest // r may have to wait behind an unapplied acquire, and then exceed even the overshoot
 		default:
 			n.pending.add(command)
 			qs.byTenant[b.Name] += r.Keys
@@ -106,7 +107,7 @@ func (qs *quotas) wanted(r *lock.Sent) bool {
 	return false
 }
 
-// forget drops the acquires that are applied or given up.
+// forget drops the acquires that have been applied or given up. settled is the value of pending.settled.
 func (qs *quotas) forget(settled uint64) {
 	for ; len(qs.unapplied) > 0 && qs.unapplied[0].end <= settled; qs.unapplied = qs.unapplied[1:] {
 		u := qs.unapplied[0]

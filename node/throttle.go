@@ -17,8 +17,9 @@ import (
 // of the time, so that what clients ask gets through.
 //
 // Under overload, half of the log belongs to renewals and half to the other commands (turns.go).
-// Expires are charged to the second half. A slice then has at most as many bytes as the other
-// commands have had since the last slice, plus a quarter of an entry. Renewals never wait for a slice.
+// Expires are charged to the second half. The size of a slice is then limited to the bytes of
+// other commands that were proposed since the last slice, plus a quarter of an entry.
+// Renewals never wait for a slice.
 type expiryThrottle struct {
 	entry int // the bytes of a full entry
 

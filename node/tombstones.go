@@ -38,7 +38,7 @@ func (t *tombstones) void(r *lock.Sent) bool {
 	return r.Repeatable && r.Try < max(t.older.voidBelow[a], t.newer.voidBelow[a])
 }
 
-// age forgets the tombstones that no queued run can need.
+// age drops the tombstones that are older than every queued run.
 func (t *tombstones) age() {
 	for t.len() > 0 && t.older.runs == 0 {
 		t.older, t.newer = t.newer, newGeneration()

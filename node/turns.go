@@ -29,13 +29,14 @@ type share struct {
 	due    uint64 // the time at which that run ends
 	listed bool   // the share is in parent.children
 	paused bool   // the share is in turns.paused
-	// debt is the bytes of Expires that the share has yet to pay for. Its turns count double until it has. If they were
-	// charged at once, a light client would wait until the renewals had been served as many bytes.
+	// debt is how many bytes of Expires are still to be charged to the share. While it has a debt, each byte that it is
+	// served is charged twice. If the debt were charged all at once, the share would get no turn for that many bytes,
+	// and its light clients would have to wait.
 	debt int
 
 	clock    uint64 // how many bytes a child would have been served by now, if it had always had runs
 	children shareHeap
-	runs     []*run // of a queue, oldest first
+	runs     []*run // oldest first; only a leaf, which is a queue, has any
 }
 
 type shareID struct {
@@ -53,7 +54,8 @@ func (t *turns) child(id shareID) *share {
 	return s
 }
 
-// queue returns the queue for a connection's renewals of the grant with a token, or with token 0 for its other commands.
+// queue returns the queue for a connection's renewals of one token. For token 0, it returns the queue for the
+// connection's other commands.
 func (t *turns) queue(tenant string, token uint64, conn lock.Conn) *share {
 	if token == 0 {
 		return t.child(shareID{t.child(shareID{&t.others, tenant, 0}), "", uint64(conn)})
@@ -111,7 +113,7 @@ func (t *turns) served(r *run, bytes int) {
 	}
 }
 
-// pause takes s out of the turns until the next entry is applied.
+// pause gives s no turn until the next entry is applied.
 func (t *turns) pause(s *share) {
 	if s.listed {
 		heap.Remove(&s.parent.children, slices.Index(s.parent.children, s))

@@ -7,16 +7,16 @@ import (
 )
 
 // window is how many bytes of commands may have a place in the log without being applied. A light client waits for
-// that much, so it should be small. But no more than that is decided in each commit time, so a slow disk or a distant
+// all of them, so the window should be small. But each commit decides at most one window, so a slow disk or a distant
 // member needs a large one. While commands are queued, the leader measures how long it takes to decide a full window.
-// It compares that time with a reference, which is the shortest since the window was last quartered or at its minimum:
+// It compares that time with a reference: the shortest such time since the window was last quartered or at its minimum.
 //
 //   - If the time is at most one and a half times the reference, the window is doubled.
 //   - Otherwise either commands wait in the log, or the network or a disk has become slower. The window is quartered,
 //     which ends any such waiting, and the next measurement becomes the reference.
 //
-// A commit takes one sync if the disks are idle, and up to two if it must wait for the sync under way. That is no sign of
-// too large a window, so the reference is never shorter than two syncs.
+// A commit takes one sync if the disks are idle, and up to two if it must wait for the sync under way. That does not show
+// that the window is too large, so the reference is never shorter than two syncs.
 //
 // While nothing is queued, the window is halved in each commit time.
 type window struct {
@@ -35,10 +35,12 @@ func newWindow(cfg *Config) window {
 	return window{bytes: least, min: least, max: cmp.Or(cfg.WindowBytes, entry*windowEntriesMax), entry: entry}
 }
 
-// fullEntry is at most half of the window, so that one entry can be written while another is applied.
+// fullEntry returns the size at which an entry is full. It is at most half of the window, so that one entry can be
+// written while another is applied.
 func (w *window) fullEntry() int { return min(w.entry, (w.bytes+1)/2) }
 
-// adjust is called at the start of a round, so that a measurement includes the time to apply the entries.
+// adjust resizes the window. It is called before a round proposes, so a measurement includes the time that earlier
+// rounds took to apply their entries.
 func (w *window) adjust(now consensus.MonotonicTime, p *pending, queued bool) {
 	switch decided := p.settled - w.settled; {
 	case !queued:

@@ -11,7 +11,7 @@ import (
 // holder. To take constant time and memory, it may report that they end later than they do, but never earlier.
 type leases struct {
 	recent [4]lease // indexed by the last bits of the token
-	// older sums up the running leases that were replaced in recent. Its end is the latest of their ends, and its
+	// older stands for all running leases that were pushed out of recent. Its end is the latest of their ends, and its
 	// token is the sum of the hashes of their tokens. A release subtracts its hash, so the sum is 0 when all are released.
 	older lease
 }
@@ -21,7 +21,8 @@ type lease struct {
 	end   consensus.MonotonicTime // 0 once it is released
 }
 
-// LeaseEnd returns when the last lease ends that was granted or renewed on c and not released there, or 0.
+// LeaseEnd returns the latest end of the leases that were granted or renewed on c, and not released on c.
+// It returns 0 if there are none.
 func (c *Conn) LeaseEnd() consensus.MonotonicTime {
 	l := &c.leases
 	return max(l.recent[0].end, l.recent[1].end, l.recent[2].end, l.recent[3].end, l.older.end)

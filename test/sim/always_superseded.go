@@ -10,12 +10,12 @@ import (
 )
 
 // alwaysSuperseded knows which tries a leader may answer without the log, because they were still queued when a
-// retry or a withdrawal superseded them. It checks that none of those is proposed behind what has superseded it.
+// retry or a withdrawal superseded them. It checks that no such try is proposed after its retry or withdrawal.
 type alwaysSuperseded struct {
-	superseded  map[uint64]int             // by request number: the tries below this
-	arrivals    int                        // of commands at any leader
-	first, last map[tryInTerm]int          // when each did so, since a client may send one twice
-	overtaker   map[numberInTerm]tryInTerm // the highest that has been proposed
+	superseded  map[uint64]int             // by request number: tries below this value are superseded
+	arrivals    int                        // how many tries have reached any leader
+	first, last map[tryInTerm]int          // the value of arrivals when a try first and last arrived; it may be sent twice
+	overtaker   map[numberInTerm]tryInTerm // the highest try that has been proposed
 }
 
 // tryInTerm is a try of an acquire, or its withdrawal, which counts as the highest.
@@ -38,8 +38,8 @@ func tryOf(term consensus.Ballot, c *lock.Command) (t tryInTerm, ok bool) {
 	return t, c.Op == 'Q' || c.Op == 'W'
 }
 
-// submits is called before the Submission of e reaches the sequencer. It notes the tries in every run, because
-// a crowd or a stall makes a leader queue commands even with the usual window.
+// submits is called before the Submission of e reaches the sequencer. It notes the tries even in runs with the usual
+// window, because many clients or a stall can make a leader queue commands there too.
 func (a *alwaysSuperseded) submits(e *hostEdge) {
 	rest := e.up.Commands
 	if a.superseded == nil {
@@ -59,7 +59,7 @@ func (a *alwaysSuperseded) submits(e *hostEdge) {
 	}
 }
 
-// wrote: a round of h has made ws.
+// wrote checks the tries that h has proposed in the writes ws of one round.
 func (a *alwaysSuperseded) wrote(h *host, ws []consensus.Write) {
 	for i := range ws {
 		for _, e := range ws[i].Entries {
@@ -85,7 +85,7 @@ func (a *alwaysSuperseded) proposedTry(h *host, t tryInTerm) {
 	}
 }
 
-// excuses reports whether f may time out a try of s without the log.
+// excuses reports whether f is the timeout of a superseded try of s, which needs no entry in the log.
 func (a *alwaysSuperseded) excuses(s *session, f *reply) bool {
 	excused := f.Op == 'T' && slices.ContainsFunc(s.sent, func(o *op) bool {
 		return o.Request != 0 && int(o.Try) < a.superseded[o.Request] && s.answers(o, f)

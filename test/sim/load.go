@@ -13,9 +13,9 @@ import (
 // Other runs have few requests and many faults, and check each step against a model. A run with load has tens of
 // thousands of requests, and a cluster of finite speed. It judges only what its clients see:
 //
-//   - A holder keeps its locks if a third of its lease covers ten commits, and the time to renew each lock of its
-//     name once at that name's share. Names share half of what the cluster can decide.
-//   - A light client gets its answer within ten commits, and the time for up to 4 KiB of each connection of its name.
+//   - A holder keeps its locks if a third of its lease covers ten commits, plus the time to renew each lock of its name
+//     once. A name is a secret's name, and can count on an equal share of half of the cluster's throughput.
+//   - A light client gets its answer within ten commits, plus the time to serve up to 4 KiB for each connection of its name.
 //   - A renewal never succeeds after the lock's release or disconnect, or under a name that has no right to it.
 //
 // load_cluster.go has the servers, load_conn.go the connections, load_clients.go the clients that the first two
@@ -38,9 +38,9 @@ const (
 // loadParams describe the cluster of a run with load at its slowest.
 type loadParams struct {
 	Members             int
-	LinkDelay, SyncTime Time    // one way between members; 0 for --memory
-	EntryTime           Time    // that a member takes to apply a full entry
-	Speedup             float64 // of links and disks while they are fast
+	LinkDelay, SyncTime Time    // LinkDelay is one way between members; SyncTime is 0 for --memory
+	EntryTime           Time    // how long a member takes to apply a full entry
+	Speedup             float64 // how many times faster links and disks are while they are fast
 	Names               int
 	ReleaseOnDisconnect bool
 }
@@ -73,7 +73,7 @@ func (p *loadParams) timePerEntry() Time {
 	return 2 * p.EntryTime
 }
 
-// timeAtShare is how long a name needs for so many bytes of requests.
+// timeAtShare is how long it takes to decide so many bytes of requests with one name's share of the throughput.
 func (p *loadParams) timeAtShare(bytes int) Time {
 	return p.timePerEntry() * Time(2*p.Names*bytes) / loadEntryBytes
 }
@@ -89,15 +89,15 @@ type loadRun struct {
 	near                 *loadMember // the follower whose links to the first leader may be fast; nil if standalone
 	slowLinks, slowDisks bool
 
-	gateway  *loadConn // that all HTTP callers share
+	gateway  *loadConn // the connection that all HTTP callers share
 	holders  []*holder
 	lights   []*lightClient
-	starts   []func()       // of the clients that begin when the holders have their locks
+	starts   []func()       // each starts a client, once the holders have their locks
 	locks    map[string]int // by name: the bytes that one renewal of each lock takes
-	requests map[string]int // by name: how many bytes of requests may be served before one of its light client
+	requests map[string]int // by name: how many bytes of its requests may be served ahead of a light client's
 	clients  []int
-	sent     int    // requests
-	numbers  uint64 // that have been used for requests
+	sent     int    // how many requests have been sent
+	numbers  uint64 // the last number that was used for a request or a prefix
 	faults   []int
 }
 
@@ -135,7 +135,7 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 	return res
 }
 
-// await runs until something has happened that nothing should delay.
+// await runs the simulation until happened returns true. It fails the run if that takes over 1,000 commits.
 func (r *loadRun) await(what string, happened func() bool) {
 	for limit := r.now + 1000*r.commitTime(); !happened(); {
 		if !r.step(limit) {

@@ -8,7 +8,7 @@ import (
 // longLease outlasts every run with load.
 const longLease = 10_000 * second
 
-// floodDepth is how many renewals of each kind a flood has in flight.
+// floodDepth is how many valid renewals a flood has in flight. It has as many again with tokens that hold nothing.
 const floodDepth = 1000
 
 // drawClients makes the clients of a run with load. None has sent anything when it returns.
@@ -26,7 +26,7 @@ func (r *loadRun) drawClients() {
 	r.addProbes()
 }
 
-// drawPrefix returns a beginning for keys that no other client has. Most are long, which gives more load for a request.
+// drawPrefix returns a beginning for keys that no other client has. Most are long, so that fewer requests make up the load.
 func (r *loadRun) drawPrefix() string {
 	r.numbers++
 	return fmt.Sprintf("%d/%s/", r.numbers, strings.Repeat("x", oneOf(r.rand, []int{20, 100, 100, 100})))
@@ -52,7 +52,7 @@ type renewedLock struct {
 func (r *loadRun) addHolder() {
 	h := &holder{caller: r.newCaller("holder", r.drawName(), r.rand.chance(0.25)), prefix: r.drawPrefix()}
 	size := h.requestBytes(h.key(0))
-	fullCommit := loadEntryBytes * r.commitTime() / r.timePerEntry() // the bytes that the cluster can decide in that time
+	fullCommit := loadEntryBytes * r.commitTime() / r.timePerEntry() // the bytes that the cluster can decide in one commit time
 	h.count = max(1, int(oneOf(r.rand, []float64{0, 0.2, 1, 3})*float64(fullCommit))/size/r.Names)
 	r.locks[h.name] += h.count * size
 	r.requests[h.name] += size
@@ -150,8 +150,8 @@ func (r *loadRun) addJob() {
 	}
 }
 
-// addRenewalFlood adds a client that renews a few locks without a pause, on up to 200 connections. It sends as many
-// renewals with tokens that hold nothing.
+// addRenewalFlood adds a client that renews a few locks without a pause, on up to 200 connections. Half of its
+// renewals have tokens that hold nothing.
 func (r *loadRun) addRenewalFlood() {
 	name, prefix, locks := r.drawName(), r.drawPrefix(), r.rand.between(1, 5)
 	callers := make([]*caller, oneOf(r.rand, []int{1, 20, 200}))

@@ -67,7 +67,7 @@ func (r *loadRun) newMember(id consensus.NodeID, list consensus.MemberList) *loa
 	return m
 }
 
-// leader returns a member that serves requests of the newest kind, or nil.
+// leader returns the member that leads and whose edge accepts detailed requests, or nil.
 func (r *loadRun) leader() *loadMember {
 	for _, m := range r.members {
 		if m.node.Serving() && m.edge.Detailed() {

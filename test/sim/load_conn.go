@@ -51,10 +51,10 @@ type loadRequest struct {
 	op     proto.Op
 	number uint64
 	keys   string
-	token  uint64 // of an acquire, the one that it was granted
+	token  uint64 // to renew or release; an acquire gets it with its grant
 	lease  Time
 	try    uint16
-	sent   Time // the last time
+	sent   Time // when it was last sent
 	ok     bool // it has succeeded
 	done   func(*loadRequest)
 }
@@ -131,7 +131,7 @@ func (c *loadConn) dial() {
 	}
 }
 
-// hangUp closes the socket behind what has been sent on it.
+// hangUp closes the socket. The server notices that after it has received all that was sent.
 func (c *loadConn) hangUp() {
 	s := c.socket
 	c.socket = nil

@@ -2,12 +2,13 @@ package sim
 
 import "fmt"
 
-// addProbes adds clients that send renewals which must fail, each behind a backlog that it could pass.
+// addProbes adds clients that send renewals which must fail. Each renewal is sent after a backlog of other requests,
+// so that it would succeed if the server let it overtake the command that makes it fail.
 func (r *loadRun) addProbes() {
 	http := r.rand.chance(0.5)
 	owner := r.newCaller("probe", r.drawName(), http)
 	renewer := owner
-	if http { // callers of two names share the gateway's connection, and its order for a token
+	if http { // requests with one token keep their order on the gateway's connection, even under two names
 		renewer = r.newCaller("probe", r.drawName(), true)
 	}
 	stranger := r.newCaller("probe", "stranger", http)

@@ -8,9 +8,10 @@ import (
 
 // A server has a fixed number of slots for connections. When all are taken, two rules apply:
 //
-//  1. A newcomer evicts the longest idle connection of whoever has the most, first by the name of the secret and
-//     then by host, but only if its own name or host has fewer than half as many. Connections with a wrong or
-//     revoked secret, or beyond their quota, go first and to any newcomer.
+//  1. A newcomer may evict an idle connection of another name (of a secret) if that name has over twice as many
+//     connections as the newcomer's. Within its own name, hosts are compared in the same way. The victim is the longest
+//     idle connection of the name, and then the host, with the most connections. Connections with a wrong or revoked
+//     secret, or beyond their quota, are evicted before all others, and by any newcomer.
 //  2. Otherwise a newcomer that says it holds a lock enters a small reserve. Once it has a lease there, it may evict
 //     anybody's idle connection.
 //
@@ -32,7 +33,7 @@ type Victim struct {
 }
 
 // FairShare is how many connections another name or host may keep. own is how many the newcomer's name or host has.
-// The margin keeps an evicted client that dials again from evicting the next.
+// Without the factor of two, clients with about as many connections would evict each other each time they dial again.
 func FairShare(own int) int { return max(2*own, 1) }
 
 // compare returns how many connections the name of v has, and how many the name of n has. If they have the same name,
@@ -44,9 +45,9 @@ func (r *Registry) compare(v, n *Conn) (theirs, own int) {
 	return r.counts[owner{v.class, v.name, all}], r.counts[owner{v.class, n.account.Name, all}]
 }
 
-// mayEnterReserve applies rule 2, with one exception for released clients, which cannot ask for the reserve. Release
-// 1.3.0 evicted a holder for a newcomer if the holder's name or host had over half of the slots, and over ten times as
-// many as the newcomer's. Such a newcomer must still be served, so it may enter while the reserve is less than half full.
+// mayEnterReserve applies rule 2, with one exception for clients up to version 1.3.0, which cannot ask for the reserve.
+// That version let a newcomer evict a holder whose name or host had over half of the slots, and over ten times as many
+// as the newcomer's. Such a newcomer must still get in, so it may enter while the reserve is less than half full.
 func (r *Registry) mayEnterReserve(n *Conn) bool {
 	used := r.counts[owner{reserved, all, all}]
 	if n.AsksForReserve {
@@ -63,7 +64,7 @@ func (r *Registry) mayEnterReserve(n *Conn) bool {
 	return false
 }
 
-// mayEvict reports whether the newcomer n may take the slot of v, should v be idle.
+// mayEvict reports whether the newcomer n may take the slot of v. It does not check that v is idle.
 func (r *Registry) mayEvict(n, v *Conn) bool {
 	if v.class != admitted {
 		return v.class == unwanted || v.class == revoked
@@ -82,8 +83,8 @@ func (r *Registry) sample(yield func(*Conn) bool) {
 	}
 }
 
-// choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn. The leases of
-// a revoked secret do not protect its connections if it cannot renew them.
+// choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn. A running lease
+// does not protect a connection whose secret is revoked and can no longer renew it.
 func (r *Registry) choose(n *Conn, now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
 	for c := range r.sample {
 		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights
@@ -139,8 +140,8 @@ func (r *Registry) Excess(c *Conn, now consensus.MonotonicTime) Victim {
 	return r.choose(nil, now, func(v *Conn) bool { return v.class == unwanted && v.name == c.name })
 }
 
-// Evict gives the slot of v to its newcomer, if it has one, and the caller must then close v. It reports false if v has
-// been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
+// Evict stops counting v, and gives its slot to v.For if that is set. The caller must then close v. Evict reports false,
+// and v stays, if v has been used since it was chosen, the newcomer has closed, or the counts no longer allow the eviction.
 func (r *Registry) Evict(v Victim) bool {
 	r.lock()
 	defer r.mu.Unlock()

@@ -24,8 +24,8 @@ const InUse = math.MaxUint64
 // Conn is a connection as the Registry knows it.
 type Conn struct {
 	Context any // for the caller's own use
-	// IdleAt is the time from which the connection is idle, or InUse. It is the time of the last answer, unless a lease
-	// ends later that was granted or renewed on the connection and not released there. The caller keeps it up to date.
+	// IdleAt is the time from which the connection is idle, or InUse. It is the later of two times: the last answer,
+	// and the end of the last unreleased lease that was granted or renewed on the connection. The caller keeps it up to date.
 	IdleAt atomic.Uint64
 	// The caller sets these two before Place, and leaves them alone until Evict has returned.
 	AsksForReserve bool
@@ -36,12 +36,12 @@ type Conn struct {
 	account *Account
 	index   int // in Registry.conns, unless it is unlisted
 	closed  bool
-	// inHandOver keeps it from being chosen while its slot changes hands: from choose to Evict if it is the victim, and from
-	// Evict to Add if it is the newcomer. A newcomer's loop learns of the slot only then, and could not give it away before.
+	// inHandOver keeps the connection from being chosen as a victim while a slot changes hands. A victim has it set from choose
+	// to Evict. A newcomer has it set from Evict to Add, because until then its event loop does not know that it has the slot.
 	inHandOver bool
 }
 
-// owner is a key of Registry.counts. A key whose host or name is the constant all has the total of all hosts or names.
+// owner is a key of Registry.counts. With the constant all as its host or name, it counts all hosts or names together.
 type owner struct {
 	class      class
 	name, host string
@@ -72,7 +72,7 @@ type Registry struct {
 	conns     []*Conn
 	counts    map[owner]int
 	searches  int                 // selects the sample that the next search looks at
-	accounts  map[string]*Account // by secret, as of loads
+	accounts  map[string]*Account // by secret; up to date while Loads() equals loads
 	loads     uint64
 	overQuota map[string]uint64 // see Counts
 }
@@ -101,8 +101,8 @@ func (r *Registry) lock() {
 	}
 }
 
-// move counts c in a class, under the name that its secret has now. If to is admitted or revoked, it
-// takes whichever of the two fits the secret.
+// move counts c in a class, under the name that its secret has now. The classes admitted and revoked are
+// interchangeable as arguments: move chooses between them by whether the secret is revoked now.
 func (r *Registry) move(c *Conn, to class) {
 	if c.class == unlisted {
 		c.index, r.conns = len(r.conns), append(r.conns, c)

@@ -50,7 +50,8 @@ TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
-TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock
+# Without invariants, which changes only lock, but would have all that imports it compiled once more.
+TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -149,6 +150,8 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
 	'$(CHECKER)' -tags $(TAGS) ./...
+	$(GO) vet -tags invariants ./lock
+	'$(CHECKER)' -tags invariants ./lock
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
 	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q

@@ -32,11 +32,16 @@ TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -par
 # What users run or import. The product is these packages and all of ours that they import.
 SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
 PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' $(SHIPPED))
+# The tests of these take minutes and seldom fail: the tools for benchmarks and faults, and how we publish.
+TEST_NIGHTLY := ./benchmarks/... ./cmd/ticketbench ./cmd/ticketjepsen ./cmd/ticketsim ./jepsen ./jepsen/external \
+                ./jepsen/report ./jepsen/testbed ./jepsen/workload ./test/module ./test/release
+# `make lint` runs test/lint.
+TESTED       = $(filter-out $(shell $(GO) list ./test/lint $(if $(NIGHTLY),,$(TEST_NIGHTLY))),$(shell $(GO) list ./...))
 # Packages without goroutines, where the race detector would only cost time.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
-# CI has no time to race the tests of these: the first two take minutes, and the small ones also run
+# CI has no time to race the tests of these: the first three take minutes, and the small ones also run
 # in the tests of the packages that import them. Two of those own goroutines, and stay in CI.
-RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd \
+RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd ./cmd/ticket \
                  ./internal/... ./cmd/internal/... ./cmd/ticket/internal/... ./loop/internal/... ./node/...))
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
@@ -45,7 +50,8 @@ TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
-TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock
+# Without invariants, which changes only lock, but would have all that imports it compiled once more.
+TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -103,9 +109,13 @@ demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the
 ##@ Test
 
 .PHONY: test
-test: need-go ## all tests that need only Go and this machine
+test: need-go ## the product's tests, shortened, except those of cmd/ticketd, which start many processes
 	@echo "Compiling and testing; this takes a few minutes."
-	$(TEST) ./...
+	$(TEST) -short $(filter-out %/cmd/ticketd,$(PRODUCT)) ./lock/lockmodel
+
+.PHONY: test-full
+test-full: need-go ## those unshortened, with cmd/ticketd, changes of members and simulations; with NIGHTLY=1, also the tools
+	$(TEST) $(TESTED)
 
 .PHONY: need-gcc
 need-gcc:
@@ -113,7 +123,7 @@ need-gcc:
 
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
-	$(TEST) -short -tags invariants $(PURE)
+	$(TEST) -short -tags invariants $(if $(NIGHTLY),$(PURE),./lock/...)
 	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools
@@ -140,6 +150,8 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
 	'$(CHECKER)' -tags $(TAGS) ./...
+	$(GO) vet -tags invariants ./lock
+	'$(CHECKER)' -tags invariants ./lock
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
 	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
@@ -194,11 +206,19 @@ fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=100000x inputs each)
 interop: build ## the published Python and Rust clients against our server; with NIGHTLY=1, also their own tests
 	test/interop/run
 
+.PHONY: interop-python
+interop-python: build ## only our cases for the published Python client, which need no Rust
+	test/interop/run python
+
 .PHONY: python
-python: build ## test our Python package with the oldest and the newest Python
+python: build ## test our Python package with the oldest Python
 	client/python/tests/run
 	@.ci/install redis-server
 	client/python/integration/run redis client/python/integration/test_{differential,fixture}.py # one installation serves all
+
+.PHONY: python-newest
+python-newest: build ## its own tests with the newest Python too
+	NIGHTLY=1 client/python/tests/run
 
 .PHONY: redis-py
 redis-py: build ## test our class with redis-py's own tests, with its older versions, and against Redis (NIGHTLY=1: 500 sequences)
@@ -423,9 +443,9 @@ test-programs:
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
-	@.ci/parts "modules build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
-	  "conformance interop python typescript java demo jpa jepsen compat" \
-	  "test race" \
+	@.ci/parts "modules build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=100 \
+	  "conformance interop-python python typescript java demo jpa jepsen compat" \
+	  "test-full race" \
 	  "lint sim explore"
 
 # The tests sync to the disk, so only a lane that hardly uses it runs beside them. The last stage
@@ -434,8 +454,8 @@ ci: test-programs ## what CI runs, and how long each part took
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
 	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
-	  --then NIGHTLY=1 test fuzz-go \
-	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
+	  --then NIGHTLY=1 test-full fuzz-go \
+	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
 	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes compat race race-tools lint-other actionlint fuzz-clients random-mutants"

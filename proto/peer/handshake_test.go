@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
+	"os"
 	"reflect"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,7 +43,7 @@ func TestSecretRotation(t *testing.T) {
 
 // Both sides log the reason, but an unauthenticated peer never receives it.
 func TestRejectionReasons(t *testing.T) {
-	const silence = "peer abandoned the handshake"
+	const silence = "peer abandoned the handshake, because it is stopping or overloaded, or because of a wrong cluster secret"
 	secret := func(list ...string) func(*Identity) {
 		return func(id *Identity) { id.Secrets = secrets(list...) }
 	}
@@ -53,7 +56,7 @@ func TestRejectionReasons(t *testing.T) {
 	}{
 		{name: "another secret", dialler: secret("two"), atDialler: silence, atAcceptor: "peer authentication failed: wrong cluster secret"},
 		{name: "one of two, and the acceptor proves the other", dialler: secret("one"), acceptor: secret("two", "one"),
-			atDialler: "peer authentication failed: wrong cluster secret", atAcceptor: silence},
+			atDialler: "peer authentication failed: wrong cluster secret", atAcceptor: "peer did not finish the handshake"},
 		{name: "a secret that the other's begins with", dialler: secret("on"), atDialler: silence, atAcceptor: "authentication failed: wrong cluster secret"},
 		{name: "no secret", dialler: secret(), atDialler: silence, atAcceptor: "peer has no cluster secret, but this node has one"},
 		{name: "a secret where there is none", acceptor: secret(), atDialler: silence, atAcceptor: "peer has a cluster secret, but this node has none"},
@@ -230,6 +233,54 @@ func TestNoBitOfAHandshakeCanBeChanged(t *testing.T) {
 
 func TestTruncatedHandshakeFails(t *testing.T) {
 	eachByte(t, hangUp)
+}
+
+// failing returns err from Read, once left bytes have been read.
+type failing struct {
+	net.Conn
+	left int
+	err  error
+}
+
+func (c *failing) Read(b []byte) (int, error) {
+	if c.left == 0 {
+		return 0, c.err
+	}
+	n, err := c.Conn.Read(b[:min(len(b), c.left)])
+	c.left -= n
+	return n, err
+}
+
+// Members with the right secret restart and time out at any byte.
+func TestAnInterruptedHandshakeIsNotBlamedOnTheSecret(t *testing.T) {
+	for cause, want := range map[error]int{os.ErrDeadlineExceeded: 0, io.EOF: 1, syscall.ECONNRESET: 1} {
+		var mentions []error
+		for _, side := range []string{"dialler", "acceptor"} {
+			for n := 0; ; n++ {
+				w := newPipe()
+				if side == "dialler" {
+					w.dialler = &failing{w.dialler, n, cause}
+				} else {
+					w.acceptor = &failing{w.acceptor, n, cause}
+				}
+				o := w.handshake(member(1), 2, member(2))
+				err := map[string]error{"dialler": o.diallerErr, "acceptor": o.acceptorErr}[side]
+				if err == nil {
+					break
+				}
+				if isRejection(err) || strings.Contains(err.Error(), "authentication failed") {
+					t.Errorf("%v after %d bytes: the %s returned %v", cause, n, side, err)
+				}
+				if strings.Contains(err.Error(), "secret") {
+					mentions = append(mentions, err)
+				}
+			}
+		}
+		// A hang-up right after the dialler's first proof is also what another secret looks like.
+		if len(mentions) != want || want > 0 && !strings.Contains(mentions[0].Error(), "stopping") {
+			t.Errorf("%v: %d errors mention the secret, want %d that names other causes too: %v", cause, len(mentions), want, mentions)
+		}
+	}
 }
 
 // eachByte runs one handshake for each byte sent, and tampers with that byte. A corrupted

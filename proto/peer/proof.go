@@ -5,9 +5,11 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strings"
 )
 
@@ -94,8 +96,10 @@ func truncate(reason string) string {
 // read verifies what write sent. It never returns an unauthenticated reason.
 func (t *transcript) read(c net.Conn, at step) (reason string, err error) {
 	var head [2]byte
-	if _, err := io.ReadFull(c, head[:]); err != nil {
-		return "", fmt.Errorf("peer abandoned the handshake, possibly because of a wrong cluster secret; see its log: %w", err)
+	if got, err := io.ReadFull(c, head[:]); got == 0 {
+		return "", missingProof(at, err)
+	} else if err != nil {
+		return "", unfinished(err)
 	}
 	n := int(binary.BigEndian.Uint16(head[:]))
 	if n > reasonMax {
@@ -103,13 +107,26 @@ func (t *transcript) read(c net.Conn, at step) (reason string, err error) {
 	}
 	b := make([]byte, n+sha256.Size)
 	if _, err := io.ReadFull(c, b); err != nil {
-		return "", fmt.Errorf("peer authentication failed: no proof of the cluster secret: %w", err)
+		return "", unfinished(err)
 	}
 	if err := t.check(at, b[:n], b[n:]); err != nil {
 		return "", err
 	}
 	return string(b[:n]), nil
 }
+
+// missingProof explains a proof that has not begun to arrive. An acceptor with another secret hangs up as soon as it has
+// the dialler's proof, so only that may point to the secret. A dialler that refuses the acceptor's proof hangs up too,
+// but is then dialled in turn, and hangs up as an acceptor.
+func missingProof(at step, err error) error {
+	if at != acceptorAnswers || errors.Is(err, os.ErrDeadlineExceeded) {
+		return unfinished(err)
+	}
+	return fmt.Errorf("peer abandoned the handshake, because it is stopping or overloaded, "+
+		"or because of a wrong cluster secret; see its log: %w", err)
+}
+
+func unfinished(err error) error { return fmt.Errorf("peer did not finish the handshake: %w", err) }
 
 // check takes a time that depends on the number of secrets and not on the proof.
 func (t *transcript) check(at step, reason, proof []byte) error {

@@ -17,31 +17,33 @@
   when: ticketd_was_serving and (ticketd_in_memory or ticketd_started_in_memory)
 
 # A new cluster cannot know how long the leases of the last one were, but the machine's settings file still does.
+# Its waiting period counts too: an interrupted run may have lowered the limit there before the earlier leases have ended.
 - name: Check that a new cluster would wait for the leases of the last one
   vars:
     ticketd_old: "{{ dict(ticketd_old_settings | regex_findall(ticketd_setting)) }}"
     ticketd_old_in_memory: "{{ ticketd_old.TICKETD_MEMORY | default('') is match(ticketd_true) }}"
-    ticketd_old_lease: "{{ ticketd_old.get('TICKETD_MAX_LEASE' if ticketd_old_in_memory else 'TICKETD_GRANT_AFTER', '') or '0' }}"
+    ticketd_old_leases:
+      - "{{ ticketd_old.TICKETD_MAX_LEASE | default('0', true) }}"
+      - "{{ ticketd_old.TICKETD_GRANT_AFTER | default('0', true) }}"
+    ticketd_waiting_periods:
+      - "{{ ticketd_settings.TICKETD_MAX_LEASE | default('0') }}"
+      - "{{ ticketd_grant_after }}"
   when: not ticketd_was_serving and (ticketd_in_memory or ticketd_old_in_memory)
   block:
-    - name: Convert the earlier lease and the new waiting periods to microseconds
+    - name: Convert the earlier leases and the new waiting periods to microseconds
       ansible.builtin.command:
-        argv:
-          - systemd-analyze
-          - timespan
-          - "{{ ticketd_old_lease }}"
-          - "{{ ticketd_grant_after }}"
-          - "{{ ticketd_settings.TICKETD_MAX_LEASE | default('0') }}"
+        argv: "{{ ['systemd-analyze', 'timespan'] + ticketd_old_leases + ticketd_waiting_periods }}"
       register: ticketd_timespans
       changed_when: false
       check_mode: false
 
-    - name: Check that one of the waiting periods covers the earlier lease
+    - name: Check that one of the waiting periods covers the earlier leases
       ansible.builtin.assert:
-        that: ticketd_microseconds[0] <= ticketd_microseconds[1:] | max
+        that: ticketd_microseconds[:2] | max <= ticketd_microseconds[2:] | max
         fail_msg: >-
-          The last cluster had leases of up to {{ ticketd_old_lease }}, so a key could get two holders. Set ticketd_grant_after to that
-          until the new cluster has granted a lock. If those leases have all ended, you can delete /etc/default/ticketd instead.
+          An earlier cluster had leases of up to {{ ticketd_old_leases[0 if ticketd_microseconds[0] >= ticketd_microseconds[1] else 1] }},
+          so a key could get two holders. Set ticketd_grant_after to that until the new cluster has granted a lock.
+          If those leases have all ended, you can delete /etc/default/ticketd instead.
         quiet: true
       vars:
         ticketd_microseconds: "{{ ticketd_timespans.stdout | regex_findall('s: ([0-9]+)') | map('int') | list }}"

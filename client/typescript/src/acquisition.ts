@@ -128,8 +128,8 @@ class Acquisition implements Activity, Requester, AbortListener {
       this.aborted(new PermissionError(`the secret has no right to lock ${quote(this.wish.keys.join(" "))}`));
     } else if (!endedEarly && request.sentAt + request.wait < this.waitUntil && request.wait > 0) {
       this.queue(); // the protocol could not express the whole wait
-    } else if (frame.inWaitingPeriod) {
-      this.aborted(waitingPeriodError(key, "was not granted"));
+    } else if (frame.grantsInMs !== undefined) {
+      this.aborted(waitingPeriodError(key, "was not granted", frame.grantsInMs));
     } else {
       this.aborted(new LockHeldError(key, frame.holder));
     }

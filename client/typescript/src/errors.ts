@@ -42,8 +42,9 @@ export class LockHeldError extends LockError {
 }
 
 /** `what` says what the waiting period means for the key. */
-export function waitingPeriodError(key: string, what: string): LockHeldError {
-  return new LockHeldError(key, undefined, `${what}: the servers have lost their locks, and grant none until the old leases must have ended`);
+export function waitingPeriodError(key: string, what: string, grantsInMs: number): LockHeldError {
+  const why = `the servers have lost their locks, and grant none for another ${grantsInMs / 1000} s, so that old leases can end`;
+  return new LockHeldError(key, undefined, `${what}: ${why}`);
 }
 
 function describeHolder({ note, address, heldMs, remainingMs, done, count }: Holder): string {

@@ -67,7 +67,8 @@ export interface ReplyFrame {
   text: string;
   /** Only for Refused and Inspected. */
   denied: boolean;
-  inWaitingPeriod: boolean;
+  /** The rest of the waiting period, if the servers are in one. */
+  grantsInMs: number | undefined;
   holder: Holder | undefined;
   /** Only for Inspected. */
   waiters: number;
@@ -198,7 +199,7 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   }
   const { reply, header } = layout;
   const frame: ReplyFrame = {
-    reply, id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined, waiters: 0, end: at + 1,
+    reply, id: 0n, token: 0n, place: 0, text: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0, end: at + 1,
   };
   if (reply === Reply.KeepAlive) {
     return frame;
@@ -243,7 +244,8 @@ function readState(frame: ReplyFrame, header: Buffer, text: string): void {
   const obstacle = header[0];
   frame.text = key;
   frame.denied = obstacle === OBSTACLE.denied;
-  frame.inWaitingPeriod = obstacle === OBSTACLE.waitingPeriod;
+  const remainingMs = header.readUInt32BE(13);
+  frame.grantsInMs = obstacle === OBSTACLE.waitingPeriod ? remainingMs : undefined;
   const count = header.readUInt32BE(1);
   const isInspected = frame.reply === Reply.Inspected;
   frame.waiters = isInspected ? header.readUInt32BE(17) : 0;
@@ -253,7 +255,7 @@ function readState(frame: ReplyFrame, header: Buffer, text: string): void {
       note: note.join(" "),
       address: address === "-" ? "" : address,
       heldMs: Number(header.readBigUInt64BE(5)),
-      remainingMs: header.readUInt32BE(13),
+      remainingMs,
       done: obstacle === OBSTACLE.done,
       count,
     };

@@ -257,6 +257,11 @@ describe("Who holds it", () => {
     });
   }
 
+  test("in a waiting period, the error says when grants resume", async (t) => {
+    const world = Object.assign(new World(t, 1), { inspectedState: 5, inspectedRemainingMs: 1500 });
+    await assert.rejects(world.within(100, world.client().inspect("k")), { message: /grant none for another 1\.5 s/ });
+  });
+
   test("in a rolling upgrade, the leader decides whether the server is too old", async (t) => {
     const world = new World(t, 3);
     const [old, upgraded] = [world.members[1], world.members[0]];

@@ -93,7 +93,10 @@ class Link {
       return world.taken.has(key) ? undefined : frame("A", ++world.token, id);
     }
     if (operation === "inspect") {
-      return frame("I", id).replace(/k\n$/, `${String.fromCharCode(world.inspectedState).padEnd(21, "\0")}k\n`);
+      const header = Buffer.alloc(21);
+      header[0] = world.inspectedState;
+      header.writeUInt32BE(world.inspectedRemainingMs, 13);
+      return frame("I", id).replace(/k\n$/, () => `${header.toString("latin1")}k\n`);
     }
     return frame(operation === "probe" || world.forgotten.has(key) ? "N" : ({ renew: "K", withdraw: "W" }[operation] ?? "R"), id);
   }
@@ -119,8 +122,9 @@ class World {
   taken = new Set(["taken"]);
   /** Keys that the leader says are not held. */
   forgotten = new Set();
-  /** The state in the answer to an inspect, whose numbers are all 0. */
+  /** The state in the answer to an inspect, and its remaining time. The other numbers are 0. */
   inspectedState = 0;
+  inspectedRemainingMs = 0;
   /** Every address leads to the leader. */
   isBalanced = false;
   /** No answer leaves before this time. */

@@ -79,7 +79,7 @@ const replies = {
   "s inspected, free": inspected,
   "s inspected, reserved": { ...inspected, waiters: 3 },
   "s inspected, denied": { ...inspected, denied: true },
-  "s inspected, waiting period": { ...inspected, inWaitingPeriod: true },
+  "s inspected, waiting period": { ...inspected, grantsInMs: 1500 },
   ...Object.fromEntries(reasons.map((text) => [`s ${text}`, { reply: Reply.Error, text }])),
 };
 
@@ -110,7 +110,7 @@ test("replies are read, but only once they are complete", () => {
   for (const [name, fields] of Object.entries(replies)) {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
-    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined, waiters: 0 };
+    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0 };
     assert.deepEqual(readReply(data, 1, data.length), { ...empty, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
@@ -121,7 +121,8 @@ test("replies are read, but only once they are complete", () => {
 test("a refusal can name the waiting period", () => {
   const data = Buffer.from(vectors.get("s refused, reserved"));
   data[9] = 5;
-  assert.ok(readReply(data, 0, data.length).inWaitingPeriod);
+  data.writeUInt32BE(2500, 22);
+  assert.equal(readReply(data, 0, data.length).grantsInMs, 2500);
 });
 
 test("an unknown state with holders counts as held", () => {

@@ -109,7 +109,7 @@ final class Acquisition {
             return new LockHeldException(reply.holder().toString(), reply.holder());
         }
         if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-            return LockHeldException.waitingPeriod();
+            return LockHeldException.waitingPeriod(reply.remainingMillis());
         }
         boolean reserved = reply.obstacle() == Reply.OBSTACLE_RESERVED;
         String message = reserved ? Quoting.quote(reply.text()) + " is reserved for earlier waiters" : options.keys + " is held";

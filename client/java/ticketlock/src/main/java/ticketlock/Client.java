@@ -170,7 +170,7 @@ public final class Client implements AutoCloseable {
         if (reply.obstacle() == Reply.OBSTACLE_DENIED) {
             throw new DeniedException("read", keys);
         } else if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-            throw LockHeldException.waitingPeriod();
+            throw LockHeldException.waitingPeriod(reply.remainingMillis());
         }
         Optional<Holder> holder = Optional.ofNullable(reply.holder());
         return new Inspection(keys.names().get(0), holder.map(Holder::holders).orElse(0), reply.waiters(), holder);

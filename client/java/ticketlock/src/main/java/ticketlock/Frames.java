@@ -153,12 +153,12 @@ final class Frames {
             if (text.indexOf(' ') >= 0 && !KEY_AND_PLACE.matcher(text).matches()) {
                 throw LockException.protocol("a grant has a malformed place");
             }
-            return new Reply(op, in.getLong(header + 8), in.getLong(header), text, 0, null, 0);
+            return new Reply(op, in.getLong(header + 8), in.getLong(header), text, 0, null, 0, 0);
         }
         if (describesKey(op)) {
             return decodeDescription(op, in.slice(header, headerBytes(op)), text.split(" ", 3));
         }
-        return new Reply(op, headerBytes(op) == 0 ? 0 : in.getLong(header), 0, text, 0, null, 0);
+        return new Reply(op, headerBytes(op) == 0 ? 0 : in.getLong(header), 0, text, 0, null, 0, 0);
     }
 
     private static Reply decodeDescription(char op, ByteBuffer header, String[] words) {
@@ -174,6 +174,6 @@ final class Frames {
             String note = words.length < 3 ? "" : words[2];
             holder = new Holder(words[0], holders, note, address, heldFor, remaining, obstacle == Reply.OBSTACLE_DONE);
         }
-        return new Reply(op, id, 0, words[0], obstacle, holder, op == Reply.INSPECTED ? header.getInt() : 0);
+        return new Reply(op, id, 0, words[0], obstacle, holder, op == Reply.INSPECTED ? header.getInt() : 0, remaining.toMillis());
     }
 }

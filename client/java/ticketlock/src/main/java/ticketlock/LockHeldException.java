@@ -13,8 +13,9 @@ public final class LockHeldException extends LockException {
         this.holder = holder;
     }
 
-    static LockHeldException waitingPeriod() {
-        return new LockHeldException("the servers have lost their locks, and grant none until the old leases must have ended", null);
+    static LockHeldException waitingPeriod(long remainingMillis) {
+        return new LockHeldException("the servers have lost their locks, and grant none for another "
+                + Clock.describe(remainingMillis) + ", so that old leases can end", null);
     }
 
     /** Returns who was in the way. It is empty if only earlier waiters were, or if the server is older than release 1.2.0. */

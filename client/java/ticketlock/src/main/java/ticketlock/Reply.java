@@ -9,8 +9,9 @@ package ticketlock;
  * @param obstacle why an acquire was refused, or the state of an inspected key
  * @param holder who was in its way or holds the key, or null
  * @param waiters how many wait for an inspected key
+ * @param remainingMillis the rest of the holder's lease, or of the waiting period
  */
-record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters) {
+record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis) {
     static final char ACQUIRED = 'A';
     static final char TIMED_OUT = 'T';
     static final char REFUSED = 'H';

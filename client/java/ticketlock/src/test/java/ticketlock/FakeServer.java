@@ -146,15 +146,20 @@ final class FakeServer implements AutoCloseable {
     /** Answers with an H whose numbers are all 0. */
     void refuse(Frame request, int obstacle) throws IOException {
         ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'H').putLong(request.id).put((byte) obstacle);
-        frame.putInt(0).putLong(0).putInt(0).put((request.key() + "\n").getBytes(UTF_8));
+        frame.putInt(0).putLong(0).putInt(remainingMillis(obstacle)).put((request.key() + "\n").getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 
     /** Answers with an I whose holder has the note "a b". */
     void describe(Frame request, int state, int holders, int waiters) throws IOException {
         ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'I').putLong(request.id).put((byte) state);
-        frame.putInt(holders).putLong(0).putInt(0).putInt(waiters).put((request.key() + (holders > 0 ? " - a b\n" : "\n")).getBytes(UTF_8));
+        frame.putInt(holders).putLong(0).putInt(remainingMillis(state)).putInt(waiters);
+        frame.put((request.key() + (holders > 0 ? " - a b\n" : "\n")).getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
+    private static int remainingMillis(int obstacle) {
+        return obstacle == Reply.OBSTACLE_WAITING_PERIOD ? 1500 : 0;
     }
 
     void send(String text) throws IOException {

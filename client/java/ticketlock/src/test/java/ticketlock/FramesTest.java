@@ -89,7 +89,7 @@ class FramesTest {
 
     @Test
     void readsTheFieldsOfReplies() {
-        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1", 0, null, 0), read("s acquired"));
+        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1", 0, null, 0, 0), read("s acquired"));
         assertEquals(12, read("s acquired, place").place());
         assertEquals("127.0.0.1:5226", read("s moved").text());
         assertEquals(new Holder("k", 2, "a b", "[::1]:9", Duration.ofMillis(2570), Duration.ofMillis(1500), false),

@@ -19,7 +19,7 @@ const status = new Poller(1000, loadStatus, statusLoaded);
 const rates = new Poller(2000, loadRates, () => {}); // the banner explains a failure
 const lists = new Poller(2000, loadLists, listsLoaded, { paced: true });
 const users = new Poller(2000, usage.load, usage.loaded, { paced: true });
-let tokenTried = false;
+let tokenTried = false, clusterID = "";
 
 async function loadStatus(signal) {
   const s = await ask("status", { signal });
@@ -40,6 +40,12 @@ async function loadStatus(signal) {
   showHealth(s);
   showFindings(s);
   locks.setTotals(s.keys, s.ready && (s.role === "leader" || s.role === "single"));
+  const isAnotherCluster = clusterID && clusterID !== s.cluster_id;
+  clusterID = s.cluster_id;
+  if (isAnotherCluster) {
+    document.body.classList.add("loading"); // hides the locks that were lost with the last one
+    pollIfVisible();
+  }
 }
 
 function statusLoaded(failure) {

@@ -1,7 +1,7 @@
 """Loads a server through one library, and prints the figures of each run as JSON.
 
-`load.py ticketlock|redis-py ADDRESSES [CA_FILE SECRET_FILE]` makes a run for each line "CALLERS SECONDS [processes]" of its input.
-The callers are threads that share a client, or processes that each have one.
+`load.py ticketlock|redis-py ADDRESSES [CA_FILE SECRET_FILE]` makes a run for each line of its input, which is
+"CALLERS SECONDS [processes]". The callers are threads that share a client, or processes that each have one.
 """
 
 import concurrent.futures
@@ -44,7 +44,7 @@ def locks_of(_pid: int) -> NewLock:
 
 
 def call(number: int, begin: float, end: float) -> list[float]:
-    """Takes and releases a key of its own until end, as fast as it can. Returns the seconds of each acquire since begin."""
+    """Takes and releases a key of its own until end. Returns the seconds of each acquire since begin."""
     new_lock, key, waits = locks_of(os.getpid()), f"bench:{number}", []
     while (asked := time.monotonic()) < end:
         with new_lock(key):

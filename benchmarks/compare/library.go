@@ -61,6 +61,12 @@ func (s *server) libraryArgs() []string {
 	return []string{strings.Join(s.Addrs(), ",")}
 }
 
+// loadedBy gives s the library that loads it, and returns s.
+func (c *comparison) loadedBy(s *server, language, command string, warmUps int) *server {
+	s.library = c.library(language, command, warmUps)
+	return s
+}
+
 // runResult is the outcome of a run. Only a library's has costs.
 type runResult struct {
 	benchmarks.Result

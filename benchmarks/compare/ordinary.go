@@ -45,33 +45,29 @@ func (c *comparison) ordinaryParts(goals []goal) (parts []part) {
 
 // ordinaryServers has ticketd in the middle where there are several peers, so that its runs are close in time to theirs.
 func (c *comparison) ordinaryServers(part string) []*server {
-	from := func(s *server, language, command string, warmUps int) *server {
-		s.library = c.library(language, command, warmUps)
-		return s
-	}
 	switch part {
 	case ordinaryGo:
 		return []*server{
 			c.relayedEcho(),
-			from(c.secureClusterInMemory(), "go", goDo, 1),
-			from(c.oneRedis(), "go", goRedislock, 1),
+			c.loadedBy(c.secureClusterInMemory(), "go", goDo, 1),
+			c.loadedBy(c.oneRedis(), "go", goRedislock, 1),
 		}
 	case ordinaryPython:
 		return []*server{
-			from(c.secureClusterInMemory(), "python", pythonLoad+"ticketlock", 3),
-			from(c.oneRedis(), "python", pythonLoad+"redis-py", 3),
+			c.loadedBy(c.secureClusterInMemory(), "python", pythonLoad+"ticketlock", 3),
+			c.loadedBy(c.oneRedis(), "python", pythonLoad+"redis-py", 3),
 		}
 	case ordinaryJava:
 		return []*server{
-			from(c.secureClusterInMemory(), "java", "java Load ticketlock", javaWarmUps),
-			from(c.oneRedis(), "java", "java Load redisson", javaWarmUps),
+			c.loadedBy(c.secureClusterInMemory(), "java", "java Load ticketlock", javaWarmUps),
+			c.loadedBy(c.oneRedis(), "java", "java Load redisson", javaWarmUps),
 		}
 	}
 	return []*server{
-		from(c.secureCluster(release130), "go-1.3.0", "bin/ours-1.3.0 -keys=own do", 1),
-		from(c.secureCluster("ticketd"), "go", goDo, 1),
+		c.loadedBy(c.secureCluster(release130), "go-1.3.0", "bin/ours-1.3.0 -keys=own do", 1),
+		c.loadedBy(c.secureCluster("ticketd"), "go", goDo, 1),
 		c.syncedEcho(),
-		from(c.oneRedis(), "go", goRedislock, 1),
+		c.loadedBy(c.oneRedis(), "go", goRedislock, 1),
 	}
 }
 

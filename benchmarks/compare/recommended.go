@@ -48,12 +48,10 @@ var (
 // recommendedParts compare three members on disk with what users would run instead, and with the baseline if there is one.
 func (c *comparison) recommendedParts() []part {
 	fromGo := func(s *server, language, command string, loads []load) *server {
-		s.library = c.library(language, command, 1)
-		return s.with(loads...)
+		return c.loadedBy(s, language, command, 1).with(loads...)
 	}
 	fromJava := func(s *server, library string, loads []load) *server {
-		s.library = c.library("java", "java Load "+library, javaWarmUps)
-		return s.with(loads...)
+		return c.loadedBy(s, "java", "java Load "+library, javaWarmUps).with(loads...)
 	}
 	clusters := func(target, language, command string) []*server {
 		return []*server{

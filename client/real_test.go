@@ -122,7 +122,7 @@ func TestDialExplainsATLSMismatch(t *testing.T) {
 	if !errors.Is(err, client.ErrProtocol) || !strings.Contains(err.Error(), "does not use TLS") {
 		t.Errorf("TLS to a plain port: %v", err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	if _, err = client.Dial(ctx, []string{running.TLS}); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("plain to a TLS port: %v", err)

@@ -48,10 +48,7 @@ func (c *Core) maySendPiece(p *catchUpLimiter) bool {
 	if p.credit >= piece {
 		return true
 	}
-	at := c.now + c.timeFor(piece-p.credit)
-	if c.leadership.nextPieceAt == 0 || at < c.leadership.nextPieceAt {
-		c.leadership.nextPieceAt = at
-	}
+	c.streamAgainBy(c.now + c.timeFor(piece-p.credit))
 	return false
 }
 

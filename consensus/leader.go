@@ -11,7 +11,7 @@ type leadership struct {
 	preemptedAt MonotonicTime // when that was noticed, plus 1; 0: it was not
 	heartbeatAt MonotonicTime // when the next heartbeat is due
 	grown       uint64        // cost of all that was proposed
-	nextPieceAt MonotonicTime // when a rate-limited follower is next served; 0: none is waiting
+	streamAt    MonotonicTime // when a rate-limited or deferred follower is next served; 0: none is waiting
 	transfer    leadershipTransfer
 }
 
@@ -168,5 +168,8 @@ func (c *Core) countVotes() {
 			matches[n-1] = c.leadership.followers[n-1].match
 		}
 	}
-	c.commit = max(c.commit, reachedBy(c.lists.quorum, &matches))
+	if chosen := reachedBy(c.lists.quorum, &matches); chosen > c.commit {
+		c.commit = chosen
+		c.noteQuorum()
+	}
 }

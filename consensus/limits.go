@@ -74,6 +74,10 @@ const (
 	maxStreamMessages = 64
 	maxStreamBytes    = 8 << 20
 
+	// maxDeferred and maxDeferredBytes bound the entries that are deferred for a follower. More would save little.
+	maxDeferred      = 16
+	maxDeferredBytes = 16 << 10
+
 	// maxUnsyncedBytes of entries waiting for a follower's disk stop the stream to it.
 	maxUnsyncedBytes = 16 << 20
 

@@ -5,8 +5,9 @@ import (
 	"runtime"
 )
 
-// spareProcs are for the store's log, for its flushes, and one that stays idle.
-const spareProcs = 3
+// spareProcs are one for the store's log, and one that stays idle between the store's flushes. With more,
+// each hand-over between goroutines would wake further threads that find no work.
+const spareProcs = 2
 
 // wantedProcs is the least GOMAXPROCS, even on a machine with fewer processors. A goroutine
 // that waits for sockets or the disk occupies one. If none is idle, Go's monitor thread

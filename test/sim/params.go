@@ -37,8 +37,9 @@ type Params struct {
 	InspectEvery Time
 	// RenewalGap is that of node.Config. Unless it is 0, holders send routine renewals.
 	RenewalGap Time
-	// CommitNoticesMax is that of consensus.Config.
+	// CommitNoticesMax and DeferralMax are those of consensus.Config.
 	CommitNoticesMax int
+	DeferralMax      Time
 
 	Network NetworkParams
 	Client  ClientParams
@@ -187,6 +188,9 @@ func draw(seed uint64) Params {
 	drawRenewals(seed, &p)
 	if p.RenewalGap > 0 || seed >= firstUnrecordedSeed {
 		p.CommitNoticesMax = 1 + int(seed%8)
+	}
+	if seed >= firstUnrecordedSeed {
+		p.DeferralMax = p.Heartbeat * Time(seed%5) / 8
 	}
 	return p
 }

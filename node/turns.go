@@ -35,6 +35,7 @@ type share struct {
 	debt int
 
 	clock    uint64 // how many bytes a child would have been served by now, if it had always had runs
+	leftover int    // the remainder of the bytes that have been served, divided by the number of children
 	children shareHeap
 	runs     []*run // oldest first; only a leaf, which is a queue, has any
 }
@@ -95,11 +96,12 @@ func (t *turns) served(r *run, bytes int) {
 	}
 	for s := r.queue; s.parent != nil; s = s.parent {
 		p := s.parent
-		// If the children were served at once, each would get an equal part of the bytes, so the clock advances by
-		// that part. It advances at least to the beginning of this run, and at most to its end.
-		p.clock = max(p.clock, min(s.due, max(s.used, p.clock+uint64(bytes/len(p.children))+1)))
 		repaid := min(bytes, s.debt)
 		s.used, s.debt = s.used+uint64(bytes+repaid), s.debt-repaid
+		// If the children were served at once, each would get an equal part of the bytes, so the clock advances by that
+		// part, but not beyond the end of this run. If it ran faster, many large runs would be due before a light client.
+		charged, children := p.leftover+bytes+repaid, len(p.children)
+		p.clock, p.leftover = max(p.clock, min(s.used, p.clock+uint64(charged/children))), charged%children
 		s.listed = s.hasRuns() && !s.paused
 		if s.listed {
 			s.due = s.used + uint64(len(s.next().commands))

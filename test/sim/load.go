@@ -15,7 +15,7 @@ import (
 //
 //   - A holder keeps its locks if a third of its lease covers ten commits, plus the time to renew each lock of its name
 //     once. A name is a secret's name, and can count on an equal share of half of the cluster's throughput.
-//   - A light client gets its answer within ten commits, plus the time to serve up to 4 KiB for each connection of its name.
+//   - A light client gets its answer within 15 commits, plus the time to serve up to 4 KiB for each connection of its name.
 //   - A renewal never succeeds after the lock's release or disconnect, or under a name that has no right to it.
 //
 // load_cluster.go has the servers, load_conn.go the connections, load_clients.go the clients that the first two
@@ -25,8 +25,11 @@ const (
 	// loadEntryBytes is a sixteenth of the usual size of an entry. All amounts of load are multiples of it, so a run
 	// needs a sixteenth of the requests that would overload a real server.
 	loadEntryBytes = 16 << 10
-	// promisedCommits is the number of commits in the first two rules.
+	// promisedCommits is the number of commits in the first rule. A renewal has two thirds of a lease, so it may take twice as many.
 	promisedCommits = 10
+	// lightCommits is the number in the second rule. Whatever is queued, a request can be behind a window that has just
+	// grown too large and a slice of Expires, which together can take about twelve commits.
+	lightCommits = 15
 	// connectionBytes is the 4 KiB of the second rule.
 	connectionBytes = 4 << 10
 	// requestOverheadBytes is at least what a request takes in the log beside its key, and callerBytes what an HTTP

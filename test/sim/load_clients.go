@@ -202,7 +202,7 @@ func (l *lightClient) next(q *loadRequest) {
 
 func (l *lightClient) checkWait() {
 	r := l.run
-	if allowed := promisedCommits*r.commitTime() + r.timeAtShare(r.requests[l.name]); l.open != nil && r.now > l.open.sent+allowed {
+	if allowed := lightCommits*r.commitTime() + r.timeAtShare(r.requests[l.name]); l.open != nil && r.now > l.open.sent+allowed {
 		checkLightWait.failf("%v has waited %.3f s for one request, although commits take %.3f s",
 			l.caller, (r.now - l.open.sent).Seconds(), r.commitTime().Seconds())
 	}

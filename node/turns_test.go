@@ -1,0 +1,52 @@
+package node
+
+import (
+	"testing"
+
+	"ticketing/lock"
+)
+
+// If the clock of a share runs too fast, small runs get more than their part. The large ones then fall behind, until
+// all of them are due at once and ahead of any newcomer.
+func TestANewRequestWaitsForAboutItsOwnSizeOfEachConnection(t *testing.T) {
+	const lightBytes, largeBytes, light = 30, 4000, lock.Conn(1 << 20)
+	for _, mix := range []struct{ large, small, smallBytes int }{{10, 10, 30}, {400, 200, 126}, {400, 400, 30}, {2000, 100, 500}} {
+		q := newQueues()
+		send := func(conn lock.Conn, bytes int) {
+			s := q.queue("team", 0, conn)
+			s.runs = append(s.runs, &run{commands: make([]byte, bytes), queue: s})
+			s.join()
+		}
+		for i := range mix.large {
+			send(lock.Conn(1+i), largeBytes)
+		}
+		for i := range mix.small {
+			send(lock.Conn(1+mix.large+i), mix.smallBytes)
+		}
+		serve := func() (conn lock.Conn, bytes int) {
+			r := q.root.next()
+			conn, bytes = lock.Conn(r.queue.number), len(r.commands)
+			if conn != light {
+				send(conn, bytes)
+			}
+			r.commands = nil
+			q.served(r, bytes)
+			return conn, bytes
+		}
+		allowed := (mix.large+mix.small)*(lightBytes+mix.smallBytes) + 2*largeBytes
+		for range 1000 {
+			send(light, lightBytes)
+			waited := 0
+			for conn, bytes := serve(); conn != light; conn, bytes = serve() {
+				waited += bytes
+			}
+			if waited > allowed {
+				t.Fatalf("%+v: a request of %d bytes has waited for %d bytes of others", mix, lightBytes, waited)
+			}
+			for paused := 0; paused < (mix.large+mix.small)*lightBytes; { // it asks for no more than its part
+				_, bytes := serve()
+				paused += bytes
+			}
+		}
+	}
+}

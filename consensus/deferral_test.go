@@ -79,6 +79,21 @@ func TestADeferredFollowerTakesThePlaceOfOneThatStalls(t *testing.T) {
 	s.expectEntries("2:[1] 3:[1 1 1]", "member 3 has answered first")
 }
 
+func TestNothingIsDeferredAfterASlowCommit(t *testing.T) {
+	for took, want := range map[MonotonicTime]string{soloDeferral / 6: "2:[1 1 1]", soloDeferral / 4: "2:[1 1 1] 3:[1 1 1]"} {
+		s := deferring(t, 3)
+		s.pass(soloDeferral)
+		slot := s.propose(1)
+		s.take(MsgAccept)
+		for range 3 {
+			s.now += took
+			s.accepted(2, slot)
+			slot = s.propose(1)
+		}
+		s.expectEntries(want, fmt.Sprint("with commits of ", took))
+	}
+}
+
 func TestALeaderWithASlowDiskDefersNothing(t *testing.T) {
 	s := deferring(t, 3)
 	s.hung = true

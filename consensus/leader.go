@@ -13,6 +13,7 @@ type leadership struct {
 	grown       uint64        // cost of all that was proposed
 	streamAt    MonotonicTime // when a rate-limited or deferred follower is next served; 0: none is waiting
 	transfer    leadershipTransfer
+	lastCommit  lastCommit
 }
 
 // lead starts a leader term. It accepts the recovered entries again under its own

@@ -66,6 +66,7 @@ func (c *Core) stream() {
 		return
 	}
 	c.leadership.streamAt = 0
+	c.timeLastCommit()
 	var shared []Entry // followers mostly need the same
 	for _, to := range c.contacts.nodes {
 		f := &c.leadership.followers[to-1]

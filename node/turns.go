@@ -21,8 +21,8 @@ type turns struct {
 
 // share is a node of the tree in turns. It serves its children by fair queueing, with a clock that counts bytes in
 // place of time. A child is due when its next run would end if all children were served at once, at equal rates. The
-// child that is due first has the turn. So a new child with a small run goes before children with large runs. Every
-// run advances the clock, so a stream of new children cannot starve the others.
+// child that is due first has the turn. So a new child with a small run goes before children with large runs. The bytes
+// that are served advance the clock, so a stream of new children cannot starve the others.
 type share struct {
 	shareID
 	used   uint64 // the time on the parent's clock at which the share's next run begins
@@ -35,7 +35,7 @@ type share struct {
 	debt int
 
 	clock    uint64 // how many bytes a child would have been served by now, if it had always had runs
-	leftover int    // the remainder of the bytes that have been served, divided by the number of children
+	leftover int    // served bytes that have not advanced the clock yet, because they did not divide among the children
 	children shareHeap
 	runs     []*run // oldest first; only a leaf, which is a queue, has any
 }

@@ -25,7 +25,8 @@ const renewalGap = 50 * time.Millisecond
 // commands by hand. After a burst they lag by one heartbeat at most.
 const commitNoticesMax = 8
 
-// deferralMax is what a stall of one member can add to a commit, apart from the timer's error of a millisecond.
+// deferralMax is how long entries may wait for a follower that the quorum does not need. So it is also what a stall
+// of another member can add to a commit, apart from the timer's error of a millisecond.
 const deferralMax = 10 * time.Millisecond
 
 // snapshotBytes is the least log growth between snapshots. It keeps the store small

@@ -5,7 +5,7 @@ import (
 	"runtime"
 )
 
-// spareProcs are one for the store's log, and one that stays idle between the store's flushes. With more,
+// Of the spareProcs, one is for the store's log. The other is idle, except while the store flushes. With more,
 // each hand-over between goroutines would wake further threads that find no work.
 const spareProcs = 2
 

@@ -25,7 +25,7 @@ const (
 	// loadEntryBytes is a sixteenth of the usual size of an entry. All amounts of load are multiples of it, so a run
 	// needs a sixteenth of the requests that would overload a real server.
 	loadEntryBytes = 16 << 10
-	// promisedCommits is the number of commits in the first rule. A renewal has two thirds of a lease, so it may take twice as many.
+	// promisedCommits is the number of commits in the first rule.
 	promisedCommits = 10
 	// lightCommits is the number in the second rule. Whatever is queued, a request can be behind a window that has just
 	// grown too large and a slice of Expires, which together can take about twelve commits.

@@ -190,7 +190,7 @@ func draw(seed uint64) Params {
 		p.CommitNoticesMax = 1 + int(seed%8)
 	}
 	if seed >= firstUnrecordedSeed {
-		p.DeferralMax = p.Heartbeat * Time(seed%5) / 8
+		p.DeferralMax = p.Heartbeat * Time(seed%5) / 2
 	}
 	return p
 }

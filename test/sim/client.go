@@ -190,6 +190,9 @@ func (c *client) submit(t *task, o *op) bool {
 // send records a request and puts it on the current connection.
 func (c *client) send(o *op) {
 	s := c.session
+	if s.awaitsAcquire(o) {
+		panic(fmt.Sprintf("BUG: %v is already open on its connection, so the history could confuse their answers", o))
+	}
 	o.Client, o.Conn, o.Call = c.id, s.id, int64(c.sim.now)
 	if s.wire3 {
 		s.lastID++
@@ -204,6 +207,14 @@ func (c *client) send(o *op) {
 	o.number, o.session, s.sent = c.sim.requests, s, append(s.sent, o)
 	c.trace("send", "%v to %v", o, s.host)
 	s.send(s.frame(o))
+}
+
+// awaitsAcquire reports whether o is a Q, and one with its number is still unanswered on the connection. Answers do not carry
+// the try, and a refusal of the second overtakes the answer to the first, so the protocol forbids sending o then.
+func (s *session) awaitsAcquire(o *op) bool {
+	return o.Kind == history.Acquire && o.Request != 0 && slices.ContainsFunc(s.open, func(other *op) bool {
+		return other.Kind == history.Acquire && other.Request == o.Request
+	})
 }
 
 // lostPatience gives up on an answer that should have come long ago.

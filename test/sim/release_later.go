@@ -77,6 +77,9 @@ func (c *client) sendLateFrame(l *heldLock) {
 		o.Op, o.badRepeat = l.op.call.request, true
 		o.WaitMillis = 0
 	}
+	if c.session.awaitsAcquire(o) {
+		return
+	}
 	c.sim.checks.stats.LateFrames++
 	c.send(o)
 }

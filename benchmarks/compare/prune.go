@@ -48,15 +48,20 @@ func (all results) shown() (results, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Each trial draws all pages. Most records go with their whole part, so trying the parts first saves many trials.
+	part := func(r record) string { return fmt.Sprint(r.Time, r.Part) }
 	figure := func(r record) string { return fmt.Sprint(r.Time, r.key()) }
-	for _, variants := range groupBy(all, figure) {
-		without := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Time == variants[0].Time && r.key() == variants[0].key() })
-		got, err := without.tablesAndCharts()
-		if err != nil {
-			return nil, err
-		}
-		if got == want {
-			all = without
+	for _, groupOf := range []func(record) string{part, figure} {
+		for _, records := range groupBy(all, groupOf) {
+			group := groupOf(records[0])
+			without := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Time == records[0].Time && groupOf(r) == group })
+			got, err := without.tablesAndCharts()
+			if err != nil {
+				return nil, err
+			}
+			if got == want {
+				all = without
+			}
 		}
 	}
 	return all, nil

@@ -1,14 +1,17 @@
 """Threads that send their requests themselves, and hand over to the keeper when the answer is not the usual one."""
 
 import contextlib
+import gc
 import pathlib
 import signal
 import tempfile
 import threading
 import types
+import weakref
 from unittest import mock
 
 from cluster import Cluster
+from scripted import ScriptedCase
 from support import PATIENCE, SHORT_LEASE, ServerCase, await_renewal, in_thread, take, until
 from ticketd import Server
 
@@ -170,3 +173,26 @@ class Lanes(ServerCase):
                     worker.result(PATIENCE)
                 for seen in tokens.values():
                     self.assertEqual(seen, sorted(seen))
+
+
+class FullServer(ScriptedCase):
+    def test_a_lane_gives_up_before_its_digest_and_is_collected(self):
+        client = self.new_client()
+        first = in_thread(take, lock("k", lease=1000, client=client))
+        self.accept()
+        self.grant()
+        self.finish(first)
+        second = in_thread(take, lock("k", lease=1000, client=client))  # this call finds no lane, so one is dialled
+        self.grant()
+        self.finish(second)
+        lane = weakref.ref(client._router().lanes.all[0])
+        with self.listener.accept()[0] as peer, contextlib.suppress(ConnectionResetError):
+            peer.settimeout(PATIENCE)
+            peer.sendall(b"sha256 nonce.f.q\n")
+            self.assertEqual(peer.recv(100), b"")
+
+        def is_collected():
+            gc.collect()
+            return lane() is None
+
+        until(is_collected)

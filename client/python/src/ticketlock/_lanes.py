@@ -10,7 +10,7 @@ import math
 
 from . import _wire as wire
 from ._addresses import Endpoint
-from ._connection import FULL, Connection, Owner
+from ._connection import FULL, Connection, Disconnected, Owner
 from ._stream import Stream
 from ._system import HUNG_UP, READABLE, jitter, new_poller, now
 from ._timers import SILENCE_LIMIT, SPARE_DELAY_MAX, SPARE_DELAY_MIN
@@ -95,7 +95,8 @@ class Lane(Connection):
     def _answer_greeting(self) -> bool:
         greeting, newline, _ = self.received.partition(b"\n")
         if newline and wire.is_full(greeting):
-            raise FULL  # before the digest, so that the server evicts nobody for a lane
+            # Before the digest, so that the server evicts nobody for a lane. FULL itself would keep every traceback.
+            raise Disconnected(FULL.reason)
         return super()._answer_greeting()
 
     def _on_hang_up(self) -> None:

@@ -18,7 +18,7 @@ class Provider(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}/token"
         self.may_answer = threading.Event()
         self.received: list[str] = []  # the refresh token of each request
-        self.faults: list[str] = []  # for the next requests: "unavailable", or "lost answer"
+        self.faults: list[str] = []  # for the next requests: "unavailable", "lost answer" or "no lifetime"
         self._refreshes = 0
         self._mutex = threading.Lock()
 
@@ -35,7 +35,8 @@ class Provider(ThreadingHTTPServer):
             if fault == "lost answer":
                 return 504, {}
             n = self._refreshes
-            return 200, {"access_token": f"access-{n}", "refresh_token": f"refresh-{n}", "expires_in": 3600}
+            tokens = {"access_token": f"access-{n}", "refresh_token": f"refresh-{n}"}
+            return 200, tokens if fault == "no lifetime" else {**tokens, "expires_in": 3600}
 
 
 class Handler(BaseHTTPRequestHandler):

@@ -78,6 +78,13 @@ def test_many_callers_cause_one_refresh_for_each_expiry(app: Application) -> Non
     assert app.provider.received == ["refresh-0", "refresh-1"]
 
 
+def test_tokens_without_a_lifetime_are_stored(app: Application) -> None:
+    app.provider.faults = ["no lifetime"]
+    assert app.finish(app.start(CALLERS)) == ["access-1"] * CALLERS
+    app.db.execute("UPDATE tokens SET expires_at = now()")
+    assert app.call() == "access-2"
+
+
 def test_the_waiters_do_not_wait_for_each_other(app: Application) -> None:
     first = app.start(1)
     slow_waiter = app.threads.submit(acquire, KEY, shared=True)

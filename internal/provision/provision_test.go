@@ -138,6 +138,7 @@ func TestOnlyTheRightKindOfStoreIsAccepted(t *testing.T) {
 	wantError(t, err, "serve --grant-after")
 	_, _, err = recovery(time.Hour).Run(vfs.NewMem(), dir)
 	wantError(t, err, "a member that still has its store")
+	wantError(t, err, "with --memory has no store, and repairs itself")
 }
 
 func TestRecoveryBeginsAClusterOfOne(t *testing.T) {

@@ -113,7 +113,8 @@ func (r Recovery) take(fs vfs.FS, dir string) (*storage.Stopped, error) {
 	}
 	store, err := storage.Take(dir, options(fs))
 	if missing, ok := errors.AsType[*storage.Error](err); ok && errors.Is(err, storage.ErrMissing) {
-		missing.Advice = "run this on a member that still has its store; if none has, create a new cluster " +
+		missing.Advice = "a cluster with --memory has no store, and repairs itself; otherwise " +
+			"run this on a member that still has its store; if none has, create a new cluster " +
 			"with `ticketd serve --members HOSTS --grant-after DURATION`"
 	}
 	return store, err

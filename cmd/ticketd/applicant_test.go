@@ -128,12 +128,12 @@ func (r *rack) awaitVoters() {
 	}
 }
 
-func (r *rack) client() *lockclient.Client {
+func (r *rack) client(options ...lockclient.Option) *lockclient.Client {
 	var addresses []string
 	for _, m := range r.machines {
 		addresses = append(addresses, m.Client)
 	}
-	c, err := lockclient.New(addresses, lockclient.WithLeaderTimeout(patience))
+	c, err := lockclient.New(addresses, append(options, lockclient.WithLeaderTimeout(patience))...)
 	require.NoError(r.t, err)
 	r.t.Cleanup(c.Close)
 	return c

@@ -172,6 +172,25 @@ func TestAClusterInMemoryRepairsItselfAndGrantsNoHeldKeyEarly(t *testing.T) {
 	}
 }
 
+func TestAfterALossCallersHearWhenGrantsResumeIfTheyHaveTheRight(t *testing.T) {
+	t.Parallel()
+	r := newMemoryRack(t, time.Second, "--grant-after=1h", "--rights-file", fileMaker(t, t.TempDir())("rights.toml", teams))
+	try := func(key string) error {
+		_, err := r.client(lockclient.WithSecret([]byte("alpha"))).TryAcquire(t.Context(), key, lockclient.WithLease(r.maxLease))
+		return err
+	}
+	r.start(0, 1, 2)
+	r.until("the first cluster", func() bool { return errors.Is(try("a/key"), lockclient.ErrTimeout) })
+	r.restart(0, 1)
+	r.until("an error that says when grants resume", func() bool {
+		period, ok := errors.AsType[*lockclient.WaitingPeriodError](try("a/key"))
+		return ok && period.Remaining > 50*time.Minute
+	})
+	if err := try("b/key"); !errors.Is(err, lockclient.ErrDenied) {
+		t.Errorf("an acquire of another team's key ends with %v", err)
+	}
+}
+
 func TestAMemberInMemoryRefusesWhatDoesNotFitAndHoldsBackItsStop(t *testing.T) {
 	t.Parallel()
 	r := newMemoryRack(t, time.Second)

@@ -34,6 +34,11 @@ func startBystanders(ctx context.Context, s *server) (*bystanders, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A new cluster takes connections before its first election, which would count as latency.
+	if err := c.Ping(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
 	b := &bystanders{client: c}
 	ctx, b.cancel = context.WithCancel(ctx)
 	for worker := range bystanderCount {

@@ -44,7 +44,7 @@ func TestComputeOnce(t *testing.T) {
 		edit{"once.py", "value = read()  #", "value = None  #"},
 		edit{"once.py", "held = acquire(name, wait=WAIT, lease=LEASE)", "return compute()"},
 		edit{"oauth.py", "AND refresh_token = %s", "AND %s <> ''"},
-		edit{"oauth.py", `new.get("expires_in", 300)`, `new["expires_in"]`},
+		edit{"oauth.py", `"expires_in", 300`, `"expires_in", 0`},
 	)
 }
 

@@ -205,6 +205,7 @@ func (w *world) anySays(text string) bool {
 func (w *world) repair() string {
 	leaders, forming := w.where((*host).leads), w.where((*host).isForming)
 	survivors := w.where(func(h *host) bool { return h.member != nil && !h.isForming() })
+	claimed := w.where(func(h *host) bool { return h.member != nil && h.member.Status().Claim != nil })
 	var name string
 	var wiped []*host
 	switch {
@@ -217,9 +218,9 @@ func (w *world) repair() string {
 		if wiped == nil {
 			return ""
 		}
-	case len(survivors) == 1 && survivors[0].member.Status().Claim != nil:
+	case claimed != nil: // learners may have joined it
 		name = "restart the sole voter that another cluster has dialled"
-		survivors[0].crash()
+		claimed[0].crash()
 	case w.anySays(RepairFounding) || w.anySays(RepairFounder) || len(forming) == len(w.hosts):
 		if survivors != nil {
 			w.fail("a machine advises to found again although %s is a member", survivors[0].Name)

@@ -21,13 +21,27 @@ const TOLERANCE = 4;
 /** Reads the monotonic clock. */
 export const now: () => number = performance.now.bind(performance);
 
-let offset = wallClock() - now();
+/** The most time that may pass between the readings of the two clocks, if they are to count as one moment. */
+const ONE_MOMENT = 1;
+
+/** Returns how far the wall clock is ahead. It reads again if the process was paused between the clocks, which would look like a jump. */
+function readOffset(): number {
+  for (;;) {
+    const before = now();
+    const wall = wallClock();
+    if (now() - before < ONE_MOMENT) {
+      return wall - before;
+    }
+  }
+}
+
+let offset = readOffset();
 let jumped = 0;
 
 /** Returns the sum of the wall clock's forward jumps. `time` is a fresh result of `now`. */
 export function jumps(time: number): number {
   if (Math.abs(wallClock() - time - offset) > TOLERANCE) {
-    const current = wallClock() - now(); // read again, since the process may have been paused after `time`
+    const current = readOffset(); // the process may only have been paused after `time`
     jumped += current - offset > TOLERANCE ? current - offset : 0;
     offset = current;
   }

@@ -1,5 +1,6 @@
 // A suspend looks like a forward jump of the wall clock. The conformance suite can cause neither.
 const assert = require("node:assert/strict");
+const { performance } = require("node:perf_hooks");
 const { test } = require("node:test");
 const { aborted, block, moveWallClock, runNode, start, until } = require("./helpers.js");
 
@@ -103,5 +104,38 @@ test("advancing a fake clock is no jump, whether it was installed before the pac
   const use = `Client.fromEnvironment().withLock("k", (held) => { fakeTime = 1e13; console.log(held.valid); });`;
   for (const program of [load + fake + use, fake + load + use]) {
     assert.equal(await runNode(t, server.env, "-e", program).nextLine(), "true");
+  }
+});
+
+/** Loads a copy of the client's clocks. Before each reading of either, `pause()` says for how long the process stands still. */
+function loadClocks(t, pause) {
+  const path = require.resolve("../dist/clock.js");
+  const original = require.cache[path];
+  let time = 0;
+  const mock = t.mock.method(performance, "now", () => (time += pause()));
+  delete require.cache[path];
+  const clock = require(path);
+  require.cache[path] = original;
+  mock.mock.restore();
+  clock.wallClock = () => (time += pause());
+  clock.jumps(clock.now()); // to the client, the wall clock has been set back, which counts for nothing
+  return clock;
+}
+
+test("pauses of the process are no jump and hide none, wherever they fall between the readings of the clocks", (t) => {
+  const readings = 8;
+  for (const jump of [0, 50, 5000]) {
+    for (let pattern = 0; pattern < 2 ** readings; pattern++) {
+      let pauses = [];
+      const clock = loadClocks(t, () => pauses.shift() ?? 0);
+      const before = clock.wallClock;
+      clock.wallClock = () => before() + jump;
+      pauses = Array.from({ length: readings }, (_, i) => (pattern >> i) % 2 ? 100 : 0);
+      const described = `a jump of ${jump} ms, and the pauses ${pauses.join()}`;
+      while (pauses.length > 0) {
+        assert.equal(clock.jumps(clock.now()), jump, described);
+      }
+      assert.equal(clock.jumps(clock.now()), jump, described);
+    }
   }
 });

@@ -303,6 +303,17 @@ func TestTheHeaviestConnectionPaysWhenMemoryRunsOut(t *testing.T) {
 	}
 }
 
+// The leader finds the heaviest connection by this count.
+func TestTheRestOfARunStillCountsForItsConnection(t *testing.T) {
+	first, rest := lock.AppendAcquire(nil, 1, 1, 0, 60, []byte("a")), lock.AppendAcquire(nil, 1, 2, 0, 60, []byte("longer"))
+	q := newQueues()
+	q.add(&exchange.Batch{Origin: exchange.Origin{Conn: 1}}, slices.Concat(first, rest), nil)
+	q.take(q.root.next(), func(r *run) []byte { return r.commands[len(first):] })
+	if own := q.conns[1].bytes; own != len(rest) || q.bytes != len(rest) {
+		t.Errorf("%d bytes are queued, but %d count for the connection and %d in all", len(rest), own, q.bytes)
+	}
+}
+
 func TestTombstonesCountAsMemoryAndCostNoLightConnection(t *testing.T) {
 	r := overloaded(t, func(c *Config) { c.QueueBytesMax = 100_000 })
 	heavy, light := r.openNamed("a"), r.openNamed("b")
@@ -442,6 +453,19 @@ func TestTheWindowFollowsTheNetwork(t *testing.T) {
 				t.Fatalf("%+v: after %d commits the window has %d bytes", step, commits, w.bytes)
 			}
 		}
+	}
+}
+
+func TestTheWindowLearnsHowLongTheDiskTakesForASync(t *testing.T) {
+	r := newReplica(t)
+	r.settle()
+	r.acquire(r.openNamed("a"), "k", 0, 60, 1)
+	r.flush()
+	r.now += second / 10
+	r.sync()
+	r.flush()
+	if got := r.node.window.syncs.shortest; got != second/10 {
+		t.Errorf("it takes a sync to last %d, want %d", got, second/10)
 	}
 }
 

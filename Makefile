@@ -38,7 +38,7 @@ TEST_NIGHTLY := ./benchmarks/... ./cmd/ticketbench ./cmd/ticketjepsen ./cmd/tick
 # `make lint` runs test/lint.
 TESTED       = $(filter-out $(shell $(GO) list ./test/lint $(if $(NIGHTLY),,$(TEST_NIGHTLY))),$(shell $(GO) list ./...))
 # Packages without goroutines, where the race detector would only cost time.
-PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
+PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./internal/bootstrap ./internal/memorycluster ./test/sim ./test/explore
 # CI has no time to race the tests of these: the first three take minutes, and the small ones also run
 # in the tests of the packages that import them. Two of those own goroutines, and stay in CI.
 RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd ./cmd/ticket \

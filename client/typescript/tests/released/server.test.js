@@ -5,6 +5,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { isFree, start, until } = require("../helpers.js");
 
 const isBefore120 = ["1.0.0", "1.1.0"].includes(process.env.RELEASE);
+const isBefore130 = isBefore120 || process.env.RELEASE === "1.2.0";
 const needs = (release) => ({ name: "UnsupportedError", message: new RegExp(`release ${release} on the server`) });
 
 test("a lock is held, renewed, refused to others and passed on", async (t) => {
@@ -50,11 +51,15 @@ test("a release with a delay works, or says what it needs and changes nothing", 
   });
 });
 
-test("inspect says what it needs, while names, ping, fixed leases and calls by token work", async (t) => {
+test("inspect works or says what it needs, and names, ping, fixed leases and calls by token work", async (t) => {
   const { client } = await start(t);
   await client.ping();
   const held = await client.acquire("a name", { renew: false });
-  await assert.rejects(client.inspect("a name"), needs("1.3.0"));
+  if (isBefore130) {
+    await assert.rejects(client.inspect("a name"), needs("1.3.0"));
+  } else {
+    assert.equal((await client.inspect("a name")).holders, 1);
+  }
   await held.renew(60_000);
   const token = held.detach();
   await client.renew("a name", token, 90_500);

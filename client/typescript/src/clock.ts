@@ -24,12 +24,15 @@ export const now: () => number = performance.now.bind(performance);
 /** The most time that may pass between the readings of the two clocks, if they are to count as one moment. */
 const ONE_MOMENT = 1;
 
+/** A fake clock may step at every reading. The last try counts anyway, which is safe: a pause in it can only shorten a lease. */
+const MOST_TRIES = 10;
+
 /** Returns how far the wall clock is ahead. It reads again if the process was paused between the clocks, which would look like a jump. */
 function readOffset(): number {
-  for (;;) {
+  for (let tries = 1; ; tries++) {
     const before = now();
     const wall = wallClock();
-    if (now() - before < ONE_MOMENT) {
+    if (now() - before < ONE_MOMENT || tries === MOST_TRIES) {
       return wall - before;
     }
   }

@@ -139,3 +139,14 @@ test("pauses of the process are no jump and hide none, wherever they fall betwee
     }
   }
 });
+
+test("a fake monotonic clock that never reads the same twice does not hang the client", (t) => {
+  for (const step of [1, 100, NaN]) {
+    let readings = 0;
+    const clock = loadClocks(t, () => {
+      assert.ok(++readings < 1000, `the client keeps reading a clock that steps by ${step}`);
+      return step;
+    });
+    clock.jumps(clock.now());
+  }
+});

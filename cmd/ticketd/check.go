@@ -23,7 +23,7 @@ type checkFlags struct {
 func (*checkFlags) Help() string {
 	return `It takes the flags and environment variables of "ticketd serve", and fails with the same message and exit code. It also fails if the server would wait for one of its addresses. Run it as the server's user, so that it finds the files that the server may not read.
 
-It changes nothing, and can run beside the server. It therefore cannot tell whether a port is free or the store is damaged.
+Since it may run beside the server, it cannot tell whether a port is free or the store is damaged.
 
 Examples:
 

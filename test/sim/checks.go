@@ -167,6 +167,9 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	installed := st.Applied > h.applied+consensus.Slot(len(out.Applied))
 	h.applied = st.Applied
 	c.lists.flushed(h, st.Applied, out.Members)
+	if installed {
+		c.handedOver.installed(c.sim, h)
+	}
 	h.answers.flushed(h, out, installed)
 	c.notified.flushed(h, ended, out.Idle)
 	c.table(h, installed, len(c.replay.slots) > known)

@@ -37,7 +37,7 @@ func readFails(t *testing.T, b bench) error {
 	if outcome := h.hear(); !strings.Contains(outcome, "accounts") {
 		t.Fatalf("want an error about the missing table, got %q", outcome)
 	}
-	if claimed := b.number(t, "SELECT count(*) FROM ticket_fences"); claimed != 2 {
+	if claimed := b.number(t, "SELECT count(*) FROM ticket_fences WHERE highest_token > 0"); claimed != 2 {
 		return fmt.Errorf("%d keys are claimed, want 2", claimed)
 	}
 	return nil

@@ -54,8 +54,17 @@ func expectAllHeld(t *testing.T, locks []*lockclient.Lock) (leastLeft time.Durat
 	return leastLeft
 }
 
-func TestAClusterInMemoryKeepsVeryManyLocksThroughRestartsWithoutAPause(t *testing.T) {
+// needFullSpeed keeps a nightly trial of capacity out of "make race", which passes -short.
+// There it would measure the time and the memory that the race detector takes.
+func needFullSpeed(t *testing.T) {
 	need.Nightly(t)
+	if testing.Short() {
+		need.Capability(t, "a run without -short")
+	}
+}
+
+func TestAClusterInMemoryKeepsVeryManyLocksThroughRestartsWithoutAPause(t *testing.T) {
+	needFullSpeed(t)
 	const promisedVoteTime = 10 * time.Second
 	r := newMemoryRack(t, lockclient.DefaultLease)
 	r.start(0, 1, 2)
@@ -84,7 +93,7 @@ func TestAClusterInMemoryKeepsVeryManyLocksThroughRestartsWithoutAPause(t *testi
 }
 
 func TestAClusterInMemoryNeedsNoMoreMemoryAsTimeGoesBy(t *testing.T) {
-	need.Nightly(t)
+	needFullSpeed(t)
 	const (
 		duration       = 10 * time.Minute
 		workers        = 20

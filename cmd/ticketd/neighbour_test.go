@@ -12,7 +12,6 @@ import (
 
 	lockclient "ticketing/client"
 	"ticketing/proto"
-	"ticketing/test/need"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
 )
@@ -20,7 +19,7 @@ import (
 // A service keeps 10,000 locks on one client, beside a job that has the same secret and 800 connections. After an
 // interruption the client renews all locks at once.
 func TestAServiceKeepsItsLocksBesideAJobThroughAnInterruption(t *testing.T) {
-	need.Nightly(t)
+	needFullSpeed(t)
 	const locks, lease = 10_000, 10 * time.Second
 	c := servingTrio(t, "--election-timeout", patientElection.String())
 	var conns sync.Map

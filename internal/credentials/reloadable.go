@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 )
 
@@ -20,12 +21,16 @@ type Reloadable[T any] struct {
 	loads atomic.Uint64
 	stale atomic.Bool
 
-	// The rest belongs to the Watcher.
+	// reloading lets one Watcher reload at a time. A machine that joins a cluster starts a new
+	// Watcher without waiting for the old one, which may be reading from a disk that hangs.
+	reloading sync.Mutex
+	active    state // the source of the value
+	last      state // at the last poll
+	rejected  state // the last invalid contents
 
-	active   state    // the source of the value
-	last     state    // at the last poll
-	rejected state    // the last invalid contents
-	warnings []string // about the active value
+	// The warnings have a mutex of their own, so that such a disk does not delay the server's start.
+	warningsMu sync.Mutex
+	warnings   []string // about the active value
 }
 
 // parser builds a value from the contents of its files.
@@ -94,7 +99,9 @@ func (r *Reloadable[T]) use(texts [][]byte, found state) error {
 	}
 	r.value.Store(&v)
 	r.loads.Add(1)
+	r.warningsMu.Lock()
 	r.warnings = warnings
+	r.warningsMu.Unlock()
 	r.active, r.last, r.rejected = found, found, state{}
 	return nil
 }
@@ -102,6 +109,8 @@ func (r *Reloadable[T]) use(texts [][]byte, found state) error {
 // reload loads changed files once two polls agree on them, or at once if forced. It
 // reports whether there is a new value.
 func (r *Reloadable[T]) reload(forced bool, log *slog.Logger) bool {
+	r.reloading.Lock()
+	defer r.reloading.Unlock()
 	texts, found, err := r.read()
 	settled := found == r.last
 	r.last = found
@@ -131,6 +140,8 @@ func (r *Reloadable[T]) reload(forced bool, log *slog.Logger) bool {
 }
 
 func (r *Reloadable[T]) logWarnings(log *slog.Logger) {
+	r.warningsMu.Lock()
+	defer r.warningsMu.Unlock()
 	for _, w := range r.warnings {
 		log.Warn(r.name() + ": " + w)
 	}

@@ -287,3 +287,23 @@ func TestACertificateForAnotherHostIsLogged(t *testing.T) {
 		w.want(2, "does not match the address")
 	})
 }
+
+// A machine that joins a cluster starts a new Watcher, and does not wait for the end of the old one.
+func TestAWatcherMayBeginWhileAnotherReloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		old, k := watchSecret(t, f, "one\n")
+		f.write("s", "two\n")
+		next := newWatching(t)
+		old.ask <- os.Interrupt
+		next.w.Secrets(k)
+		next.run()
+
+		f.write("s", "three\n")
+		old.ask <- os.Interrupt
+		next.forced()
+		if loads := old.log.count("reloaded") + next.log.count("reloaded"); loads != 2 || first(k) != "three" {
+			t.Errorf("the secret is %q after %d reloads, want \"three\" after 2", first(k), loads)
+		}
+	})
+}

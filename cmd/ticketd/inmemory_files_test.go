@@ -25,7 +25,7 @@ exec setpriv --reuid 65534 --regid 65534 --clear-groups --pdeathsig KILL "$@"`
 var changesAFile = regexp.MustCompile(`(?m)^.*(O_WRONLY|O_RDWR|O_CREAT|\b(creat|mkdir|mknod|rename|unlink|link|symlink|truncate)(at|at2)?\().*$`)
 
 func TestAClusterInMemoryOpensNoFileForWriting(t *testing.T) {
-	need.Nightly(t)
+	needFullSpeed(t)
 	if exec.Command("unshare", "--mount", "setpriv", "--reuid", "65534", "true").Run() != nil {
 		need.Capability(t, "root, to mount file systems read-only and to change the user")
 	}

@@ -193,11 +193,12 @@ fuzz-clients: build ## fuzz the clients for Python, TypeScript and Java (FUZZ_RU
 	@.ci/install javac=default-jdk-headless mvn=maven
 	mvn --quiet --batch-mode --file client/java --projects ticketlock test -Dtest=FuzzTest -Djqwik.tries.default=$(FUZZ_RUNS)
 
+# By default Go shrinks each input that reaches new code for up to a minute, which takes most of the time.
 .PHONY: fuzz-go
 fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=100000x inputs each)
 	@git grep -o '^func Fuzz[A-Za-z0-9]*' -- '*_test.go' | sed 's,/[^/]*:func , ,' | while read -r folder target; do \
 	  echo "== $$folder $$target"; \
-	  $(TEST) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) ./$$folder; \
+	  $(TEST) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 200x ./$$folder; \
 	done
 
 ##@ Test the clients and their integrations

@@ -89,7 +89,7 @@ func (k *Credentials) watcher(set *metrics.Set, log *slog.Logger) *credentials.W
 		w.Secrets(secrets)
 		staleGauge(flag, secrets)
 	}
-	k.Clients.Denied = logDenied(set, log)
+	k.Clients.OnDenied(logDenied(set, log))
 	if rights := k.Clients.Rights; rights != nil {
 		w.Rights(rights)
 		staleGauge(rightsFlag, rights)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"slices"
+	"sync/atomic"
 )
 
 // Clients decides who may use a server, and for which keys. It is safe for concurrent
@@ -12,9 +13,13 @@ type Clients struct {
 	// Unnamed secrets have every right, unless Rights lists them too. Either may be nil.
 	Unnamed *Reloadable[[][]byte]
 	Rights  *Reloadable[*Rights]
-	// Denied, if not nil, is called for each refusal by Session.Check.
-	Denied func(*DeniedError)
+
+	onDenied atomic.Pointer[func(*DeniedError)]
 }
+
+// OnDenied makes Session.Check call f for each refusal, in place of an earlier f. A machine that
+// joins or leaves a cluster replaces it while its last HTTP requests may still be running.
+func (c *Clients) OnDenied(f func(*DeniedError)) { c.onDenied.Store(&f) }
 
 // Required reports whether clients need a secret.
 func (c *Clients) Required() bool { return c.Unnamed != nil || c.Rights != nil }
@@ -94,8 +99,8 @@ func (s *Session) Check(right Right, keys ...string) error {
 	for _, key := range keys {
 		if !id.May(right, key) {
 			err := &DeniedError{Name: id.Name, Address: s.address, Right: right, Key: key}
-			if s.clients.Denied != nil {
-				s.clients.Denied(err)
+			if f := s.clients.onDenied.Load(); f != nil {
+				(*f)(err)
 			}
 			return err
 		}

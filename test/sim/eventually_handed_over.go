@@ -23,7 +23,7 @@ func (e *eventuallyHandedOver) stopping(sim *Simulation, h *host) {
 
 // installed is called when h has installed a snapshot, which does not show what became of its waiters.
 // With the default limit the successor keeps 4 MiB of log, and a leader that hands over needs no snapshot.
-// Only a run that has cut that limit to a few entries is excused.
+// Only a run that has cut that limit, to at most 4 KiB, is excused.
 func (e *eventuallyHandedOver) installed(sim *Simulation, h *host) {
 	if sim.params.Limits.KeptBytes != 0 {
 		delete(e.since, h)

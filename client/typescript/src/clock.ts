@@ -24,7 +24,7 @@ export const now: () => number = performance.now.bind(performance);
 /** The most time that may pass between the readings of the two clocks, if they are to count as one moment. */
 const ONE_MOMENT = 1;
 
-/** A fake clock may step at every reading. The last try counts anyway, which is safe: a pause in it can only shorten a lease. */
+/** A fake clock may step at every reading. So the last try counts anyway, and a pause in it makes the offset too high by its length. */
 const MOST_TRIES = 10;
 
 /** Returns how far the wall clock is ahead. It reads again if the process was paused between the clocks, which would look like a jump. */

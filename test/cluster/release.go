@@ -27,6 +27,7 @@ var (
 	Release110 = Release{"1.1.0", "0411a11c4c84848b704fa50bedcb73d4f1763efb", 3}
 	Release120 = Release{"1.2.0", "00bb1aa93351a82f6d7199535b9d76217092f15e", 4}
 	Release130 = Release{"1.3.0", "adf1184e5b4ba1d9bcc72a1927278229492f9043", 4}
+	Release140 = Release{"1.4.0", "ee0a08f5e4e44e307f2d750ac44a7e9d94965a50", 4}
 	// Releases lists them, oldest first.
 	Releases = []Release{Release100, Release110, Release120, Release130}
 )

@@ -48,7 +48,10 @@ func (c *Core) maySendPiece(p *catchUpLimiter) bool {
 	if p.credit >= piece {
 		return true
 	}
-	c.streamAgainBy(c.now + c.timeFor(piece-p.credit))
+	at := c.now + c.timeFor(piece-p.credit)
+	if c.leadership.nextPieceAt == 0 || at < c.leadership.nextPieceAt {
+		c.leadership.nextPieceAt = at
+	}
 	return false
 }
 

@@ -229,12 +229,12 @@ func NameNodes(ids []NodeID) string {
 	return fmt.Sprintf("nodes %s and %d", strings.Join(first, ", "), ids[last])
 }
 
-// hasCaughtUp reports whether a follower's disk lacks at most the entries that may be in flight or deferred.
+// hasCaughtUp reports whether a follower's disk lacks at most the entries that may be in flight.
 // Its hello makes up for an acknowledgement that was lost, since an idle log causes no other.
 func (c *Core) hasCaughtUp(n NodeID) bool {
 	f := &c.leadership.followers[n-1]
 	durable := max(f.durable, min(f.has, c.membership.peers[n-1].Self.Last))
-	return durable != 0 && durable+c.healthyLag() >= c.log.last()
+	return durable != 0 && durable+maxInflight >= c.log.last()
 }
 
 func (c *Core) giveUpChange(why error) {

@@ -30,8 +30,6 @@ type Config struct {
 	// CommitNoticesMax is how many Accepts without entries a follower gets between two heartbeats. Their only
 	// news is the commit index, which on a busy log comes with the next entry anyway. 0: no limit.
 	CommitNoticesMax int
-	// DeferralMax is how long entries may wait for a follower that the quorum does not need (deferral.go). 0: not at all.
-	DeferralMax MonotonicTime
 	// DriftPPM is how far the rate of any member's clock may be from true
 	// time, in parts per million. 0: 1000.
 	DriftPPM uint32
@@ -336,7 +334,7 @@ type Follower struct {
 	// Durable is the last slot that it has reported to be on its disk. Has can be higher,
 	// because it includes chosen entries that the member holds only in memory.
 	Durable Slot
-	// CaughtUp says that its disk lacks at most the entries that may be in flight or deferred.
+	// CaughtUp says that its disk lacks at most the entries that may be in flight.
 	CaughtUp bool
 }
 

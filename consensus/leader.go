@@ -11,9 +11,8 @@ type leadership struct {
 	preemptedAt MonotonicTime // when that was noticed, plus 1; 0: it was not
 	heartbeatAt MonotonicTime // when the next heartbeat is due
 	grown       uint64        // cost of all that was proposed
-	streamAt    MonotonicTime // when a rate-limited or deferred follower is next served; 0: none is waiting
+	nextPieceAt MonotonicTime // when a rate-limited follower is next served; 0: none is waiting
 	transfer    leadershipTransfer
-	lastCommit  lastCommit
 }
 
 // lead starts a leader term. It accepts the recovered entries again under its own
@@ -169,8 +168,5 @@ func (c *Core) countVotes() {
 			matches[n-1] = c.leadership.followers[n-1].match
 		}
 	}
-	if chosen := reachedBy(c.lists.quorum, &matches); chosen > c.commit {
-		c.commit = chosen
-		c.noteQuorum()
-	}
+	c.commit = max(c.commit, reachedBy(c.lists.quorum, &matches))
 }

@@ -8,8 +8,6 @@ type progress struct {
 	next       Slot             // the next to send
 	durable    Slot             // up to here its log has been on its disk
 	learner    bool             // its acknowledgements are not votes
-	unneeded   bool             // the newest chosen entry was chosen before it had answered
-	sentAt     MonotonicTime    // when it was last sent entries
 	commit     Slot             // the commit index last sent to it
 	notices    int              // Accepts without entries since the last heartbeat
 	ackedAt    MonotonicTime    // send time of the last heartbeat that it answered, plus 1; 0: none
@@ -65,16 +63,11 @@ func (c *Core) stream() {
 	if c.role != RoleLeader {
 		return
 	}
-	c.leadership.streamAt = 0
-	c.timeLastCommit()
+	c.leadership.nextPieceAt = 0
 	var shared []Entry // followers mostly need the same
 	for _, to := range c.contacts.nodes {
 		f := &c.leadership.followers[to-1]
 		if !c.alive(f) || f.next < c.log.first {
-			continue
-		}
-		if until := c.deferredUntil(to, f); until != 0 {
-			c.streamAgainBy(until)
 			continue
 		}
 		for f.next <= c.log.last() && !f.full() {
@@ -93,13 +86,6 @@ func (c *Core) stream() {
 		if f.commit < c.commit && len(f.inflight) == 0 {
 			c.sendCommitNotice(to, f)
 		}
-	}
-}
-
-// streamAgainBy asks for a round no later than at.
-func (c *Core) streamAgainBy(at MonotonicTime) {
-	if c.leadership.streamAt == 0 || at < c.leadership.streamAt {
-		c.leadership.streamAt = at
 	}
 }
 
@@ -141,7 +127,6 @@ func (c *Core) sendAccept(to NodeID, f *progress, entries []Entry) {
 		bytes += cost(&entries[i])
 	}
 	f.next += Slot(len(entries))
-	f.sentAt = c.now
 	f.bytes += bytes
 	f.inflight = append(f.inflight, inflightAccept{last: f.next - 1, bytes: bytes})
 }

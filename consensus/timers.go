@@ -137,8 +137,8 @@ func (c *Core) wake() MonotonicTime {
 		at = c.now
 	case c.role == RoleLeader:
 		at = c.leadership.heartbeatAt
-		if c.leadership.streamAt != 0 {
-			at = min(at, c.leadership.streamAt)
+		if c.leadership.nextPieceAt != 0 {
+			at = min(at, c.leadership.nextPieceAt)
 		}
 	}
 	if p := &c.membership.probation; p.waiting && p.until != 0 {

@@ -25,10 +25,6 @@ const renewalGap = 50 * time.Millisecond
 // commands by hand. After a burst they lag by one heartbeat at most.
 const commitNoticesMax = 8
 
-// deferralMax is how long entries may wait for a follower that the quorum does not need. So it is also what a stall
-// of another member can add to a commit, apart from the timer's error of a millisecond.
-const deferralMax = 10 * time.Millisecond
-
 // snapshotBytes is the least log growth between snapshots. It keeps the store small
 // and the replay at startup short.
 const snapshotBytes = 16 << 20
@@ -170,7 +166,6 @@ func (c *Config) consensusConfig() consensus.Config {
 		Store:            m.Store,
 		Join:             m.Join,
 		CommitNoticesMax: commitNoticesMax,
-		DeferralMax:      consensus.MonotonicTime(deferralMax),
 		Heartbeat:        consensus.MonotonicTime(c.Heartbeat),
 		ElectionTimeout:  consensus.MonotonicTime(c.ElectionTimeout),
 		Seed:             rand.Uint64(),

@@ -248,7 +248,6 @@ func (w *world) startReplica(p *process) {
 	cfg := node.Config{
 		Consensus: consensus.Config{
 			Heartbeat: instant(electionTimeout / 5), ElectionTimeout: instant(electionTimeout), Seed: w.rng.Uint64(),
-			DeferralMax: instant(electionTimeout / 5),
 			// These are small, so that a member that comes in often needs a snapshot.
 			SnapshotBytes: 4 << 10, Limits: consensus.Limits{KeptBytes: 1 << 10},
 		},

@@ -20,11 +20,6 @@ var irrelevant = treatments{
 	"consensus.Core.rng":     ignored,
 	"consensus.timers.elect": ignored,
 
-	// They only serve deferrals, which are off here. To a follower, one is a message that arrives late.
-	"consensus.progress.unneeded":     ignored,
-	"consensus.progress.sentAt":       ignored,
-	"consensus.leadership.lastCommit": ignored,
-
 	// Each repeated Prepare adds the same promise again.
 	"consensus.durabilityBarrier.held": asSet,
 

@@ -19,8 +19,8 @@ type alwaysLists struct {
 }
 
 // inFlightMax is how far a voter may lag when a change begins. As many entries again may
-// follow before the list. If the leader defers entries, a voter may lag by deferredMax more.
-const inFlightMax, deferredMax = 16, 16
+// follow before the list.
+const inFlightMax = 16
 
 // latest is zero before the first list.
 func (a *alwaysLists) latest() consensus.MemberList { return a.before(a.through + 1) }
@@ -144,13 +144,9 @@ func (a *alwaysLists) mayBegin(h *host, before, wanted consensus.MemberList) {
 	if !majority(wanted, sim.sound) {
 		checkQuorum.failf("%v proposed %v in slot %d, but no majority of these voters runs at the listed addresses", h, memberList(wanted), wanted.Slot)
 	}
-	lag := consensus.Slot(2 * inFlightMax)
-	if sim.params.DeferralMax > 0 {
-		lag += deferredMax
-	}
 	if !majority(wanted, func(m consensus.Member) bool {
 		d := sim.imageOf(m.Store)
-		return m.Store == h.store || d != nil && d.last()+lag >= wanted.Slot-1
+		return m.Store == h.store || d != nil && d.last()+2*inFlightMax >= wanted.Slot-1
 	}) {
 		checkQuorum.failf("%v proposed %v in slot %d, but no majority of these voters has caught up", h, memberList(wanted), wanted.Slot)
 	}

@@ -157,7 +157,6 @@ func (h *host) config(empty bool) node.Config {
 			Heartbeat:        consensus.MonotonicTime(p.Heartbeat),
 			ElectionTimeout:  consensus.MonotonicTime(p.ElectionTimeout),
 			CommitNoticesMax: p.CommitNoticesMax,
-			DeferralMax:      consensus.MonotonicTime(p.DeferralMax),
 			DriftPPM:         uint32(p.Drift * 1e6),
 			SnapshotBytes:    p.SnapshotBytes,
 			SnapshotPause:    consensus.MonotonicTime(p.SnapshotPause),

@@ -37,9 +37,8 @@ type Params struct {
 	InspectEvery Time
 	// RenewalGap is that of node.Config. Unless it is 0, holders send routine renewals.
 	RenewalGap Time
-	// CommitNoticesMax and DeferralMax are those of consensus.Config.
+	// CommitNoticesMax is that of consensus.Config.
 	CommitNoticesMax int
-	DeferralMax      Time
 
 	Network NetworkParams
 	Client  ClientParams
@@ -188,9 +187,6 @@ func draw(seed uint64) Params {
 	drawRenewals(seed, &p)
 	if p.RenewalGap > 0 || seed >= firstUnrecordedSeed {
 		p.CommitNoticesMax = 1 + int(seed%8)
-	}
-	if seed >= firstUnrecordedSeed {
-		p.DeferralMax = p.Heartbeat * Time(seed%5) / 2
 	}
 	return p
 }

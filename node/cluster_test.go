@@ -7,6 +7,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/edge"
+	"ticketing/proto"
 )
 
 // trio is three replicas that are linked without delay and have quick disks.
@@ -157,8 +158,45 @@ func TestFollowerRedirectsToTheListenerOfTheSameKind(t *testing.T) {
 	f.acquire(secure, "k", 0, 5, 1)
 	f.flush()
 	a := addressesAt(leader.id())
-	f.expect(plain, "M "+a.Client)
-	f.expect(secure, "M "+a.TLS)
+	f.expect(plain, "M "+a.Client+", end")
+	f.expect(secure, "M "+a.TLS+", end")
+}
+
+// The client takes a redirect to mean that none of its open requests has had an effect. That includes those which are
+// still on their way when the follower becomes the leader.
+func TestARedirectEndsAConnectionOfWire2UnlessItAnswersAProbe(t *testing.T) {
+	for name, c := range map[string]struct {
+		first []byte
+		stays bool
+	}{
+		"an acquire": {first: proto.AppendAcquire(nil, 0, 5, 1, []byte("other"))},
+		"a release":  {first: proto.AppendRelease(nil, 77, []byte("other"))},
+		"a renewal":  {first: proto.AppendKeep(nil, 77, 5, []byte("other"))},
+		"a probe":    {first: proto.AppendRelease(nil, 1, []byte("other")), stays: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tr := newTrio(t)
+			old := tr.leader(nil)
+			next := tr.follower(old)
+			old.acquire(old.open(edge.V2{}), "k", 0, 60, 1)
+			tr.pass(func() bool { return next.node.table.Keys() == 1 })
+
+			conn := next.open(edge.V2{})
+			next.edge.Receive(conn, c.first)
+			tr.handOver(old, next)
+			next.release(conn, "k", 1001)
+			end := next.now + second
+			tr.pass(func() bool { return next.now >= end })
+			if c.stays {
+				next.expect(conn, "M "+old.address()+", L "+next.address()+", R 1001 k")
+				return
+			}
+			next.expect(conn, "M "+old.address()+", end")
+			if next.node.table.Keys() != 1 {
+				t.Error("the release that has crossed the redirect has had an effect")
+			}
+		})
+	}
 }
 
 // A client that speaks TLS is sent to the leader's client address only if that speaks TLS too, and

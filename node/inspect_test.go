@@ -252,7 +252,7 @@ func TestAFollowerRedirectsAnInspect(t *testing.T) {
 	c := s.next.open(detailed)
 	s.next.inspect(c, 1, "held")
 	s.wait(0)
-	s.next.expect(c, "M "+s.old.address())
+	s.next.expect(c, "M "+s.old.address()+", end")
 }
 
 func TestADeposedLeaderDoesNotAnswerAnInspectFromItsTable(t *testing.T) {

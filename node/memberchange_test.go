@@ -160,7 +160,7 @@ func TestRedirectsNameTheAddressesOfTheListInForce(t *testing.T) {
 	c := follower.open(edge.V2{})
 	follower.acquire(c, "k", 0, 5, 1)
 	follower.flush()
-	follower.expect(c, "M "+addressesAt(9).Client)
+	follower.expect(c, "M "+addressesAt(9).Client+", end")
 }
 
 func TestATransferThatFailsIsNotRepeatedForEver(t *testing.T) {

@@ -11,6 +11,11 @@ import (
 // by dropping the connection, and loses every answer that is still to come, grants included.
 // So around a change of leader the edge defers such a frame until the other answers have been
 // sent. Then one frame stands for all the requests that were not decided.
+//
+// A redirect (the frame M) tells the client that none of its open requests has had an effect, and
+// it repeats them elsewhere. So a redirect ends the connection. Otherwise this node might become the
+// leader, and carry out a request that was already on its way. The exception is a redirect that is the
+// immediate answer to a probe: clients probe the followers to which they keep spare connections.
 
 // refusal is why a request gets no decision from this node. When one frame stands for several
 // requests, it gives the greatest of their refusals, which promises the client the least.
@@ -38,8 +43,12 @@ func (e *Edge) redirect(c *Conn, id uint64, why refusal) {
 	switch {
 	case c.deferred != notRefused:
 		c.deferred = max(c.deferred, why)
-	case c.codec.ErrorsNameRequest(), why == notAdmitted && e.settled(c):
+	case c.codec.ErrorsNameRequest():
 		e.sendRedirect(c, id, why)
+	case why == notAdmitted && e.settled(c):
+		if e.sendRedirect(c, id, why) == exchange.Moved && !c.probed {
+			e.dismiss(c)
+		}
 	default:
 		c.deferred, c.awaited = why, c.ballot
 		if why == notAdmitted && c.ballot.Less(e.view.Oldest) {
@@ -62,9 +71,7 @@ func (e *Edge) outlived(c *Conn) bool {
 	return c.inflight == 0 && c.awaited.Less(e.view.Oldest) && !e.view.Draining
 }
 
-// sendDeferred sends the deferred redirects that are due. One that names a leader (the frame
-// M) also ends the connection. The client repeats its requests there, so if this node leads
-// again, it must not carry out one that was already on its way here.
+// sendDeferred sends the deferred redirects that are due.
 func (e *Edge) sendDeferred() {
 	e.deferred = slices.DeleteFunc(e.deferred, func(id lock.Conn) bool {
 		c := e.find(id)

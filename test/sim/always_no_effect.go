@@ -1,9 +1,6 @@
 package sim
 
-import (
-	"ticketing/consensus"
-	"ticketing/lock/lockmodel"
-)
+import "ticketing/lock/lockmodel"
 
 // alwaysNoEffect checks, for one connection, that a redirected request never grants, renews
 // or ends a lock. In wire 2, M stands for all open requests. In wire 3, M
@@ -11,14 +8,14 @@ import (
 type alwaysNoEffect struct {
 	unreported []lockmodel.Outcome // effects that the client has not been sent
 	voidIDs    map[uint64]bool     // wire 3
-	voidUpTo   consensus.Ballot    // wire 2: requests admitted under this or a lower one
+	voidAll    bool                // wire 2: the client has been redirected, which also covers the requests that cross the M
 }
 
 // decided takes an outcome of the chosen log.
-func (a *alwaysNoEffect) decided(s *session, origin consensus.Ballot, o *lockmodel.Outcome) {
+func (a *alwaysNoEffect) decided(s *session, o *lockmodel.Outcome) {
 	switch o.Result {
 	case lockmodel.Granted, lockmodel.Released, lockmodel.Kept, lockmodel.Withdrawn:
-		if a.voidIDs[o.Owner] || !a.voidUpTo.Less(origin) {
+		if a.voidIDs[o.Owner] || a.voidAll {
 			a.fail(s, o)
 		}
 		a.unreported = append(a.unreported, *o)
@@ -42,14 +39,13 @@ func (a *alwaysNoEffect) redirected(s *session, f *reply) {
 			a.fail(s, o)
 		}
 	}
-	switch {
-	case s.wire3:
+	if s.wire3 {
 		a.voidIDs[f.ID] = true
-	case f.Text == s.host.addresses.Client: // it leads again; requests that cross the M are void too
-		a.voidUpTo = s.edge.term
+		return
+	}
+	a.voidAll = true
+	if f.Text == s.host.addresses.Client { // it leads again
 		s.sim.checks.stats.RedirectsToSelf++
-	default:
-		a.voidUpTo = s.proposedUnder
 	}
 }
 

@@ -70,7 +70,7 @@ func (a *alwaysReplay) replay(sim *Simulation, e *consensus.Chosen) []lockmodel.
 	sim.checks.inspected.replayed(sim, e)
 	for i := range outcomes {
 		if s := a.session(outcomes[i].Conn); s != nil {
-			s.effects.decided(s, e.Origin, &outcomes[i])
+			s.effects.decided(s, &outcomes[i])
 		}
 		if outcomes[i].Result == lockmodel.Granted {
 			sim.checks.tokens.logged(outcomes[i].Token)

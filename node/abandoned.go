@@ -21,13 +21,12 @@ func (n *Node) failAbandoned() {
 	for bytes := 0; len(n.abandoned) > 0 && bytes < entryBytes; {
 		q := n.abandoned[0]
 		r := q.root.next()
-		size := len(r.commands)
+		bytes += len(r.commands)
 		n.failRequests(r.commands, exchange.NoEffect)
-		if q.take(r, discard) && r.conn.marked {
+		q.endTurn(r, nil)
+		if r.conn.runs == 0 && r.conn.marked {
 			n.mark(r.Conn)
 		}
-		q.served(r, size)
-		bytes += size
 		if q.empty() {
 			n.abandoned[0], n.abandoned = nil, n.abandoned[1:]
 		}

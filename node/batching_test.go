@@ -32,7 +32,7 @@ func TestCommandsGatherWhileThePreviousEntryIsSynced(t *testing.T) {
 		}
 		endWait(tr, leader)
 		leader.flush()
-		if entries, left := leader.node.core.State().Last-before, leader.node.pending.queuedBytes(); entries != 2 || left > 0 {
+		if entries, left := leader.node.core.State().Last-before, leader.node.pending.unproposedBytes(); entries != 2 || left > 0 {
 			t.Errorf("%s: %d entries, and %d bytes are not proposed", name, entries, left)
 		}
 	}

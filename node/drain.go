@@ -95,7 +95,7 @@ func (n *Node) drained() bool {
 		return false // an edge may still send a request, or release a grant that it cannot deliver
 	case n.isLeader() && n.isolated():
 		return true // no other member answers, so nothing can be decided or handed over
-	case n.pending.queuedBytes() > 0, n.servesQueues(), n.isLeader() && n.inFlight():
+	case n.pending.unproposedBytes() > 0, n.servesQueues(), n.isLeader() && n.inFlight():
 		return false // commands are still to be decided
 	}
 	return (!d.hasLed || n.handedOver()) && !n.lead.answersLag()

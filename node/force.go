@@ -22,7 +22,7 @@ func (n *Node) ForceRelease(key string, token uint64) error {
 	switch {
 	case !n.Serving():
 		return ErrNotServing
-	case n.pending.queuedBytes() >= pendingBytesMax:
+	case n.pending.unproposedBytes() >= pendingBytesMax:
 		return errPending
 	}
 	n.pending.add(n.appendForce(nil, key, token))

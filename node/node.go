@@ -100,7 +100,7 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
-		quotas:  quotas{refusals: map[string]QuotaRefusals{}, byTenant: map[string]int{}, lastEnd: map[string]uint64{}},
+		quotas:  newQuotas(),
 		queues:  newQueues(),
 		window:  newWindow(&cfg),
 		expiry:  expiry{lastEntry: now, lastSweep: now, throttle: expiryThrottle{entry: cmp.Or(cfg.EntryBytes, entryBytes)}},

@@ -10,16 +10,16 @@ import (
 // Overload
 //
 // A request waits for every command that is ahead of it in the log. So the leader limits how many commands are
-// undecided (window.go), and queues the others (queues.go). The queues take turns (turns.go), and half of the bytes
-// that leave them are reserved for renewals of held locks. No request is refused, because the clients of
+// undecided (window.go), and queues the others by connection (queues.go). The queues take turns (turns.go), and half of
+// the bytes that leave them are reserved for renewals of held locks. No request is refused, because the clients of
 // earlier versions report "busy" as a failure.
 //
 // A command "has its place in the log" once it is in Node.pending, where its order is fixed. It may not be proposed yet.
+// A command is "queued" only before that.
 //
 // A queued command may be overtaken by a later one. But no command overtakes any of these:
 //
-//   - A request with the same token on its connection, because clients match answers by that order. So all such
-//     requests are in one queue. See queues.add.
+//   - A request with the same token on its connection, because clients match answers by that order. See queues.go.
 //   - The Identify command that names its caller, because the table checks the name of the caller's secret. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
 
@@ -27,26 +27,42 @@ import (
 // queued, because they free the keys of grants that the edge could not deliver. A disconnect waits only for the queued
 // commands of its own connection.
 func (n *Node) admit(b *exchange.Batch, commands []byte) {
-	q := n.queues
-	if b.Disconnect && q.conns[b.Conn] != nil {
-		q.conns[b.Conn].closed = true
-		n.takeAll(q.conns[b.Conn], func(r *run) []byte { // the client is gone, so drop its acquires and inspects
-			return lock.DeleteRequests(r.commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
-		})
+	if b.Disconnect && n.queues.conns[b.Conn] != nil {
+		n.closeQueued(n.queues.conns[b.Conn])
 		return
 	}
-	if b.Conn == 0 || b.Disconnect || q.empty() && n.pending.queuedBytes() < n.window.entry && n.hasRoom() {
+	neverQueued := b.Conn == 0 || b.Disconnect
+	fitsNow := n.queues.empty() && n.pending.unproposedBytes() < n.window.entry && n.hasRoom()
+	if neverQueued || fitsNow {
 		commands = n.place(b, commands)
 	}
 	if len(commands) > 0 {
-		q.add(b, commands, n.goesFirst)
+		n.queues.add(b, commands, n.goesFirst)
+	}
+}
+
+// closeQueued drops the acquires and inspects of a connection that has closed, since nobody would hear their answers.
+// Its releases and renewals stay queued, and its disconnect is logged after them.
+func (n *Node) closeQueued(c *connQueues) {
+	c.closed = true
+	for _, r := range c.allRuns() {
+		kept := lock.DeleteRequests(r.commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
+		n.queues.setCommands(r, append([]byte(nil), kept...)) // a copy frees the memory of the rest
+	}
+	if c.bytes == 0 {
+		n.queues.remove(c)
+		n.afterLastRun(c)
 	}
 }
 
 // goesFirst reports whether r renews a held lock. The table of a new leader may still lack the newest grants, so
 // until it has caught up, any token above its last one is taken to hold a lock.
 func (n *Node) goesFirst(r *lock.Sent) bool {
-	return r.Renews() && (n.table.Holds(r) || n.lead.phase == termAhead && r.Token > n.table.LastToken())
+	if !r.Renews() {
+		return false
+	}
+	mayBeUnapplied := n.lead.phase == termAhead && r.Token > n.table.LastToken()
+	return mayBeUnapplied || n.table.Holds(r)
 }
 
 func (n *Node) hasRoom() bool { return n.pending.unsettledBytes() < n.window.bytes }
@@ -58,7 +74,7 @@ func (n *Node) servesQueues() bool {
 }
 
 // mayFillEntry reports whether some queued commands can have a place in the log now.
-func (n *Node) mayFillEntry() bool { return n.servesQueues() && n.queues.root.hasRuns() && n.hasRoom() }
+func (n *Node) mayFillEntry() bool { return n.servesQueues() && n.queues.root.ready() && n.hasRoom() }
 
 // fillEntry moves commands from the queues into the next entry, and returns how many bytes came from the renewals'
 // share. It takes at most entryBytes from the queues even if the entry is not full by then. Refused acquires take no
@@ -66,26 +82,29 @@ func (n *Node) mayFillEntry() bool { return n.servesQueues() && n.queues.root.ha
 func (n *Node) fillEntry() (renewalBytes int) {
 	q := n.queues
 	if n.expiry.throttle.holdsCommands() {
-		q.pause(&q.others)
+		q.pause(&q.others.share)
 	}
-	for before := q.bytes; n.mayFillEntry() && n.pending.queuedBytes() < n.window.fullEntry() && before-q.bytes < entryBytes; {
+	before := q.bytes
+	for n.mayFillEntry() && n.pending.unproposedBytes() < n.window.fullEntry() && before-q.bytes < entryBytes {
 		r := q.root.next()
-		size := len(r.commands)
+		if r.queue == &r.conn.renewals {
+			renewalBytes += len(r.commands)
+		}
 		if r.Renewals && n.cfg.Settings.ReleaseOnDisconnect && !r.conn.closed {
 			n.disconnectFirst(r.commands)
 		}
-		n.takeRun(r, n.placeRun)
-		q.served(r, size-len(r.commands))
-		if r.queue.isForRenewals() {
-			renewalBytes += size
+		rest := n.placeRun(r)
+		q.endTurn(r, rest)
+		if r.conn.runs == 0 {
+			n.afterLastRun(r.conn)
 		}
 	}
 	q.tombstones.age()
 	return renewalBytes
 }
 
-// placeRun gives the commands of a run their place in the log. Acquires that have been withdrawn or retried since
-// they were queued time out instead.
+// placeRun gives the commands of a run their place in the log, and returns those that must wait for a quota.
+// Acquires that have been withdrawn or retried since they were queued time out instead.
 func (n *Node) placeRun(r *run) (rest []byte) {
 	commands := r.commands
 	if t := &n.queues.tombstones; t.len() > 0 {
@@ -113,35 +132,28 @@ func (n *Node) identify(c *connQueues, command string) {
 // connection, it logs that connection's queued commands and its disconnect. Otherwise the renewal would succeed, and
 // its client would rely on a lock that the disconnect then gives to somebody else.
 func (n *Node) disconnectFirst(commands []byte) {
-	for r := range lock.Commands(commands) {
-		if c := n.queues.conns[n.table.BindingOfRenewal(r)]; c != nil && c.closed {
-			n.takeAll(c, n.placeRun)
+	for s := range lock.Commands(commands) {
+		c := n.queues.conns[n.table.BindingOfRenewal(s)]
+		if c == nil || !c.closed {
+			continue
 		}
+		for _, r := range c.allRuns() {
+			n.placeRun(r) // it has no acquires, so no quota holds anything back
+		}
+		n.queues.remove(c)
+		n.afterLastRun(c)
 	}
 }
 
-// takeRun passes r to use, as queues.take does. If that empties the queues of r's connection, it does what had to wait
-// for them. It logs the connection's disconnect, or else its newest Identify. And it sets the mark with which the edge
-// has asked to be told when the connection's commands are decided.
-func (n *Node) takeRun(r *run, use func(*run) (rest []byte)) {
-	if !n.queues.take(r, use) {
-		return
-	}
-	if r.conn.closed {
-		n.pending.add(lock.AppendDisconnect(nil, r.Conn))
+// afterLastRun does what had to wait for the queued commands of c.
+func (n *Node) afterLastRun(c *connQueues) {
+	if c.closed {
+		n.pending.add(lock.AppendDisconnect(nil, c.id))
 	} else {
-		n.identify(r.conn, r.conn.latest) // the edge sends this caller's next requests without an Identify
+		n.identify(c, c.latest) // the edge sends this caller's next requests without an Identify
 	}
-	if r.conn.marked {
-		n.mark(r.Conn)
-	}
-}
-
-func (n *Node) takeAll(c *connQueues, use func(*run) (rest []byte)) {
-	for e := c.runs.Front(); e != nil; {
-		r := e.Value.(*run)
-		e = e.Next()
-		n.takeRun(r, use)
+	if c.marked {
+		n.mark(c.id)
 	}
 }
 
@@ -150,17 +162,26 @@ func (n *Node) takeAll(c *connQueues, use func(*run) (rest []byte)) {
 // dropped, because that would free no more memory than its read buffer takes anyway.
 func (n *Node) boundMemory() {
 	for n.queues.memory() > cmp.Or(n.cfg.QueueBytesMax, pendingBytesMax) {
-		heaviest := &connQueues{bytes: exchange.BatchBytes}
-		//tidy:unordered the number of a connection breaks ties
-		for _, c := range n.queues.conns {
-			if c.id != forcedReleases.Conn && cmp.Or(c.bytes-heaviest.bytes, cmp.Compare(heaviest.id, c.id)) > 0 {
-				heaviest = c
-			}
-		}
-		if heaviest.id == 0 {
+		c := n.heaviestConn()
+		if c == nil || c.bytes <= exchange.BatchBytes {
 			return
 		}
-		n.takeAll(heaviest, discard)
-		n.edges.send(&lock.Outcome{Conn: heaviest.id, Result: exchange.Evicted})
+		n.queues.remove(c)
+		n.afterLastRun(c)
+		n.edges.send(&lock.Outcome{Conn: c.id, Result: exchange.Evicted})
 	}
+}
+
+// heaviestConn returns the client's connection with the most queued bytes, or nil if none has a run.
+func (n *Node) heaviestConn() (heaviest *connQueues) {
+	//tidy:unordered the number of a connection breaks ties
+	for _, c := range n.queues.conns {
+		if c.id == forcedReleases.Conn {
+			continue
+		}
+		if heaviest == nil || cmp.Or(cmp.Compare(c.bytes, heaviest.bytes), cmp.Compare(heaviest.id, c.id)) > 0 {
+			heaviest = c
+		}
+	}
+	return heaviest
 }

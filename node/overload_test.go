@@ -53,6 +53,13 @@ func (r *replica) lastAnswer(c *edge.Conn) string {
 	return ""
 }
 
+func (r *replica) expectEmptyQueues() {
+	r.t.Helper()
+	if q := r.node.queues; q.memory() != 0 || !q.empty() || q.root.ready() {
+		r.t.Errorf("left over: %d bytes, %d connections, %d shares", q.memory(), len(q.conns), len(q.root.children))
+	}
+}
+
 func TestALightClientDoesNotWaitForHeavyOnes(t *testing.T) {
 	for _, name := range []string{"batch", "another team"} {
 		r := overloaded(t)
@@ -141,9 +148,7 @@ func TestARenewalPassesTheBacklogOfItsConnection(t *testing.T) {
 	if r.settle(); r.lastAnswer(c) != "N 5000 k" {
 		t.Errorf("a renewal that holds nothing has passed %q", r.lastAnswer(c))
 	}
-	if q := r.node.queues; q.memory() != 0 || len(q.conns)+len(q.shares) != 0 {
-		t.Errorf("left over: %d bytes, %d connections, %d shares", q.memory(), len(q.conns), len(q.shares))
-	}
+	r.expectEmptyQueues()
 }
 
 // The edge says who a caller is only when the caller changes, so the log must end with the caller that came last.
@@ -308,7 +313,7 @@ func TestTheRestOfARunStillCountsForItsConnection(t *testing.T) {
 	first, rest := lock.AppendAcquire(nil, 1, 1, 0, 60, []byte("a")), lock.AppendAcquire(nil, 1, 2, 0, 60, []byte("longer"))
 	q := newQueues()
 	q.add(&exchange.Batch{Origin: exchange.Origin{Conn: 1}}, slices.Concat(first, rest), nil)
-	q.take(q.root.next(), func(r *run) []byte { return r.commands[len(first):] })
+	q.endTurn(q.root.next(), rest)
 	if own := q.conns[1].bytes; own != len(rest) || q.bytes != len(rest) {
 		t.Errorf("%d bytes are queued, but %d count for the connection and %d in all", len(rest), own, q.bytes)
 	}
@@ -492,7 +497,7 @@ func TestTheWindowGrowsWhetherCommitsTakeOneSyncOrTwo(t *testing.T) {
 	}
 }
 
-func TestALightClientDoesNotWaitWhileRenewalsMakeUpForExpires(t *testing.T) {
+func TestALightClientDoesNotWaitForRenewalsAndExpires(t *testing.T) {
 	r := overloaded(t, roomForStorm, func(c *Config) { c.Settings.TakeOverExpired = false })
 	holder, job, light := r.openNamed("holder"), r.openNamed("job"), r.openNamed("light")
 	r.acquire(holder, "k", 0, 60, 1)
@@ -512,7 +517,7 @@ func TestALightClientDoesNotWaitWhileRenewalsMakeUpForExpires(t *testing.T) {
 			t.Fatalf("request %d has no answer after ten rounds", i)
 		}
 	}
-	if r.node.stats.Expires == 0 || !r.node.queues.renewals.hasRuns() {
+	if r.node.stats.Expires == 0 || !r.node.queues.renewals.ready() {
 		t.Errorf("%d leases have expired, and %d renewals are answered", r.node.stats.Expires, len(r.got[holder])-1)
 	}
 }
@@ -547,9 +552,7 @@ func TestOnlyRenewalsChangeTheOrderOfAConnection(t *testing.T) {
 					return answer[0] == 'K' || strings.HasSuffix(answer, "flood")
 				})
 				r.expect(c, "A 1001 1 k, A 1002 2 before, R 1001 k, A 1003 3 after, N 1001 k")
-				if q := r.node.queues; q.memory() != 0 || len(q.conns)+len(q.shares) != 0 {
-					t.Errorf("left over: %d bytes, %d connections, %d shares", q.memory(), len(q.conns), len(q.shares))
-				}
+				r.expectEmptyQueues()
 			})
 		}
 	}

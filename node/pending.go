@@ -32,13 +32,13 @@ type proposal struct {
 	end     uint64 // the value of pending.taken after its commands
 }
 
-// queuedBytes is how much waits to be proposed.
-func (p *pending) queuedBytes() int { return int(p.added - p.taken) }
+// unproposedBytes is how much waits to be proposed.
+func (p *pending) unproposedBytes() int { return int(p.added - p.taken) }
 
 // unsettledBytes is how much has been added and is not applied yet.
 func (p *pending) unsettledBytes() int { return int(p.added - p.settled) }
 
-// add copies whole commands to the end of the queue.
+// add gives whole commands their place behind all others.
 func (p *pending) add(commands []byte) {
 	if len(p.filling) >= entryBytes {
 		p.full = append(p.full, slices.Clone(p.filling))

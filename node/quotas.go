@@ -27,14 +27,22 @@ type QuotaRefusals struct{ Keys, Waiters, Connections uint64 }
 type quotas struct {
 	refusals  map[string]QuotaRefusals // by tenant
 	unapplied []unappliedKey           // in the order of the log
-	byTenant  map[string]int           // how many keys each tenant has in unapplied
-	lastEnd   map[string]uint64        // for each key in unapplied, the highest unappliedKey.end
+	byTenant  map[string]unappliedCount
+	lastEnd   map[string]uint64 // for each key in unapplied, the highest unappliedKey.end
 }
 
 // unappliedKey is a key of an acquire that has its place in the log, but is not applied yet.
 type unappliedKey struct {
 	key, tenant string
+	mayWait     bool   // the acquire may become a waiter
 	end         uint64 // the value of pending.added just after the acquire was added
+}
+
+// unappliedCount says how many keys a tenant has in quotas.unapplied, and how many of those may become waiters.
+type unappliedCount struct{ keys, waiters int }
+
+func newQuotas() quotas {
+	return quotas{refusals: map[string]QuotaRefusals{}, byTenant: map[string]unappliedCount{}, lastEnd: map[string]uint64{}}
 }
 
 // QuotaRefusals returns how many acquires of a tenant this node has refused since it started.
@@ -52,49 +60,78 @@ func (n *Node) place(b *exchange.Batch, commands []byte) (rest []byte) {
 	return nil
 }
 
+// allowance is what a tenant's quota leaves it, by the table's counts. The numbers are negative if it is exceeded.
+type allowance struct {
+	keys, waiters int
+	surplus       bool // the connection is beyond the quota of connections
+}
+
 func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byte) (rest []byte) {
-	qs, used, refusals := &n.quotas, n.table.UsageOf(b.Name), n.QuotaRefusals(b.Name)
-	keysLeft, waitersLeft := cmp.Or(q.Keys, math.MaxInt)-used.Holds-used.Waiters, cmp.Or(q.Waiters, math.MaxInt)-used.Waiters
-	overshoot := cmp.Or(n.cfg.OvershootKeys, overshootKeys)
+	used := n.table.UsageOf(b.Name)
+	left := allowance{
+		keys:    cmp.Or(q.Keys, math.MaxInt) - used.Holds - used.Waiters,
+		waiters: cmp.Or(q.Waiters, math.MaxInt) - used.Waiters,
+		surplus: q.Connections > 0 && b.Surplus,
+	}
 	rest = commands
 	for r, command := range lock.Commands(commands) {
-		var exceeded *uint64 // the counter of the quota that r exceeds, if any
-		repeats, unapplied := r.Acquires && n.table.Repeats(r), qs.byTenant[b.Name]
-		switch {
-		case !r.Acquires || repeats:
-		case q.Connections > 0 && b.Surplus:
-			exceeded = &refusals.Connections
-		case r.Keys > keysLeft:
-			exceeded = &refusals.Keys
-		case r.Keys > waitersLeft && n.table.WouldWait(r, qs.wanted(r)):
-			exceeded = &refusals.Waiters
-		}
-		switch {
-		case !r.Acquires:
+		if !r.Acquires {
 			n.pending.addRun(command, b.Inspects)
-		case n.lead.phase != termInEffect:
-			return rest // a new leader's table may lack the waiter that r repeats
-		case exceeded != nil && r.Try > 0 && unapplied > 0 && qs.wanted(r):
-			return rest // r may repeat an acquire that the table has yet to see
-		case exceeded != nil:
-			*exceeded++
-			qs.refusals[b.Name] = refusals
-			n.answerUnlogged(r, lock.Busy)
-		case unapplied+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
+		} else if !n.judgeAcquire(b.Name, left, r, command) {
 			return rest
-		case unapplied > 0 && unapplied+r.Keys-overshoot > waitersLeft && !repeats && n.table.MayWait(r) && qs.wanted(r):
-			return rest // r may have to wait behind an unapplied acquire, and then exceed even the overshoot
-		default:
-			n.pending.add(command)
-			qs.byTenant[b.Name] += r.Keys
-			for i := range r.Keys {
-				u := unappliedKey{string(r.Key(i)), b.Name, n.pending.added}
-				qs.unapplied, qs.lastEnd[u.key] = append(qs.unapplied, u), u.end
-			}
 		}
 		rest = rest[len(command):]
 	}
 	return nil
+}
+
+// judgeAcquire gives an acquire its place in the log, or refuses it. If it cannot tell which until another entry has been
+// applied, it does neither, and returns false.
+func (n *Node) judgeAcquire(tenant string, left allowance, r *lock.Sent, command []byte) (judged bool) {
+	if n.lead.phase != termInEffect {
+		return false // a new leader's table may lack the waiter that r repeats
+	}
+	qs := &n.quotas
+	unapplied := qs.byTenant[tenant]
+	repeats := n.table.Repeats(r)
+	wanted := qs.wanted(r)
+
+	refusals := qs.refusals[tenant]
+	var exceeded *uint64 // the counter of the quota that r exceeds, if any
+	switch {
+	case repeats:
+	case left.surplus:
+		exceeded = &refusals.Connections
+	case r.Keys > left.keys:
+		exceeded = &refusals.Keys
+	case r.Keys > left.waiters && n.table.WouldWait(r, wanted):
+		exceeded = &refusals.Waiters
+	}
+	if exceeded != nil {
+		if r.Try > 0 && unapplied.keys > 0 && wanted {
+			return false // r may repeat an acquire that the table has yet to see
+		}
+		*exceeded++
+		qs.refusals[tenant] = refusals
+		n.answerUnlogged(r, lock.Busy)
+		return true
+	}
+
+	overshoot := cmp.Or(n.cfg.OvershootKeys, overshootKeys)
+	if unapplied.keys+r.Keys-overshoot > max(0, left.keys) {
+		return false
+	}
+	// Only these count against the quota of waiters. If single tries and acquires of free keys did, a tenant
+	// with a small quota could make only about overshootKeys of them in each commit.
+	mayWait := !repeats && n.table.MayWait(r) && (wanted || n.table.WouldWait(r, false))
+	if mayWait && unapplied.keys > 0 && unapplied.waiters+r.Keys-overshoot > left.waiters {
+		return false
+	}
+	n.pending.add(command)
+	for i := range r.Keys {
+		qs.add(unappliedKey{key: string(r.Key(i)), tenant: tenant, mayWait: mayWait, end: n.pending.added})
+	}
+	return true
 }
 
 // wanted reports whether r has a key in common with an acquire that is not applied yet.
@@ -107,13 +144,29 @@ func (qs *quotas) wanted(r *lock.Sent) bool {
 	return false
 }
 
+func (qs *quotas) add(u unappliedKey) {
+	qs.unapplied = append(qs.unapplied, u)
+	qs.lastEnd[u.key] = u.end
+	qs.count(u, 1)
+}
+
 // forget drops the acquires that have been applied or given up. settled is the value of pending.settled.
 func (qs *quotas) forget(settled uint64) {
 	for ; len(qs.unapplied) > 0 && qs.unapplied[0].end <= settled; qs.unapplied = qs.unapplied[1:] {
 		u := qs.unapplied[0]
-		qs.byTenant[u.tenant]--
+		qs.count(u, -1)
 		if qs.lastEnd[u.key] == u.end {
 			delete(qs.lastEnd, u.key)
 		}
 	}
+}
+
+// count changes the counts of u's tenant by step, which is 1 or -1.
+func (qs *quotas) count(u unappliedKey, step int) {
+	count := qs.byTenant[u.tenant]
+	count.keys += step
+	if u.mayWait {
+		count.waiters += step
+	}
+	qs.byTenant[u.tenant] = count
 }

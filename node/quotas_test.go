@@ -60,10 +60,10 @@ func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
 		}, "A:1 B:8900", lock.Usage{Holds: 1, Waiters: 1099}},
 		"waiters at keys that were free": {quota.Quota{Waiters: 10}, func(r *replica, team *edge.Conn, i uint64) {
 			r.acquire(team, fmt.Sprint(i/2), 60, 60, i)
-		}, "A:5000 B:4495", lock.Usage{Holds: 5000, Waiters: 505}},
+		}, "A:5000 B:3990", lock.Usage{Holds: 5000, Waiters: 10 + overshootKeys}},
 		"a semaphore has room first": {quota.Quota{Waiters: 10}, func(r *replica, team *edge.Conn, i uint64) {
 			r.sendQ(team, "k", proto.Request{Owner: i, WaitMillis: 60_000, Limit: 4000})
-		}, "A:4000 B:5960", lock.Usage{Holds: 4000, Waiters: 40}},
+		}, "A:4000 B:5956", lock.Usage{Holds: 4000, Waiters: 44}},
 		"a try does not wait": {quota.Quota{Waiters: 1}, func(r *replica, team *edge.Conn, i uint64) {
 			r.acquire(team, "k", uint16(60*max(0, 2-int(i))), 60, i)
 		}, "A:1 T:9998", lock.Usage{Holds: 1, Waiters: 1}},
@@ -81,8 +81,36 @@ func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
 			if got, usage := r.tally(team), r.node.table.UsageOf("team"); got != c.answers || usage != c.usage {
 				t.Errorf("answers %s with %+v, want %s with %+v", got, usage, c.answers, c.usage)
 			}
-			if qs := &r.node.quotas; qs.byTenant["team"]+len(qs.unapplied)+len(qs.lastEnd) != 0 {
+			if qs := &r.node.quotas; qs.byTenant["team"] != (unappliedCount{}) || len(qs.unapplied)+len(qs.lastEnd) != 0 {
 				t.Errorf("acquires still count as unapplied: %+v", qs)
+			}
+		})
+	}
+}
+
+// With members far apart, each further commit costs a round trip.
+func TestAQuotaOfWaitersSlowsNoAcquireThatDoesNotWait(t *testing.T) {
+	for name, send := range map[string]func(r *replica, c *edge.Conn, i uint64){
+		"tries at free keys":       func(r *replica, c *edge.Conn, i uint64) { r.acquire(c, fmt.Sprint(i), 0, 60, i) },
+		"tries at one key":         func(r *replica, c *edge.Conn, i uint64) { r.acquire(c, "k", 0, 60, i) },
+		"free keys, with a wait":   func(r *replica, c *edge.Conn, i uint64) { r.acquire(c, fmt.Sprint(i), 60, 60, i) },
+		"one waiter, and tries on": func(r *replica, c *edge.Conn, i uint64) { r.acquire(c, "k", uint16(60*max(0, 2-int(i))), 60, i) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			commits := func(tenant string) (count int) {
+				r := newReplica(t, withQuota(quota.Quota{Waiters: 10}))
+				c := r.openNamed(tenant)
+				for i := range uint64(20 * overshootKeys) {
+					send(r, c, i)
+				}
+				for r.flush(); c.Inflight() > r.node.table.Waiters(); r.flush() {
+					r.sync()
+					count++
+				}
+				return count
+			}
+			if with, without := commits("team"), commits("other"); with > without {
+				t.Errorf("they take %d commits with the quota, and %d without", with, without)
 			}
 		})
 	}

@@ -14,9 +14,9 @@ import (
 // This only delays commands and keeps their order, as a slow network might. A client counts its lease from
 // when it sent the renewal, so it relies on no more time than it has.
 
-// renewals is what the leader needs to decide whether the queued commands can wait.
+// renewals is what the leader needs to decide whether the unproposed commands can wait.
 type renewals struct {
-	// routineUntil is the offset in pending's stream up to which the queued commands are routine renewals.
+	// routineUntil is the offset in pending's stream up to which the unproposed commands are routine renewals.
 	routineUntil uint64
 	// nextEntry is when they stop waiting. On a quiet server that is in the past.
 	nextEntry consensus.MonotonicTime
@@ -65,13 +65,13 @@ func (n *Node) findRoutineRenewals() {
 	}
 }
 
-// commandsDue returns when the queued commands need an entry, or false if there are none.
+// commandsDue returns when the unproposed commands need an entry, or false if there are none.
 func (n *Node) commandsDue() (at consensus.MonotonicTime, ok bool) {
 	at = n.now
 	if n.renewals.routineUntil == n.pending.added && n.queues.empty() && !n.drain.begun() {
 		at = max(at, n.renewals.nextEntry)
 	}
-	return at, n.pending.queuedBytes() > 0
+	return at, n.pending.unproposedBytes() > 0
 }
 
 // beginRenewalGap is called just before an entry is proposed. One without routine renewals begins no gap, so

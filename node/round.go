@@ -16,7 +16,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.watchMembers(out)
 	n.tickUpgrade()
 	n.promoteLearners()
-	n.window.adjust(now, &n.pending, n.queues.root.hasRuns())
+	n.window.adjust(now, &n.pending, n.queues.root.ready())
 	n.propose()
 	n.snapshot.writeChunk(n.core)
 	n.take(out)
@@ -37,14 +37,14 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 // for the disks anyway, and each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
 	return n.core.Ready() && (!n.core.Syncing() || n.entryIsFull()) && !n.listening() &&
-		(!n.expiry.throttle.holdsCommands() || n.queues.renewals.hasRuns())
+		(!n.expiry.throttle.holdsCommands() || n.queues.renewals.ready())
 }
 
 // entryIsFull reports whether so many commands wait that it is no use gathering more.
 func (n *Node) entryIsFull() bool { return n.waitingBytes() >= n.window.fullEntry() }
 
 // waitingBytes is how much waits for an entry, in the queues or with a place in the log.
-func (n *Node) waitingBytes() int { return n.pending.queuedBytes() + n.queues.bytes }
+func (n *Node) waitingBytes() int { return n.pending.unproposedBytes() + n.queues.bytes }
 
 // propose makes the next entry, if commands are due, leases have expired or log time must move on.
 func (n *Node) propose() {
@@ -54,9 +54,6 @@ func (n *Node) propose() {
 	overloaded := !n.queues.empty()
 	renewalBytes := n.fillEntry()
 	expires := n.collectExpires(overloaded)
-	if overloaded && expires > 0 {
-		n.queues.others.debt = len(n.expiry.commands)
-	}
 	n.findRoutineRenewals()
 	if at, ok := n.commandsDue(); (!ok || at > n.now) && expires == 0 && !n.timeIsDue() {
 		return

@@ -16,10 +16,9 @@ import (
 // Beyond that share, a backlog is freed in slices that double in size, and in at most half
 // of the time, so that what clients ask gets through.
 //
-// Under overload, half of the log belongs to renewals and half to the other commands (turns.go).
-// Expires are charged to the second half. The size of a slice is then limited to the bytes of
-// other commands that were proposed since the last slice, plus a quarter of an entry.
-// Renewals never wait for a slice.
+// Under overload, Expires must not crowd out the renewals, which would cause more of them. So a slice
+// then has at most as many bytes as the other commands (turns.go) that were proposed since the last
+// slice, plus a quarter of an entry. Renewals never wait for a slice.
 type expiryThrottle struct {
 	entry int // the bytes of a full entry
 

@@ -1,76 +1,75 @@
 package node
 
-import (
-	"container/heap"
-	"slices"
-
-	"ticketing/lock"
-)
+import "container/heap"
 
 // turns decides which queue is served next. The queues are the leaves of a tree of shares:
 //
-//	root ─┬─ renewals ── tenant ── grant ── connection
-//	      └─ others ──── tenant ── connection
+//	root ─┬─ renewals ── tenant ── a connection's queue of renewals
+//	      └─ others ──── tenant ── a connection's queue of other commands
 //
-// A tenant is a secret's name. The children of a share get equal numbers of bytes while they have commands.
+// Each share divides the bytes that it is served equally among those of its children that have a run ready.
 type turns struct {
-	root, renewals, others share
-	shares                 map[shareID]*share // all other shares; each exists only while it has runs
-	paused                 []*share           // shares that get no turn until the next entry is applied
+	root     share
+	renewals half
+	others   half
+	paused   []*share // they get no turn until the next entry is applied
 }
 
-// share is a node of the tree in turns. It serves its children by fair queueing, with a clock that counts bytes in
-// place of time. A child is due when its next run would end if all children were served at once, at equal rates. The
-// child that is due first has the turn. So a new child with a small run goes before children with large runs. The bytes
-// that are served advance the clock, so a stream of new children cannot starve the others.
+// half is a child of the root.
+type half struct {
+	share
+	tenants map[string]*share // by the secret's name
+}
+
+// share is a node of the tree in turns. It serves its children by fair queueing.
+//
+// Imagine that all children were served at once, at equal rates. The share's virtual time is the number of bytes that
+// each of them would have had by now. A child's next run would begin at one virtual time, and finish at that time plus
+// its size. The child whose run would finish first has the turn.
+//
+// For example, at the virtual time 0, a thousand connections each have a run of 4,000 bytes, and another has one of 40.
+// That one would finish first, so it goes first. Each turn advances the virtual time, so a stream of small runs cannot
+// starve the large ones: once the time has reached 4,000, every new run would finish after them.
 type share struct {
-	shareID
-	used   uint64 // the time on the parent's clock at which the share's next run begins
-	due    uint64 // the time at which that run ends
-	listed bool   // the share is in parent.children
-	paused bool   // the share is in turns.paused
-	// debt is how many bytes of Expires are still to be charged to the share. While it has a debt, each byte that it is
-	// served is charged twice. If the debt were charged all at once, the share would get no turn for that many bytes,
-	// and its light clients would have to wait.
-	debt int
+	// These say where the share stands among the children of its parent.
+	parent        *share
+	virtualStart  uint64
+	virtualFinish uint64
+	waiting       bool // it waits for a turn, so it is in parent.children
+	index         int  // where it is in parent.children
+	paused        bool // it is in turns.paused
 
-	clock    uint64 // how many bytes a child would have been served by now, if it had always had runs
-	leftover int    // served bytes that have not advanced the clock yet, because they did not divide among the children
-	children shareHeap
-	runs     []*run // oldest first; only a leaf, which is a queue, has any
+	// A queue has runs. Any other share has children.
+	runs        []*run    // oldest first
+	children    shareHeap // those that wait for a turn
+	virtualTime uint64
+	remainder   int // served bytes that have not advanced virtualTime yet, because they did not divide among the children
 }
 
-type shareID struct {
-	parent *share
-	tenant string
-	number uint64 // a token or a connection
+func newTurns() *turns {
+	t := new(turns)
+	t.renewals = half{share: share{parent: &t.root}, tenants: map[string]*share{}}
+	t.others = half{share: share{parent: &t.root}, tenants: map[string]*share{}}
+	return t
 }
 
-func (t *turns) child(id shareID) *share {
-	s := t.shares[id]
-	if s == nil {
-		s = &share{shareID: id}
-		t.shares[id] = s
+// tenant returns the share of a secret's name in this half.
+func (h *half) tenant(name string) *share {
+	if h.tenants[name] == nil {
+		h.tenants[name] = &share{parent: &h.share}
 	}
-	return s
+	return h.tenants[name]
 }
 
-// queue returns the queue for a connection's renewals of one token. For token 0, it returns the queue for the
-// connection's other commands.
-func (t *turns) queue(tenant string, token uint64, conn lock.Conn) *share {
-	if token == 0 {
-		return t.child(shareID{t.child(shareID{&t.others, tenant, 0}), "", uint64(conn)})
+// ready reports whether s could use a turn now.
+func (s *share) ready() bool {
+	if len(s.runs) > 0 {
+		return !s.runs[0].waitsForRenewals()
 	}
-	return t.child(shareID{t.child(shareID{t.child(shareID{&t.renewals, tenant, 0}), "", token}), "", uint64(conn)})
+	return len(s.children) > 0 && !s.paused
 }
 
-func (s *share) hasRuns() bool { return len(s.runs) > 0 || len(s.children) > 0 }
-
-// isForRenewals reports whether the queue s is in the renewals' share. There its parent is a grant,
-// whose number is a token. Elsewhere its parent is a tenant, whose number is 0.
-func (s *share) isForRenewals() bool { return s.parent.number != 0 }
-
-// next returns the run whose turn it is within s, which must have one.
+// next returns the run whose turn it is within s, which must be ready.
 func (s *share) next() *run {
 	for len(s.runs) == 0 {
 		s = s.children[0]
@@ -78,48 +77,56 @@ func (s *share) next() *run {
 	return s.runs[0]
 }
 
-// join adds s, which must have runs, to the children of its parent, and does the same for the shares above it.
+// join lets s wait for a turn if it is ready, and does the same for the shares above it.
 func (s *share) join() {
-	for ; s.parent != nil && !s.listed && !s.paused; s = s.parent {
-		s.listed, s.used, s.due = true, s.parent.clock, s.parent.clock+uint64(len(s.next().commands))
+	for ; s.parent != nil && !s.waiting && s.ready(); s = s.parent {
+		s.virtualStart = s.parent.virtualTime
+		s.virtualFinish = s.virtualStart + uint64(len(s.next().commands))
 		heap.Push(&s.parent.children, s)
 	}
 }
 
-// served ends the turn of r, and charges the bytes that were taken from it to each share above it. If commands are
-// left in r, they wait for a quota, and their tenant is paused.
-func (t *turns) served(r *run, bytes int) {
-	if s := r.queue; len(r.commands) == 0 {
-		s.runs[0], s.runs = nil, s.runs[1:]
-	} else {
-		s.parent.paused, t.paused = true, append(t.paused, s.parent)
-	}
-	for s := r.queue; s.parent != nil; s = s.parent {
-		p := s.parent
-		repaid := min(bytes, s.debt)
-		s.used, s.debt = s.used+uint64(bytes+repaid), s.debt-repaid
-		// If the children were served at once, each would get an equal part of the bytes, so the clock advances by that
-		// part, but not beyond the end of this run. If it ran faster, many large runs would be due before a light client.
-		charged, children := p.leftover+bytes+repaid, len(p.children)
-		p.clock, p.leftover = max(p.clock, min(s.used, p.clock+uint64(charged/children))), charged%children
-		s.listed = s.hasRuns() && !s.paused
-		if s.listed {
-			s.due = s.used + uint64(len(s.next().commands))
-			heap.Fix(&p.children, 0)
-			continue
-		}
-		heap.Pop(&p.children)
-		if !s.paused {
-			delete(t.shares, s.shareID)
+// leave ends the wait of s for a turn, and that of each share above it in which nothing else waits.
+func (s *share) leave() {
+	for ; s.waiting; s = s.parent {
+		heap.Remove(&s.parent.children, s.index)
+		if len(s.parent.children) > 0 {
+			return
 		}
 	}
 }
 
-// pause gives s no turn until the next entry is applied.
+// charge ends the turn of the queue s, in which it was served so many bytes. The queue and each share above it then wait
+// for their next turn, if they are still ready.
+func (s *share) charge(bytes int) {
+	for ; s.parent != nil; s = s.parent {
+		s.virtualStart += uint64(bytes)
+		s.parent.advance(bytes, s.virtualStart)
+		if s.ready() {
+			s.virtualFinish = s.virtualStart + uint64(len(s.next().commands))
+			heap.Fix(&s.parent.children, s.index)
+		} else {
+			heap.Remove(&s.parent.children, s.index)
+		}
+	}
+}
+
+// advance moves the virtual time on by each child's part of the bytes that one of them was served. It stops at finish,
+// where that child's run has finished. If the time ran ahead of the runs, many large ones would be overdue, and a light
+// client would wait for them all.
+func (s *share) advance(bytes int, finish uint64) {
+	bytes += s.remainder
+	s.remainder = bytes % len(s.children)
+	next := min(s.virtualTime+uint64(bytes/len(s.children)), finish)
+	s.virtualTime = max(s.virtualTime, next)
+}
+
+// pause gives s no turn until resume is called.
 func (t *turns) pause(s *share) {
-	if s.listed {
-		heap.Remove(&s.parent.children, slices.Index(s.parent.children, s))
-		s.listed, s.paused, t.paused = false, true, append(t.paused, s)
+	if !s.paused {
+		s.leave()
+		s.paused = true
+		t.paused = append(t.paused, s)
 	}
 }
 
@@ -131,15 +138,30 @@ func (t *turns) resume() {
 	t.paused = nil
 }
 
-// shareHeap is a heap.Interface with the share that is due soonest first.
+// shareHeap is a heap.Interface with the lowest virtualFinish first. It keeps share.waiting and share.index up to date.
 type shareHeap []*share
 
 func (h shareHeap) Len() int           { return len(h) }
-func (h shareHeap) Less(i, j int) bool { return h[i].due < h[j].due }
-func (h shareHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *shareHeap) Push(x any)        { *h = append(*h, x.(*share)) }
+func (h shareHeap) Less(i, j int) bool { return h[i].virtualFinish < h[j].virtualFinish }
+
+func (h shareHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index = i
+	h[j].index = j
+}
+
+func (h *shareHeap) Push(x any) {
+	s := x.(*share)
+	s.waiting = true
+	s.index = len(*h)
+	*h = append(*h, s)
+}
 
 func (h *shareHeap) Pop() any {
-	*h = slices.Delete(*h, len(*h)-1, len(*h))
-	return nil
+	last := len(*h) - 1
+	s := (*h)[last]
+	s.waiting = false
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return s
 }

@@ -4,18 +4,17 @@ import (
 	"testing"
 
 	"ticketing/lock"
+	"ticketing/node/exchange"
 )
 
-// If the clock of a share runs too fast, small runs get more than their part. The large ones then fall behind, until
+// If the virtual time of a share runs too fast, small runs get more than their part. The large ones then fall behind, until
 // all of them are due at once and ahead of any newcomer.
 func TestANewRequestWaitsForAboutItsOwnSizeOfEachConnection(t *testing.T) {
 	const lightBytes, largeBytes, light = 30, 4000, lock.Conn(1 << 20)
 	for _, mix := range []struct{ large, small, smallBytes int }{{10, 10, 30}, {400, 200, 126}, {400, 400, 30}, {2000, 100, 500}} {
 		q := newQueues()
 		send := func(conn lock.Conn, bytes int) {
-			s := q.queue("team", 0, conn)
-			s.runs = append(s.runs, &run{commands: make([]byte, bytes), queue: s})
-			s.join()
+			q.add(&exchange.Batch{Origin: exchange.Origin{Conn: conn}}, make([]byte, bytes), nil)
 		}
 		for i := range mix.large {
 			send(lock.Conn(1+i), largeBytes)
@@ -25,12 +24,11 @@ func TestANewRequestWaitsForAboutItsOwnSizeOfEachConnection(t *testing.T) {
 		}
 		serve := func() (conn lock.Conn, bytes int) {
 			r := q.root.next()
-			conn, bytes = lock.Conn(r.queue.number), len(r.commands)
+			conn, bytes = r.Conn, len(r.commands)
 			if conn != light {
 				send(conn, bytes)
 			}
-			r.commands = nil
-			q.served(r, bytes)
+			q.endTurn(r, nil)
 			return conn, bytes
 		}
 		allowed := (mix.large+mix.small)*(lightBytes+mix.smallBytes) + 2*largeBytes

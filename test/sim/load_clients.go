@@ -154,6 +154,9 @@ func (r *loadRun) addJob() {
 // renewals have tokens that hold nothing.
 func (r *loadRun) addRenewalFlood() {
 	name, prefix, locks := r.drawName(), r.drawPrefix(), r.rand.between(1, 5)
+	if r.locks[name] > 0 {
+		return // within its own name, a flood takes the turns of all its connections from the holders
+	}
 	callers := make([]*caller, oneOf(r.rand, []int{1, 20, 200}))
 	for i := range callers {
 		callers[i] = r.newCaller("flood", name, false)

@@ -338,7 +338,8 @@ func TestClientsAreNotifiedWhenTheLeaderStops(t *testing.T) {
 	follower := (old + 1) % 3
 	held := c.procs[old].connect(t).acquire(1, "k")
 	redirected := c.procs[follower].connect(t)
-	if got := redirected.acquire(2, "k"); got.Op != 'M' {
+	redirected.write(proto.AppendRelease(nil, 1, []byte("k"))) // a probe keeps its connection
+	if got := redirected.next(); got.Op != 'M' {
 		t.Fatalf("got %+v", got)
 	}
 	c.end(old)

@@ -93,23 +93,32 @@ func (p *scenarioRun) enter() *actor {
 	return a
 }
 
-// sends pipelines requests. An actor that starts at a follower expects a redirect for each,
+// sends pipelines requests. An actor that starts at a follower expects a redirect,
 // and resends them to the leader.
 func (a *actor) sends(requests ...[]byte) {
 	a.p.Helper()
 	if a.first != nil {
 		a.p.write(a.first, bytes.Join(requests, nil))
-		a.isRedirected(len(requests))
+		a.isRedirected(requests)
 	}
 	a.p.write(a.conn, bytes.Join(requests, nil))
 }
 
-// isRedirected expects the given number of redirects, if the actor starts at a follower.
-func (a *actor) isRedirected(requests int) {
+// isRedirected expects the answers of a follower, if the actor starts at one. It redirects each probe, and
+// the first other request. That ends the connection, so the actor makes a new one.
+func (a *actor) isRedirected(requests [][]byte) {
 	a.p.Helper()
-	for range requests {
-		if a.first != nil {
-			a.p.expect(a.first, reply{Op: 'M', Text: a.p.addr})
+	if a.first == nil {
+		return
+	}
+	probe := bytes.TrimSuffix(release(1, "k"), []byte("k\n"))
+	for _, request := range requests {
+		a.p.expect(a.first, reply{Op: 'M', Text: a.p.addr})
+		if !bytes.HasPrefix(request, probe) {
+			a.p.expectEnd(a.first)
+			a.first.Close()
+			a.first = a.p.connect(a.p.first)
+			return
 		}
 	}
 }
@@ -148,9 +157,7 @@ func (a *actor) conns() []*client {
 func (a *actor) isClosed() {
 	a.p.Helper()
 	for _, c := range a.conns() {
-		if b, err := io.ReadAll(c.In); len(b) > 0 || err != nil {
-			a.p.Fatalf("in place of its end came %q, %v", b, err)
-		}
+		a.p.expectEnd(c)
 	}
 }
 
@@ -226,5 +233,12 @@ func (p *scenarioRun) expect(c *client, want reply) {
 	p.Helper()
 	if got := must(p.T)(c.Next()); got != want {
 		p.Fatalf("got %+v, want %+v", got, want)
+	}
+}
+
+func (p *scenarioRun) expectEnd(c *client) {
+	p.Helper()
+	if b, err := io.ReadAll(c.In); len(b) > 0 || err != nil {
+		p.Fatalf("in place of its end came %q, %v", b, err)
 	}
 }

@@ -229,7 +229,7 @@ func TestHandOverRedirectsWaitersAndNotifiesOthers(t *testing.T) {
 	follower, _ := c.followers()
 	idle, err := rawclient.Dial(c.Addrs()[follower-1], "")
 	c.must(err)
-	if got := must(t)(idle.Ask(acquire(0, 600, 3, "k"))); got.Op != 'M' {
+	if got := must(t)(idle.Ask(release(1, "k"))); got.Op != 'M' { // a probe keeps its connection
 		t.Fatalf("a follower answers %+v", got)
 	}
 	c.must(c.Stop(lead))

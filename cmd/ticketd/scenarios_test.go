@@ -308,7 +308,7 @@ func (a *actor) sendsCut(rng *rand.Rand, requests [][]byte) {
 		a.sendsAll(all[:n])
 		all = all[n:]
 	}
-	a.isRedirected(len(requests))
+	a.isRedirected(requests)
 }
 
 // docs/internals/SPEC.md A5, D1, D2.

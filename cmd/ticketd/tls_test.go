@@ -204,7 +204,7 @@ func TestRedirectsOverTLSLeadToTLS(t *testing.T) {
 	}
 	defer redirected.Close()
 	old := c.leader()
-	if got := must(t)(redirected.Ask(acquire(0, 1, 1, "k"))); got.Op != 'M' {
+	if got := must(t)(redirected.Ask(release(1, "k"))); got.Op != 'M' { // a probe keeps its connection
 		t.Fatalf("a follower answers %+v", got)
 	}
 	c.must(c.Stop(old))

@@ -29,7 +29,7 @@ var (
 	Release130 = Release{"1.3.0", "adf1184e5b4ba1d9bcc72a1927278229492f9043", 4}
 	Release140 = Release{"1.4.0", "ee0a08f5e4e44e307f2d750ac44a7e9d94965a50", 4}
 	// Releases lists them, oldest first.
-	Releases = []Release{Release100, Release110, Release120, Release130}
+	Releases = []Release{Release100, Release110, Release120, Release130, Release140}
 )
 
 var buildingRelease sync.Mutex

@@ -7,6 +7,10 @@
 // hold, unless testdata/exceptions.txt lists it. Additions pass, and the wording of
 // messages is not compared.
 //
+// The recorder leaves out the facts that an older release has in the file of the same name,
+// since those are checked anyway. So from 1.4.0 on, a folder holds only what is new, and
+// a file with only a comment says that nothing is. The older folders repeat their facts.
+//
 // A fixture is never edited or recorded again. To record more, add an observe function
 // to the table in fixtures_test.go, or a release to cluster.Releases. Then run this, which
 // writes the missing files from the released commits and never from the working tree:

@@ -75,6 +75,11 @@ func (f facts) about(fact string) (values []string) {
 	return values
 }
 
+// without returns the facts of f that older lacks. A new value for an old subject is such a fact.
+func (f facts) without(older facts) facts {
+	return slices.DeleteFunc(slices.Clone(f), func(fact string) bool { return slices.Contains(older, fact) })
+}
+
 // readLines returns a file's lines, except blank ones and comments.
 func readLines(t *testing.T, name string) []string {
 	t.Helper()
@@ -118,5 +123,13 @@ func TestCompare(t *testing.T) {
 		if got := compare(facts{"a => 1"}, c.observed, c.exceptions); len(got) != c.problems {
 			t.Errorf("%s: got %q, want %d problems", name, got, c.problems)
 		}
+	}
+}
+
+func TestOnlyFactsThatAnOlderReleaseHasAreLeftOut(t *testing.T) {
+	older := facts{"same => 1", "changed => 1", "removed => 1"}
+	observed := facts{"same => 1", "changed => 2", "added => 1"}
+	if got, want := observed.without(older), (facts{"changed => 2", "added => 1"}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

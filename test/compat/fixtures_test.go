@@ -60,6 +60,14 @@ var fixtures = map[string]fixture{
 	"protocol2-inspect": {observeInspectRequests, since(release130)},
 	"names-and-usage":   {observeNamesAndUsage, since(release130)},
 
+	// What came with release 1.4.0.
+	"max-lease":         {observeMaxLease, since(release140)},
+	"python-max-lease":  {observePythonMaxLease, since(release140)},
+	"protocol2-reserve": {observeReserve, since(release140)},
+	"ticketd-check":     {observeCheck, since(release140)},
+	"stale-store":       {observeStaleStore, since(release140)},
+	"memory":            {observeClusterInMemory, since(release140)},
+
 	// The facts of a store are those of one archive, so each has one release.
 	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},
 	"store-members":           {rules2Stores.observeMembers, []version{rules2Stores.release}},
@@ -94,18 +102,29 @@ func TestFixtures(t *testing.T) {
 	}
 }
 
+// recordedFacts returns all that the named fixture's files have for the given releases.
+func recordedFacts(t *testing.T, name string, of []version) (recorded facts) {
+	for _, release := range of {
+		recorded = append(recorded, readLines(t, release.testdata(name+".txt"))...)
+	}
+	return recorded
+}
+
 // recordMissing never replaces a file, so that a promise can't be lost by recording again.
+// It writes a file even if a release has nothing new, so that a missing file is always an error.
 func (x fixture) recordMissing(t *testing.T, name string) {
-	for _, release := range x.of {
+	for i, release := range x.of {
 		file := release.testdata(name + ".txt")
 		if _, err := os.Stat(file); err == nil {
 			continue
 		}
 		t.Run(release.Name, func(t *testing.T) {
 			require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-			f := facts{"# Recorded from commit " + release.Commit[:7] + ". Do not edit: see test/compat/doc.go."}
-			x.observe(t, release, &f)
-			require.NoError(t, os.WriteFile(file, []byte(strings.Join(f, "\n")+"\n"), 0o644))
+			var observed facts
+			x.observe(t, release, &observed)
+			header := "# Recorded from commit " + release.Commit[:7] + ", without the facts of older releases. Do not edit: see test/compat/doc.go."
+			lines := append(facts{header}, observed.without(recordedFacts(t, name, x.of[:i]))...)
+			require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 		})
 	}
 }
@@ -150,9 +169,7 @@ func readExceptions(t *testing.T) map[string]string {
 func TestExceptionsNameRecordedFacts(t *testing.T) {
 	var recorded facts
 	for name, fixture := range fixtures {
-		for _, release := range fixture.of {
-			recorded = append(recorded, readLines(t, release.testdata(name+".txt"))...)
-		}
+		recorded = append(recorded, recordedFacts(t, name, fixture.of)...)
 	}
 	for fact := range readExceptions(t) {
 		if !slices.Contains(recorded, fact) {

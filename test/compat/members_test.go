@@ -36,7 +36,12 @@ func TestAnUpgradedDeploymentChangesItsMembers(t *testing.T) {
 // those that today's program has created.
 func TestVersionsJoinEachOtherAndRollBack(t *testing.T) {
 	forEach(t, releases(rules4), func(t *testing.T, released version) {
-		for founder, joiner := range map[version]version{released: today, today: released} {
+		joinerOf := map[version]version{today: released}
+		// To keep CI short, today's program joins only the cluster of the newest release there.
+		if slices.Contains(newestInCI(releases(rules4)), released) {
+			joinerOf[released] = today
+		}
+		for founder, joiner := range joinerOf {
 			t.Run(fmt.Sprint("founded by ", founder), func(t *testing.T) {
 				t.Parallel()
 				d := newJoinedCluster(t, founder, joiner, today)

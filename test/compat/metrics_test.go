@@ -17,6 +17,8 @@ var (
 	// The library's go_ and process_ metrics depend on the toolchain and the kernel.
 	metricName  = regexp.MustCompile(`(?m)^ticketd_\S+`)
 	bucketRange = regexp.MustCompile(`vmrange="[^"]*"`)
+	// Of these labels of ticketd_info, only the names are the same from run to run.
+	varyingLabel = regexp.MustCompile(`\b(cluster_id|version)="[^"]*"`)
 )
 
 // observeMetrics gives a standalone server a reason to export every metric that it has.
@@ -46,7 +48,8 @@ func linesWith(page []byte, words ...string) (lines []byte) {
 }
 
 func (f *facts) addMetrics(mode string, page []byte) {
-	names := metricName.FindAllString(bucketRange.ReplaceAllString(string(page), "vmrange"), -1)
+	text := bucketRange.ReplaceAllString(string(page), "vmrange")
+	names := metricName.FindAllString(varyingLabel.ReplaceAllString(text, "$1"), -1)
 	slices.Sort(names)
 	for _, name := range names {
 		f.add(name, mode)

@@ -121,8 +121,19 @@ def observe_fences() -> None:
             observe_function(f"{module.__name__}.{name}", getattr(module, name))
 
 
+def observe_max_lease() -> None:
+    try:
+        with lock("job", lease=3600):
+            fact("a lease above the limit", "granted")
+    except ticketlock.LeaseTooLong as error:
+        fact("a lease above the limit", "LeaseTooLong")
+        fact("LeaseTooLong.max_lease", float(error.max_lease))
+
+
 if "--fences" in sys.argv:
     observe_fences()
+elif "--max-lease" in sys.argv:
+    observe_max_lease()
 elif "--rules4" in sys.argv:
     observe_refusal()
     observe_plugin()

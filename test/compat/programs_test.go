@@ -34,6 +34,7 @@ var (
 	release110 = version{cluster.Release110}
 	release120 = version{cluster.Release120}
 	release130 = version{cluster.Release130}
+	release140 = version{cluster.Release140}
 	today      = version{cluster.Release{Name: "today", Rules: rules4}}
 )
 

@@ -51,9 +51,14 @@ func connect2(t *testing.T, addr, secret string) *wire {
 	w := dialWire(t, addr, readFrame2)
 	hash, nonce, _ := strings.Cut(strings.TrimSuffix(w.readLine(), "\n"), " ")
 	w.greeting = fmt.Sprintf("%q and a nonce of %d characters", hash, len(nonce))
-	digest := sha256.Sum256([]byte(secret + nonce))
-	w.send(base64.RawURLEncoding.EncodeToString(digest[:]) + "\n")
+	w.send(digest2(secret, nonce))
 	return w
+}
+
+// digest2 is the line with which a client answers the challenge.
+func digest2(secret, nonce string) string {
+	digest := sha256.Sum256([]byte(secret + nonce))
+	return base64.RawURLEncoding.EncodeToString(digest[:]) + "\n"
 }
 
 func readFrame2(w *wire) string {

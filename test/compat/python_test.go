@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"ticketing/test/cluster"
 )
 
 // observePython notes the API of the package ticketlock, and what it does with a server.
@@ -23,23 +25,34 @@ func observePythonFences(t *testing.T, v version, f *facts) {
 	observePythonWith(t, v, v, f, "--fences")
 }
 
+// observePythonMaxLease notes the error for a lease above --max-lease, whose attribute only an instance has.
+func observePythonMaxLease(t *testing.T, v version, f *facts) {
+	s := v.serveRules3(t, "--auth-token-file", secretFile(t), "--max-lease", "1m")
+	runPythonObserver(t, v, s, f, "--max-lease")
+}
+
 func observePythonWith(t *testing.T, v, server version, f *facts, args ...string) {
-	file := secretFile(t)
-	s := server.serveRules3(t, "--auth-token-file", file)
+	runPythonObserver(t, v, server.serveRules3(t, "--auth-token-file", secretFile(t)), f, args...)
+}
+
+// runPythonObserver runs observe_python.py with the package of v. The server must expect the secret of secretFile.
+func runPythonObserver(t *testing.T, v version, s *cluster.Server, f *facts, args ...string) {
 	cmd := exec.CommandContext(patiently(t), "python3", append([]string{"-B", "observe_python.py"}, args...)...)
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(v.source(t), "client", "python", "src"),
-		"TICKET_ADDR="+s.Addr, "TICKET_AUTH_TOKEN_FILE="+file)
+		"TICKET_ADDR="+s.Addr, "TICKET_AUTH_TOKEN_FILE="+secretFile(t))
 	f.addLines(output(t, "", cmd))
 }
 
 // An application's package is upgraded before the servers, or after them.
 func TestPythonTalksToServersOfAnotherVersion(t *testing.T) {
 	t.Parallel()
-	for _, released := range releases(rules3) {
+	all := releases(rules3)
+	for i, released := range all {
+		recorded := recordedFacts(t, "python", all[:i+1])
 		for library, server := range map[version]version{released: today, today: released} {
 			var observed facts
 			observePythonWith(t, library, server, &observed)
-			for _, problem := range compare(readLines(t, released.testdata("python.txt")), observed, nil) {
+			for _, problem := range compare(recorded, observed, nil) {
 				t.Errorf("ticketlock of %s with a server of %s: %s", library, server, problem)
 			}
 		}

@@ -13,7 +13,8 @@ import (
 )
 
 func TestARestartedMemberRejoinsAmongReleases(t *testing.T) {
-	for _, release := range need.Size([]cluster.Release{cluster.Release130}, cluster.Releases) {
+	newest := cluster.Releases[len(cluster.Releases)-1:]
+	for _, release := range need.Size(newest, cluster.Releases) {
 		today, old := ticketd(t), release.Program(t, "ticketd")
 		for name, m := range map[string]mix{
 			"today's among " + release.Name: {program: today, oldProgram: old, othersAreOld: true, othersTrustTCP: release == cluster.Release100},

@@ -28,8 +28,18 @@ type Proxy struct {
 // New starts a proxy that ends with the test.
 func New(t testing.TB) *Proxy {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	p, err := Start()
 	require.NoError(t, err)
+	t.Cleanup(p.Close)
+	return p
+}
+
+// Start starts a proxy for a program that is no test. The caller must call Close.
+func Start() (*Proxy, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
 	p := &Proxy{listener: listener}
 	p.open, p.drop = context.WithCancel(context.Background())
 	p.running.Go(func() {
@@ -37,12 +47,14 @@ func New(t testing.TB) *Proxy {
 			p.running.Go(func() { p.serve(in.(*net.TCPConn)) })
 		}
 	})
-	t.Cleanup(func() {
-		_ = listener.Close()
-		p.Refuse(true)
-		p.running.Wait()
-	})
-	return p
+	return p, nil
+}
+
+// Close ends the proxy and its connections.
+func (p *Proxy) Close() {
+	_ = p.listener.Close()
+	p.Refuse(true)
+	p.running.Wait()
 }
 
 // Addr returns the address to dial.

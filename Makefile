@@ -67,6 +67,8 @@ JPA_PROGRAMS ?=
 TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
 # What `make bench` measures: see benchmarks/README.md.
 BENCH       ?=
+# More arguments for `make bench-guard`, such as "-against HEAD~1": see benchmarks/README.md.
+GUARD       ?=
 # The parts of `make nightly` to run. All of them if it is empty.
 PARTS       ?=
 
@@ -301,16 +303,15 @@ bench: build ## compare with Redis, etcd and ZooKeeper, and record results and c
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard
-bench-guard: build ## check for a large slowdown relative to Redis, for cliffs with a million keys, and for costs that grow
+bench-guard: build ## check that this build is no worse than the last two releases, and has no cliffs or costs that grow (SEED=1)
 	$(TEST) ./server/internal/backend -run '^$$' -bench SequencerCosts -benchtime 1x
 	$(GO) test ./cmd/ticket -run '^$$' -bench FreeingAMillionLocks -benchtime 1x # with its stores on disk
-	@.ci/install redis-server
-	benchmarks/run guard
+	benchmarks/run guard -seed $(SIM_SEED) $(GUARD)
 
 .PHONY: bench-parts
 bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real servers; needs an idle machine
 	@.ci/install redis-server
-	CGO_ENABLED=1 $(TEST) -race -count=1 -tags benchparts ./benchmarks/compare -run TestThePartsWithRealServers
+	CGO_ENABLED=1 $(TEST) -race -count=1 -tags benchparts ./benchmarks/compare -run WithRealServers
 
 ##@ Simulate, and plant bugs
 
@@ -454,7 +455,7 @@ ci: test-programs ## what CI runs, and how long each part took
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
 	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
-	@.ci/parts --keep-going --only "$(PARTS)" "modules build mutants bench-guard bench-parts" \
+	@.ci/parts --keep-going --only "$(PARTS)" SIM_SEED=$(TREE_SEED) "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test-full fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \

@@ -138,34 +138,6 @@ func TestAFailedRunIsRepeatedAndCounted(t *testing.T) {
 	}
 }
 
-func TestTheGuardJudgesByTheBestRound(t *testing.T) {
-	judge := func(recorded results, ours ...float64) error {
-		now := results{
-			{Part: "memory", Load: parallel.name, Target: "ticketd", Runs: ours},
-			{Part: "memory", Load: parallel.name, Target: "redis", Runs: []float64{100, 100, 100}},
-		}
-		return (&comparison{logf: t.Logf}).judge(recorded, now, now[1].key())
-	}
-	if err := judge(sample(), 1, 26, 2, 3); err != nil { // a round of Redis was omitted
-		t.Error(err)
-	}
-	if err := judge(sample(), 19, 3, 19); err == nil || !strings.Contains(err.Error(), "at best 0.19 times Redis, recorded 0.50") {
-		t.Errorf("error %v", err)
-	}
-	if err := judge(nil, 100, 100, 100); err == nil {
-		t.Error("passes without anything to compare with")
-	}
-}
-
-func TestTheGuardPinsOnlyIfTheRecordedFigureWasPinned(t *testing.T) {
-	for want, where := range map[bool]placement{false: {}, true: {[]int{0}, []int{1}}} {
-		servers := pinned([]*server{{}})
-		if pinLike(&pairing{Ours: record{placement: where}}, servers); servers[0].pinned != want {
-			t.Errorf("recorded with %v: pinned is %v", where, !want)
-		}
-	}
-}
-
 func TestAFailingPartLosesNoResults(t *testing.T) {
 	failed := errors.New("failed")
 	var kept results

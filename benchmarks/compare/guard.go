@@ -4,42 +4,73 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 )
 
-// guardShare of the recorded ratio to Redis must be reached in at least one round.
-// It is this low because one commit gave ratios 1.6 times apart on two equal hosts.
-const guardShare = 0.4
-
-// guard fails on a large regression relative to Redis, on a cliff beyond its bound, and if one team harms another.
-func (c *comparison) guard(home string) error {
-	recorded, err := readResults(home)
-	if err != nil {
-		return err
-	}
-	parts, loads := c.throughputParts()[:2], []load{parallel, pipelined} // in memory and on disk
-	for i, p := range parts {
-		p.servers = plainRedis(p.servers)
-		parts[i] = c.narrow(p, loads...)
-		pinLike(recorded.against(key{p.name, parallel.name, "redis", 0}), parts[i].servers)
-	}
-	var now results
-	err = c.run(slices.Concat(parts, c.cliffParts(), c.neighbourParts()), func(records results) error {
-		now = append(now, records...)
-		return nil
-	})
-	for _, p := range parts {
-		for _, l := range loads {
-			err = errors.Join(err, c.judge(recorded, now, key{p.name, l.name, "redis", 0}))
+// guardParts are those for which benchmarks/run must provide the programs.
+func (c *comparison) guardParts(plan guardPlan) (parts []part) {
+	for _, s := range plan.scenarios {
+		for _, b := range slices.Concat([]build{plan.judged}, plan.against) {
+			parts = append(parts, c.newScenarioRun(s, b).part())
 		}
 	}
-	return errors.Join(err, judgeCliffs(now))
+	return parts
 }
 
-// pinLike pins servers only if the recorded figure was pinned, since pinning changes a ratio.
-func pinLike(recorded *pairing, servers []*server) {
-	for _, s := range servers {
-		s.pinned = recorded != nil && recorded.Ours.ServerCPUs != nil
+// guard fails if a build is worse than others, on a cliff beyond its bound, and if one team harms another.
+func (c *comparison) guard(plan guardPlan) (err error) {
+	c.logf("The guard compares %s with %s. The seed is %d.", plan.judged.name, buildNames(plan.against), plan.seed)
+	var summary []string
+	var failed []string
+	for _, s := range plan.scenarios {
+		v := c.judgeScenario(plan, s)
+		lines := slices.Concat([]string{s.name + ": passed"}, v.failures, v.remarks)
+		if len(v.failures) > 0 {
+			failed = append(failed, s.name)
+			lines[0] = s.name + ": FAILED"
+			lines = append(lines, "to run this load alone: "+plan.commandFor(s))
+		}
+		summary = append(summary, strings.Join(lines, "\n    "))
 	}
+	if len(failed) > 0 {
+		err = fmt.Errorf("%s fails under these loads: %s", plan.judged.name, strings.Join(failed, ", "))
+	}
+	if plan.withBounds {
+		err = errors.Join(err, c.checkBounds())
+	}
+	c.logf("\n%s against %s, with seed %d:\n%s", plan.judged.name, buildNames(plan.against), plan.seed, strings.Join(summary, "\n"))
+	return err
+}
+
+func (c *comparison) judgeScenario(plan guardPlan, s scenario) verdict {
+	c.logf("%s", s)
+	began := time.Now()
+	defer func() { c.logf("%s took %.0f s", s.name, time.Since(began).Seconds()) }()
+	t := trial{judged: plan.judged, against: plan.against, run: func(b build) (outcome, error) {
+		got, err := c.runScenario(s, b)
+		if err == nil {
+			c.logf("%s on %s: %s", s.name, b.name, got)
+		}
+		return got, err
+	}}
+	if plan.lossless {
+		return t.requireLossless()
+	}
+	return t.findWorse()
+}
+
+// checkBounds runs the cliffs and the neighbours, which need no other build.
+func (c *comparison) checkBounds() error {
+	var measured results
+	err := c.run(slices.Concat(c.cliffParts(), c.neighbourParts()), func(records results) error {
+		measured = append(measured, records...)
+		return nil
+	})
+	if err = errors.Join(err, judgeCliffs(measured)); err != nil {
+		return fmt.Errorf("%w\nto measure these alone: make bench BENCH=\"cliffs neighbours\"", err)
+	}
+	return nil
 }
 
 // cliffBounds are the highest figures that guard accepts. They are counts and ratios, so
@@ -65,23 +96,4 @@ func judgeCliffs(measured results) (err error) {
 		}
 	}
 	return err
-}
-
-// judge uses the best round, in which noise has hurt ticketd least.
-func (c *comparison) judge(recorded, measured results, redis key) error {
-	before, now := recorded.against(redis), measured.against(redis)
-	if before == nil || now == nil {
-		return fmt.Errorf("%s, %s: no figures to compare", redis.part, redis.load)
-	}
-	best := 0.0
-	for i := range min(len(now.Ours.Runs), len(now.Peer.Runs)) {
-		best = max(best, now.Ours.Runs[i]/now.Peer.Runs[i])
-	}
-	summary := fmt.Sprintf("%s, %s: at best %.2f times Redis, recorded %.2f (pinned: %s, recorded %s)",
-		redis.part, redis.load, best, before.Ratio(), now.Ours.Pinning(), before.Ours.Pinning())
-	c.logf("%s", summary)
-	if best < guardShare*before.Ratio() {
-		return fmt.Errorf("%s: below %v of the recorded ratio", summary, guardShare)
-	}
-	return nil
 }

@@ -43,8 +43,11 @@ func run(args []string) error {
 	switch {
 	case slices.Equal(args, []string{"draw"}):
 		action = func() error { return draw(home, readme) }
-	case slices.Equal(args, []string{"guard"}):
-		action = func() error { return c.guard(home) }
+	case take("guard"):
+		var plan guardPlan
+		plan, err = planGuard(args, buildNamed)
+		parts = c.guardParts(plan)
+		action = func() error { return c.guard(plan) }
 	case slices.Equal(args, []string{"prune"}):
 		action = func() error { return prune(home, readme) }
 	case take("figure"):

@@ -60,7 +60,7 @@ func (c *comparison) neighbourParts() []part {
 	for _, who := range culprits {
 		names[who.name] = who.quota
 	}
-	t := c.sharedByTeams(names, fmt.Sprint("--max-keys=", 2*keys), fmt.Sprint("--max-waiters=", 2*waiters), fmt.Sprint("--max-conns=", conns))
+	t := c.sharedByTeams("ticketd", names, fmt.Sprint("--max-keys=", 2*keys), fmt.Sprint("--max-waiters=", 2*waiters), fmt.Sprint("--max-conns=", conns))
 	return []part{{"neighbours", threeNodes, func(p part) (results, error) { return c.besideCulprits(p, t, culprits) }, []*server{t.server}}}
 }
 

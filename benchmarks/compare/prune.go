@@ -42,7 +42,7 @@ func prune(home, readme string) error {
 }
 
 // shown leaves out the records without which the tables and charts stay the same, beginning with the oldest. The variants of
-// Redis stay or go together, because the slower one shows that the faster was chosen. The guard uses only figures that a table has.
+// Redis stay or go together, because the slower one shows that the faster was chosen.
 func (all results) shown() (results, error) {
 	want, err := all.tablesAndCharts()
 	if err != nil {

@@ -93,10 +93,10 @@ func (c *comparison) program(name string) string { return filepath.Join(c.bin, n
 
 // ticketdProgram is empty for a baseline that nobody named.
 func (c *comparison) ticketdProgram(target string) string {
-	switch target {
-	case "baseline":
+	switch {
+	case target == "baseline":
 		return os.Getenv("BASELINE")
-	case oldRelease, release130:
+	case strings.HasPrefix(target, "ticketd-"): // of a release or a commit
 		return c.program(target)
 	}
 	return c.program("ticketd")

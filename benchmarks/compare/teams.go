@@ -39,8 +39,8 @@ type teams struct {
 }
 
 // sharedByTeams gives each name a secret and all rights. Its value is more lines for the rights file.
-func (c *comparison) sharedByTeams(names map[string]string, args ...string) *teams {
-	t := &teams{server: c.threeNodes("ticketd", args...), dir: filepath.Join(c.scratch, "ticketd")}
+func (c *comparison) sharedByTeams(target string, names map[string]string, args ...string) *teams {
+	t := &teams{server: c.threeNodes(target, args...), dir: filepath.Join(c.scratch, target)}
 	t.command += ", with a rights file"
 	t.create = func() (_ nodes, err error) {
 		t.secrets = map[string]string{"admin": rand.Text(), "cluster": rand.Text()}
@@ -57,7 +57,7 @@ func (c *comparison) sharedByTeams(names map[string]string, args ...string) *tea
 			return nil, err
 		}
 		files := []string{"--rights-file", t.file("rights"), "--cluster-secret-file", t.file("cluster"), "--admin-token-file", t.file("admin")}
-		t.members, err = cluster.New(cluster.Options{Program: c.ticketdProgram("ticketd"), Args: append(files, args...), Nodes: 3,
+		t.members, err = cluster.New(cluster.Options{Program: c.ticketdProgram(target), Args: append(files, args...), Nodes: 3,
 			Dir: t.file("nodes"), AdminSecret: t.secrets["admin"]})
 		return t.members, err
 	}

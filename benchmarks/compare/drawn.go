@@ -21,14 +21,15 @@ const (
 )
 
 const (
+	// drawnRenewalsPerSecond allows for the Go clients, which take half of the processors that the members share
+	// with them. With more, all builds lose locks, and there is nothing to compare.
+	drawnRenewalsPerSecond = sizingRenewalsPerSecond / 2
 	// drawnCommit is what a commit may take beside a flood, without the round trip to a far member.
 	drawnCommit = 50 * time.Millisecond
 	// drawnElectionTimeout is over five times the longest round trip, and over twice the longest stall.
 	drawnElectionTimeout = 1500 * time.Millisecond
 	// drawnFixedLease outlasts any run.
 	drawnFixedLease = 20 * time.Minute
-	// drawnLengthMin gives the callers time for many pairs, even if all leases are short.
-	drawnLengthMin = 15 * time.Second
 )
 
 // ingredients are what a drawn load may have besides its holders and callers.
@@ -99,8 +100,8 @@ func (d dice) scenario(with ingredients) scenario {
 	fixed := d.holders("fixed-holders", d.between(10_000, sizingKeys), 100)
 	fixed.Lease = drawnFixedLease
 
-	large := d.holders("large-holders", d.between(20_000, sizingKeys), 1000)
-	large.Lease = d.seconds(10, 30)
+	large := d.holders("large-holders", d.between(60_000, sizingKeys), 1000)
+	large.Lease = d.seconds(20, 30)
 	large.Renewed = true
 	large.KeyBytes = d.between(24, 128)
 
@@ -111,7 +112,7 @@ func (d dice) scenario(with ingredients) scenario {
 		Lease: d.seconds(10, 60), Renewed: d.coin(), Pause: d.millis(5, 100)}
 
 	s := scenario{groups: []group.Group{fixed, large, small, callers}, electionTimeout: drawnElectionTimeout}
-	s.length = max(large.Lease+3*eventDelay, drawnLengthMin)
+	s.length = large.Lease + 3*eventDelay
 	if with.hotKeys {
 		hot := group.Group{Name: "hot-callers", Kind: group.Callers, SecretName: d.secretName(), Clients: d.between(4, 32), PerClient: d.between(1, 4),
 			Lease: d.seconds(10, 60), Renewed: d.coin(), HotKeys: d.between(1, 3), RoundTrip: d.millis(2, 50)}
@@ -188,7 +189,7 @@ func (s scenario) isWithinSizing() bool {
 	}
 	// The rest is the rule of "Leases under overload".
 	commits := sizingCommits * (drawnCommit + s.farMember)
-	renewalsPerSecond := sizingRenewalsPerSecond / float64(len(renewedLocks))
+	renewalsPerSecond := drawnRenewalsPerSecond / float64(len(renewedLocks))
 	for _, g := range s.groups {
 		needed := commits.Seconds() + float64(renewedLocks[g.SecretName])/renewalsPerSecond
 		if g.Renewed && g.Lease.Seconds()/3 <= needed {

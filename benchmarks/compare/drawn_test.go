@@ -74,7 +74,7 @@ func TestALeaseMustHaveRoomForTheRenewalsOfItsName(t *testing.T) {
 	holders := func(secretName string, locks int, lease time.Duration) group.Group {
 		return group.Group{Kind: group.Holders, SecretName: secretName, Clients: 1, PerClient: locks, Lease: lease, Renewed: true}
 	}
-	large := holders(firstName, 500_000, 30*time.Second)
+	large := holders(firstName, 250_000, 30*time.Second)
 	for name, c := range map[string]struct {
 		scenario scenario
 		within   bool

@@ -25,10 +25,11 @@ func (c *comparison) guard(plan guardPlan) (err error) {
 	var failed []string
 	for _, s := range plan.scenarios {
 		v := c.judgeScenario(plan, s)
-		lines := slices.Concat([]string{s.name + ": passed"}, v.failures, v.remarks)
+		lines := slices.Concat([]string{s.name + ": " + v.headline()}, v.failures, v.remarks)
 		if len(v.failures) > 0 {
 			failed = append(failed, s.name)
-			lines[0] = s.name + ": FAILED"
+		}
+		if len(v.failures) > 0 || v.allLost {
 			lines = append(lines, "to run this load alone: "+plan.commandFor(s))
 		}
 		summary = append(summary, strings.Join(lines, "\n    "))

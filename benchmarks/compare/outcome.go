@@ -90,7 +90,7 @@ func (o outcome) String() string {
 		figures = append(figures, "no lock lost")
 	}
 	for _, c := range o.costs() {
-		figures = append(figures, fmt.Sprintf("%s %.4g %s", c.name, c.value, c.unit))
+		figures = append(figures, fmt.Sprintf("%s %.5g %s", c.name, c.value, c.unit))
 	}
 	return strings.Join(figures, "; ")
 }
@@ -137,7 +137,7 @@ func (o outcome) regressions(theirs outcome) map[string]string {
 			ratio /= max(work, 1)
 		}
 		if ratio >= bound {
-			found[ours.name] = fmt.Sprintf("%.4g against %.4g %s (%.2f times for the same work)", ours.value, theirCosts[i].value, ours.unit, ratio)
+			found[ours.name] = fmt.Sprintf("%.5g against %.5g %s (%.2f times for the same work)", ours.value, theirCosts[i].value, ours.unit, ratio)
 		}
 	}
 	return found

@@ -21,6 +21,28 @@ type trial struct {
 type verdict struct {
 	failures []string // why the build does not pass
 	remarks  []string // what a reader should know even if it does
+	// allLost says that every build has lost locks in the first run, so that next to nothing could be compared.
+	allLost bool
+}
+
+func (v verdict) headline() string {
+	switch {
+	case len(v.failures) > 0:
+		return "FAILED"
+	case v.allLost:
+		return "INCONCLUSIVE, because every build lost locks. Is the machine idle?"
+	}
+	return "passed"
+}
+
+// anyKeptLocks reports whether one of the outcomes has no lost lock.
+func anyKeptLocks(outcomes map[build]outcome) bool {
+	for _, o := range outcomes {
+		if o.lost() == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // round runs the judged build and then the others. Odd rounds go backwards, so that a machine that
@@ -55,6 +77,9 @@ func (t trial) findWorse() (v verdict) {
 		if err != nil {
 			v.failures = append(v.failures, err.Error())
 			return v
+		}
+		if number == 0 {
+			v.allLost = ours.lost() > 0 && !anyKeptLocks(theirs)
 		}
 		if lost := ours.lost(); lost > 0 {
 			v.remarks = append(v.remarks, fmt.Sprintf("in run %d, %s lost %d locks", number+1, t.judged.name, lost))
@@ -92,8 +117,7 @@ func (t trial) requireLossless() (v verdict) {
 			v.failures = append(v.failures, err.Error())
 			return v
 		}
-		counts := slices.ContainsFunc(t.against, func(other build) bool { return theirs[other].lost() == 0 })
-		if !counts {
+		if !anyKeptLocks(theirs) {
 			v.remarks = append(v.remarks, fmt.Sprintf("run %d does not count, because the other builds lost locks", number+1))
 			continue
 		}

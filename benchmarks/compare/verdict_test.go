@@ -179,6 +179,23 @@ func TestABuildIsWorseOnlyInThreeRunsOfThree(t *testing.T) {
 	}
 }
 
+func TestALoadThatNoBuildBearsIsNotCalledPassed(t *testing.T) {
+	lost := []change{loses(testLarge)}
+	for name, c := range map[string]struct {
+		script   script
+		headline string
+	}{
+		"all lose":              {script{"new": lost, "a": lost, "b": lost}, "INCONCLUSIVE"},
+		"only the others lose":  {script{"a": lost, "b": lost}, "passed"},
+		"one other loses, once": {script{"new": lost, "a": lost}, "passed"},
+		"one cannot run":        {script{"a": {nil}}, "FAILED"},
+	} {
+		if v, _ := c.script.play(trial.findWorse, "a", "b"); !strings.HasPrefix(v.headline(), c.headline) {
+			t.Errorf("%s: %s", name, v.headline())
+		}
+	}
+}
+
 func TestALosslessBuildKeepsItsLocksInThreeRunsThatCount(t *testing.T) {
 	lost := loses(testSmall)
 	for name, c := range map[string]trialCase{

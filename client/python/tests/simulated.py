@@ -35,6 +35,7 @@ class Member:
         self.refuses_secret = False
         self.handshake_time = 0
         self.answer_time = 0
+        self.max_lease_ms = None
 
 
 class Link:
@@ -53,7 +54,8 @@ class Link:
         self.member = self.world.members[self.ip]
         if self.member.down:
             return errno.ECONNREFUSED
-        self.say(b"sha256 nonce.d.q\n", self.member.handshake_time)
+        limit = b".m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
+        self.say(b"sha256 nonce%b.d.q\n" % limit, self.member.handshake_time)
         self.world.after(10, self.keep_alive)
         return errno.EINPROGRESS
 
@@ -169,6 +171,8 @@ class World:
             self.hand_on(key)
         else:
             held = self.holders.get(key, (None,))[0] == header[:8]
+            if op == "P" and int.from_bytes(header[8:]) > (link.member.max_lease_ms or math.inf):
+                held = False
             answer = b"W" if op == "W" else b"N" if not held else b"K" if op == "P" else b"R"
             link.say(answer + header[:8] + key + b"\n", link.member.answer_time)
             if answer in b"RW":

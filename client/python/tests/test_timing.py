@@ -76,37 +76,6 @@ class FixedLeases(SimulatedCase):
                 self.wait(10)
                 self.assertEqual(self.world.sent("P"), [])
 
-    def wait_for_the_taken_key(self, seconds, **options):
-        self.world.holders[b"taken"] = b"rival's!", b""
-        waiter = self.ask("taken", lease=100, **options)
-        self.wait(seconds)
-        self.free_the_taken_key()
-        return waiter
-
-    def test_it_counts_from_the_end_of_the_wait(self):
-        for seconds in 0.3, 9, 50:
-            with self.subTest(seconds=seconds):
-                self.setUp()
-                self.assertAlmostEqual(self.wait_for_the_taken_key(seconds, renew=False).remaining(), 99.7, delta=0.01)
-
-    def test_no_other_grant_is_renewed_at_once(self):
-        self.assertHeld(self.wait_for_the_taken_key(9))
-        self.world.members[A].answer_time = 1
-        tried = self.ask(wait=0, renew=False)
-        self.wait(2)
-        self.assertHeld(tried)
-        self.assertEqual(self.world.sent("P"), [])
-
-    def test_it_is_granted_even_if_the_renewal_after_a_short_wait_gets_no_answer(self):
-        self.world.after(5.01, lambda: setattr(self.world, "stalled_until", self.world.time + 1000))
-        waiter = self.wait_for_the_taken_key(5, renew=False)
-        self.wait(5.8)
-        self.assertTrue(waiter.is_waiting)
-        self.wait(0.2)
-        self.assertAlmostEqual(waiter.remaining(), 88.7, delta=0.1)
-        self.wait(89)
-        self.assertTrue(waiter.lost.is_set and waiter.ran_out)
-
     def test_an_outage_is_not_logged_for_it(self):
         hold = self.hold(renew=False)
         self.world.kill(A, B, C)

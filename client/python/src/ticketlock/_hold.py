@@ -1,6 +1,5 @@
 """The life of one lock: acquire, renew, release. Threads, greenlets and tasks only start and stop it."""
 
-import functools
 import math
 import os
 from collections.abc import Callable
@@ -8,6 +7,7 @@ from collections.abc import Callable
 from . import _wire as wire
 from ._calls import Call
 from ._claim import Claim, default_note
+from ._confirmation import Confirmation, long_wait
 from ._errors import AuthFailed, Busy, Denied, LockError, LockLost, LockTimeout, Unavailable, waiting_period
 from ._flag import Flag
 from ._lanes import Lane
@@ -15,7 +15,7 @@ from ._max_lease import too_long
 from ._request import Carrier, Origin, Request
 from ._router import Router
 from ._system import now, thread_id
-from ._timers import ANSWER_TIME, ANSWER_TIME_MIN, FIXED_LEASE_WAIT_MAX
+from ._timers import ANSWER_TIME, ANSWER_TIME_MIN
 
 DRIFT = 0.001  # the most that the client's and the server's clock may each be off
 GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
@@ -51,7 +51,7 @@ class Hold:
     task: Callable[[], object] | None = None  # a weak reference to the task or greenlet that asked, if one did
     is_abandoned: Callable[[], bool] | None = None  # whether the block can never end, if there is a way to tell
     rules = 0  # the version of the log's rules that the server is known to offer
-    due_at = math.inf  # of the next renewal, the time to stop, or the end of a fixed lease
+    due_at = math.inf  # of the next renewal or confirmation, the time to stop, or the end of a fixed lease
     _number = b""  # the request number of the acquire that may be in effect
     _tries = 0  # how often that acquire was sent; 0 if there is nothing to withdraw
     granted_at = _valid_until = _free_at = -math.inf
@@ -59,6 +59,7 @@ class Hold:
     _stopped_at = math.inf
     _request: Request | None = None  # the keeper's acquire or latest renewal that is under way
     _first_late: Request | None = None  # of the renewals since the last confirmed one
+    _confirmation: Confirmation | None = None  # set while the wait still shortens the deadline of a fixed lease
     _carrier: Carrier | None = None  # of the acquire's latest try, and so of the grant
     _queued = False  # the keeper has taken charge of the acquire
     _stopped = False  # the caller no longer wants the lock
@@ -298,50 +299,32 @@ class Hold:
         elif self._is_fresh(sent_at):
             self._grant(response, sent_at, now())
         else:
-            self._confirm(response, sent_at, now())
+            self._refresh(response, now())
 
     def _is_fresh(self, sent_at: float) -> bool:
-        """The lease may have begun as early as the request was sent, so a long wait leaves little of it.
+        """The lease may have begun as early as the request was sent, so a long wait leaves little of it."""
+        return now() - sent_at < long_wait(self.claim)
 
-        No later renewal gives a fixed lease that time back, so there even a short wait counts.
-        """
-        longest = FIXED_LEASE_WAIT_MAX if self.claim.wait and not self.claim.renews else math.inf
-        return now() - sent_at < min(self.claim.lease / 10, longest)
-
-    def _confirm(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
-        """Renew a grant that is not fresh before the block starts. If it has expired, queue again.
-
-        If nine tenths of the lease are left, the caller gets the grant even if no server answers the renewal.
-        """
-        deadline, tenth = self._deadline(), self.claim.lease / 10
-        is_optional = granted_at - sent_at < tenth
-        if is_optional:
-            deadline = min(deadline, granted_at + min(tenth, self.router.settings.leader_timeout))
-
-        def on_failure(error: LockError) -> None:
-            if is_optional:
-                self._request = None
-                self._grant(grant, sent_at, granted_at)
-            else:
-                self._fail(error)
+    def _refresh(self, grant: wire.Response, granted_at: float) -> None:
+        """Renew a grant that is not fresh before the block starts. If it has expired, queue again."""
+        lease = self.claim.lease
 
         def send() -> None:
             self._replace_renewal()
-            sent.append(self._new_renewal(grant.token, self.claim.lease, on_answer, on_failure, deadline))
+            sent.append(self._new_renewal(grant.token, lambda: lease, on_answer, self._fail, self._deadline()))
             self._request, sent[-1].on_late = sent[-1], send
             self.router.submit(self._request)
 
         def on_answer(request: Request, response: wire.Response) -> None:
             if self.token == grant.token:  # another of these renewals was answered first
-                self._on_renewed(request, response, self.claim.lease)
+                self._on_renewed(request, response, lease)
             elif self._request in sent and not (self._stopped or self.error):
                 self._replace_renewal()
-                if response.op == wire.RENEWED and now() < request.sent_at + self.claim.lease * GUARANTEED:
+                if response.op == wire.RENEWED and now() < request.sent_at + lease * GUARANTEED:
                     self._grant(grant, request.sent_at, granted_at)
                 elif self._wait_left():
                     self._queue_again()
                 else:
-                    lease = self.claim.lease
                     self._fail(LockTimeout(f"{self.claim} was granted too late for a lease of {lease:g} s"))
 
         sent: list[Request] = []
@@ -354,6 +337,7 @@ class Hold:
 
     def _accept(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
         self.granted_at, self.place = granted_at, grant.place if self.claim.limit > 1 else 0
+        self._confirmation = Confirmation.plan(self.claim, sent_at, granted_at)
         self._extend(sent_at, self.claim.lease)
         self.token = grant.token
 
@@ -392,16 +376,16 @@ class Hold:
         if left and now() >= self._time_to_stop():
             self._tell_to_stop()
         unchecked = self._confirmed_at < self.router.broke_at
-        if not left or (not self._request and (self.claim.renews or unchecked)):
+        wants_renewal = self.claim.renews or unchecked or now() >= self._confirmation_due_at()
+        if not left or (wants_renewal and not self._request):
             self.renew()
-        else:
+        elif self._request:  # its answer sets the alarm for a confirmation
             self._set_alarm(self._next_notice())
+        else:
+            self._set_alarm(min(self._next_notice(), self._confirmation_due_at()))
 
     def renew(self) -> None:
-        """Renew now, because it is time, the last renewal is late, or a connection has broken.
-
-        A fixed lease is only checked. It asks for the shortest lease, since a renewal never shortens one.
-        """
+        """Renew now, because it is time, the last renewal is late, or a connection has broken."""
         if self._stopped or not self.token:
             return
         if self.is_abandoned and self.is_abandoned():
@@ -417,24 +401,63 @@ class Hold:
                 self._await_late(self._request)
             self._replace_renewal()
             self._set_alarm(self._next_notice())
-            lease, origin = (self.claim.lease, Origin.RENEWAL) if self.claim.renews else (0, Origin.BACKLOG)
-            on_answer = functools.partial(self._on_renewed, lease=lease)
-            request = self._new_renewal(self.token, lease, on_answer, self._on_unrenewed, self._valid_until)
-            request.origin, request.needed_by = origin, self._time_to_stop()
+            request = self._new_own_renewal()
+            request.needed_by = self._time_to_stop()
             request.on_late, self._request = self.renew, request
             self.router.submit(request)
+
+    def _new_own_renewal(self) -> Request:
+        asked = 0.0  # by the latest try, which is the only one that can still be answered
+
+        def lease_of_try() -> float:
+            nonlocal asked
+            asked = self._lease_to_ask()
+            return asked
+
+        def on_answer(request: Request, response: wire.Response) -> None:
+            is_above_limit = response.op != wire.RENEWED and asked > request.max_lease
+            if is_above_limit and not self.claim.renews:
+                self._give_up_confirmation()
+            else:
+                self._on_renewed(request, response, asked)
+
+        request = self._new_renewal(self.token, lease_of_try, on_answer, self._on_unrenewed, self._valid_until)
+        request.origin = Origin.RENEWAL if self.claim.renews else Origin.BACKLOG
+        return request
+
+    def _lease_to_ask(self) -> float:
+        """Return 0 for a fixed lease that is only checked. That asks for the shortest lease, which shortens none."""
+        if self.claim.renews:
+            return self.claim.lease
+        time = now()
+        if self._confirmation and time >= self._confirmation.due_at:
+            return self._confirmation.rest(time)
+        return 0
+
+    def _confirmation_due_at(self) -> float:
+        return self._confirmation.due_at if self._confirmation and not self._dropped else math.inf
+
+    def _give_up_confirmation(self) -> None:
+        """The server has got a lower limit on leases since the grant. The lock keeps the deadline that it has."""
+        self._confirmation = None
+        if self.remaining():
+            self._replace_renewal()
+            self._await_late(None)
+            self._set_alarm(now())  # a check after a break may still be due
 
     def _new_renewal(
         self,
         token: bytes,
-        lease: float,
+        lease_of_try: Callable[[], float],
         on_answer: Callable[[Request, wire.Response], object],
         on_failure: Callable[[LockError], object],
         deadline: float,
     ) -> Request:
-        try_ = wire.renew(self._key, token, max(lease, wire.MIN_LEASE)), 0
+        def next_try(_: Carrier) -> tuple[wire.Frame, float]:
+            return wire.renew(self._key, token, max(lease_of_try(), wire.MIN_LEASE)), 0
+
         answer_time = min(max(self.claim.lease / 3, ANSWER_TIME_MIN), ANSWER_TIME)
-        return Request(lambda _: try_, on_answer, on_failure, deadline, answer_time=answer_time)
+        return Request(next_try, on_answer, on_failure, deadline, answer_time=answer_time)
 
     def _await_late(self, request: Request | None) -> None:
         """Let just this late renewal keep its connection open, so that a stall does not pile up connections."""
@@ -477,11 +500,13 @@ class Hold:
         self._confirmed_at = sent_at
         if (until := sent_at + lease * GUARANTEED) > self._valid_until:
             self._valid_until = until
+        if self._confirmation and until >= self.granted_at + self.claim.lease * GUARANTEED:
+            self._confirmation = None  # any renewal can do that, also one that the program has asked for
         if self.claim.renews:  # a renewal falls due before the time to stop can
             slack = min(self.claim.lease / 30, MAX_SLACK)
             self.due_at = (sent_at + self.claim.lease / 3) // slack * slack
         else:
-            self.due_at = self._next_notice()
+            self.due_at = min(self._next_notice(), self._confirmation_due_at())
 
     def _schedule(self, sent_at: float) -> None:
         # An answer to a request from before a break does not show that the lock has survived the break.

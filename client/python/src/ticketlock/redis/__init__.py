@@ -7,7 +7,8 @@ The twin for asyncio is ticketlock.redis.asyncio.Lock. The manual is docs/REDIS-
 
 - The names b"a" and "a" are one lock, and bytes need not be UTF-8.
 - acquire() raises LockNotOwnedError if the timeout has passed before it can return, as after a stall of the event loop.
-- If another process releases a lock without a timeout, the process that acquired it logs that it has lost it.
+- If another process releases a lock without a timeout, the process that acquired it logs that it has lost it. So
+  it may for a lock with a timeout, if it has waited for that lock.
 - extend() asks the server how much time is left, and then renews the lock. So if two objects extend a lock at the same
   moment, only one addition may count. If the server is older than 1.3.0, the object that acquired the lock adds only
   to the time that it knows of.

@@ -1,6 +1,7 @@
 import { Reminder } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
+import { longWait, planConfirmation } from "./confirmation.js";
 import type { Connection } from "./connection.js";
 import { ClientClosedError, LockHeldError, LockLostError, PermissionError, ServerBusyError, UnavailableError, waitingPeriodError } from "./errors.js";
 import { Lease } from "./lease.js";
@@ -11,7 +12,6 @@ import { quote } from "./quoting.js";
 import { Renewals } from "./renewals.js";
 import { NO_NUMBER, Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
-import { FIXED_LEASE_WAIT_MAX } from "./timers.js";
 import { Level, Reply, type ReplyFrame } from "./wire.js";
 
 /** Servers before release 1.2.0 deny a key by ending the wait at once. This is the shortest wait for which that shows. */
@@ -41,8 +41,6 @@ class Acquisition implements Activity, Requester, AbortListener {
   private grantArrivedAt = 0;
   private grantArrivedOn: Connection | undefined;
   private renewals: Renewals | undefined;
-  /** Set while the grant is being renewed, but has enough of its lease left to do without: the acquire that brought it. */
-  private fallback: Request | undefined;
   private pause: Reminder | undefined;
   private pauses = 0;
 
@@ -77,8 +75,8 @@ class Acquisition implements Activity, Requester, AbortListener {
 
   answered(request: Request, frame: ReplyFrame): void {
     const time = now();
-    const age = ageOf(request, time);
-    this.fallback = undefined;
+    const jumped = jumps(time);
+    const age = time - request.sentAt + jumped - request.jumpsWhenSent;
     if (frame.reply === Reply.Acquired) {
       this.grant = frame;
       this.grantArrivedAt = time;
@@ -89,31 +87,15 @@ class Acquisition implements Activity, Requester, AbortListener {
     const { grant, wish } = this;
     if (!grant) {
       this.refused(request, frame, time);
-    } else if (frame === grant && age > wish.lease / 10) {
+    } else if (frame === grant && age > longWait(wish)) {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
-      this.renewGrant(grant, time + this.pool.leaderTimeout);
-    } else if (frame === grant && !wish.renews && wish.wait > 0 && age > FIXED_LEASE_WAIT_MAX) {
-      // No later renewal will make up for the wait.
-      this.fallback = request;
-      this.renewGrant(grant, time + Math.min(this.pool.leaderTimeout, wish.lease / 10));
-    } else if (frame.reply === Reply.NotHeld) {
-      this.queueAgainOr(new LockLostError(wish.keys[0], "not-held"));
+      this.renewals = new Renewals(this.pool, wish, grant.token, this);
+      this.renewals.sendForCaller(Math.min(time + this.pool.leaderTimeout, this.deadline));
+    } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(wish.lease)) {
+      this.queueAgainOr(new LockLostError(wish.keys[0], frame.reply === Reply.NotHeld ? "not-held" : "not-renewed"));
     } else {
-      this.accept(grant, request, age);
-    }
-  }
-
-  private renewGrant(grant: ReplyFrame, giveUpAt: number): void {
-    this.renewals = new Renewals(this.pool, this.wish, grant.token, this);
-    this.renewals.sendForCaller(Math.min(giveUpAt, this.deadline));
-  }
-
-  /** Hands the lock over, unless its lease has run out. That counts from the confirmed request, which has this age. */
-  private accept(grant: ReplyFrame, confirmed: Request, age: number): void {
-    if (age >= guaranteedPart(this.wish.lease)) {
-      this.queueAgainOr(new LockLostError(this.wish.keys[0], "not-renewed"));
-    } else {
-      this.resolve(new Lease(this.pool, this.wish, grant, confirmed, this.grantArrivedAt, this.grantArrivedOn));
+      const confirmation = frame === grant ? planConfirmation(wish, age, time + jumped) : undefined;
+      this.resolve(new Lease(this.pool, wish, grant, request, this.grantArrivedAt, this.grantArrivedOn, confirmation));
       this.end();
     }
   }
@@ -157,9 +139,7 @@ class Acquisition implements Activity, Requester, AbortListener {
   }
 
   failed(_: Request, error: Error): void {
-    if (this.grant && this.fallback) {
-      this.accept(this.grant, this.fallback, ageOf(this.fallback, now()));
-    } else if (this.grant && error instanceof UnavailableError) {
+    if (this.grant && error instanceof UnavailableError) {
       this.queueAgainOr(error);
     } else {
       this.aborted(error);
@@ -207,9 +187,4 @@ class Acquisition implements Activity, Requester, AbortListener {
       this.pool.alarms.letExit();
     }
   }
-}
-
-/** Returns how long ago a request was sent, on a clock that counts the wall clock's jumps. */
-function ageOf({ sentAt, jumpsWhenSent }: Request, time: number): number {
-  return time - sentAt + jumps(time) - jumpsWhenSent;
 }

@@ -1,6 +1,7 @@
 import { Alarm } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
+import { type Confirmation, restOfLease } from "./confirmation.js";
 import type { Connection } from "./connection.js";
 import { ClientClosedError, type Ending, endingError, FencedOffError, type LeaseTooLongError, LockLostError, reasonFor } from "./errors.js";
 import { guaranteedPart, MAX_DURATION, MIN_LEASE, renewalAnswerTime } from "./limits.js";
@@ -38,7 +39,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
 
   /** The handle of a renewing lock, until the first renewal begins to watch it. Most locks end before that, and save the cost. */
   #handle: object | undefined;
-  /** The application has dropped this fixed lease, and cannot learn of its loss. So it is not worth a check after a break. */
+  /** The application has dropped this fixed lease, and cannot learn of its loss. So it is worth neither a check nor a confirmation. */
   #isLeftToExpire = false;
   readonly #pool: Pool;
   readonly #wish: Wish;
@@ -49,6 +50,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   /** The latest confirmed request that the client has sent by itself. The next falls due by it. */
   #latest: Request;
   #renewals: Renewals | undefined;
+  /** Set while the wait still shortens the deadline of a fixed lease. */
+  #confirmation: Confirmation | undefined;
   /** The application's own renewals that are under way. */
   #extensions: Set<Question> | undefined;
   /** Set once the work has been told to stop ahead of the deadline. */
@@ -66,7 +69,15 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   /** Set if a server has refused the delay of the release. */
   #refusedDelay: LeaseTooLongError | undefined;
 
-  constructor(pool: Pool, wish: Wish, grant: ReplyFrame, confirmed: Request, arrivedAt: number, arrivedOn: Connection | undefined) {
+  constructor(
+    pool: Pool,
+    wish: Wish,
+    grant: ReplyFrame,
+    confirmed: Request,
+    arrivedAt: number,
+    arrivedOn: Connection | undefined,
+    confirmation: Confirmation | undefined,
+  ) {
     super();
     this.token = grant.token;
     this.place = wish.limit === 0 || wish.keys.length > 1 ? undefined : grant.place;
@@ -76,6 +87,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     this.since = arrivedAt;
     this.#arrivedOn = arrivedOn;
     this.#confirmed = this.#latest = confirmed;
+    this.#confirmation = confirmation;
     pool.activities.add(this);
     if (this.#keepsAlive) {
       pool.alarms.keepAlive();
@@ -141,7 +153,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
 
   /** The deadline by the monotonic clock alone. */
   get #until(): number {
-    return this.#confirmed.sentAt + guaranteedPart(this.#confirmed.terms.lease);
+    return this.#confirmed.sentAt + guaranteedPart(this.#confirmed.lease);
   }
 
   /** Returns what is left of the lease, and ends the lock if that is nothing. */
@@ -265,7 +277,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       return time;
     }
     if (!this.#wish.renews) {
-      return Infinity;
+      return this.#confirmation ? this.#confirmation.dueAt - jumps(time) : Infinity;
     }
     const due = sentAt + this.#wish.lease / 3;
     return jumpsWhenSent === jumps(time) ? due - (due % (this.#wish.lease / BEATS_PER_LEASE)) : time;
@@ -274,9 +286,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   #renew(until: number): void {
     const wish = this.#wish;
     if (!this.#renewals) {
-      // A fixed lock asks for the shortest lease, which checks it after a break without extending it.
-      this.#renewals = new Renewals(this.#pool, wish.renews ? wish : { ...wish, lease: MIN_LEASE }, this.token, this);
-      this.#renewals.answerTime = renewalAnswerTime(wish.lease);
+      this.#renewals = new Renewals(this.#pool, wish, this.token, this);
+      this.#renewals.leaseAt = wish.renews ? undefined : (time) => this.#fixedLeaseToAsk(time);
     }
     // The check of a fixed lease comes last, since it saves no lock.
     this.#renewals.sendInBackground(until, wish.renews ? until - wish.stopBefore : Number.MAX_VALUE);
@@ -284,6 +295,17 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       droppedHandles.register(this.#handle, this, this);
       this.#handle = undefined;
     }
+  }
+
+  /** A renewal never shortens a lease, so the shortest one only checks the lock. The time counts the wall clock's jumps. */
+  #fixedLeaseToAsk(time: number): number {
+    const confirmation = this.#confirmationDueAt(time);
+    return confirmation ? restOfLease(confirmation, time) : MIN_LEASE;
+  }
+
+  #confirmationDueAt(time: number): Confirmation | undefined {
+    const confirmation = this.#confirmation;
+    return confirmation && time >= confirmation.dueAt ? confirmation : undefined;
   }
 
   /** Takes note of the application's handle, in order to notice when it is dropped. */
@@ -310,6 +332,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   /** An observer still needs the alarm for the end of the lease. Without one, the client forgets the lock. */
   #leaveToExpire(): void {
     this.#isLeftToExpire = true;
+    this.#confirmation = undefined;
     this.#renewals?.cancel();
     if (!this.onEnd) {
       this.#stopRenewing();
@@ -348,8 +371,16 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   }
 
   answered(renewal: Request, frame: ReplyFrame): void {
+    const isAboveLimit = frame.reply === Reply.NotHeld && exceededLimit(renewal) !== undefined;
+    if (isAboveLimit && !this.#wish.renews) {
+      // The server has got a lower limit since the grant, and refuses the confirmation. The lock keeps the deadline that it has.
+      this.#confirmation = undefined;
+      this.ring(now());
+      return;
+    }
     this.#latest = renewal;
-    this.#takeAnswer(renewal, frame, this.#wish.renews);
+    const isConfirmation = this.#confirmationDueAt(renewal.sentAt + renewal.jumpsWhenSent) !== undefined;
+    this.#takeAnswer(renewal, frame, this.#wish.renews || isConfirmation);
   }
 
   #takeAnswer(renewal: Request, frame: ReplyFrame, mayExtend: boolean): void {
@@ -366,6 +397,9 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (mayExtend && leaseEnd(renewal) >= leaseEnd(this.#confirmed)) {
       this.#confirmed = renewal;
       this.#doubtUntil = undefined;
+    }
+    if (this.#confirmation && leaseEnd(this.#confirmed) >= this.#confirmation.wantedUntil) {
+      this.#confirmation = undefined; // any renewal can do that, also one that the application has asked for
     }
     this.ring(now());
     this.#whenDoubtEnds?.();
@@ -527,6 +561,6 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
 }
 
 /** Returns when a request's lease ends, on a clock that counts the wall clock's jumps. */
-function leaseEnd({ sentAt, jumpsWhenSent, terms }: Request): number {
-  return sentAt + jumpsWhenSent + guaranteedPart(terms.lease);
+function leaseEnd({ sentAt, jumpsWhenSent, lease }: Request): number {
+  return sentAt + jumpsWhenSent + guaranteedPart(lease);
 }

@@ -7,9 +7,11 @@ import { DEFAULT_LEASE } from "./limits.js";
 import type { Request } from "./request.js";
 
 /** Returns the error for a request whose latest try has asked for more than its server allows, and otherwise undefined. */
-export function exceededLimit({ operation, terms, delay, connection }: Request): LeaseTooLongError | undefined {
+export function exceededLimit(request: Request): LeaseTooLongError | undefined {
+  const { operation, terms, delay, connection } = request;
   const limit = connection?.maxLease ?? Infinity;
-  const { lease, atLeast = 0 } = terms;
+  const { atLeast = 0 } = terms;
+  const lease = operation === "renew" ? request.lease : terms.lease;
   if (operation === "release later" && delay > limit) {
     return delayTooLong(delay, limit);
   }

@@ -11,6 +11,8 @@ export class Renewals implements Requester {
   operation: "renew" | "release" = "renew";
   /** How long an answer may take before it is late. */
   answerTime: number;
+  /** See `Request.leaseAt`. */
+  leaseAt: ((time: number) => number) | undefined;
   /** The oldest comes first. */
   private unanswered: Request[] = [];
   /** The one that is repeated until a server decides it, or until it is late. */
@@ -51,6 +53,7 @@ export class Renewals implements Requester {
   private send(): void {
     const request = new Request(this.dispatcher, this.operation, this.terms, this.token, this.deadline, this);
     request.answerTime = this.answerTime;
+    request.leaseAt = this.leaseAt;
     request.background = this.leaseEnd !== undefined;
     request.leaseEnd = this.leaseEnd ?? Infinity;
     request.rank = this.rank;

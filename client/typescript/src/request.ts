@@ -50,6 +50,8 @@ export class Request extends Alarm implements Sender {
   leaseEnd = Infinity;
   /** Renewals that have waited for a connection go out in this order. Those for which a caller waits come first. */
   rank = 0;
+  /** For a renewal: returns the lease of a try in place of that of the terms. The time counts the wall clock's jumps. */
+  leaseAt: ((time: number) => number) | undefined;
   /** For a release with a delay: its length, and when it began. Their sum is inexact, and could give a delay above the server's limit. */
   wholeDelay = 0;
   delayFrom = 0;
@@ -117,9 +119,7 @@ export class Request extends Alarm implements Sender {
     this.breaksWhenSent = this.dispatcher.breaks;
     this.level = connection.level;
     this.wait = this.restOfWait(time);
-    // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
-    const { lease, atLeast = 0 } = this.terms;
-    this.lease = atLeast > connection.maxLease ? atLeast : lease;
+    this.lease = this.leaseOfTry(connection, time + jumped);
     this.delay = Math.min(Math.max(Math.ceil(this.wholeDelay - (time - this.delayFrom)), 0), MAX_DURATION);
     this.connection = connection;
     this.call = connection.send(this);
@@ -128,6 +128,15 @@ export class Request extends Alarm implements Sender {
       this.needs = this.needs === Level.Basic ? Level.Extended : this.needs; // only such a try replaces this one
     }
     this.expectAnswer(time + this.wait);
+  }
+
+  private leaseOfTry(connection: Connection, time: number): number {
+    const { lease, atLeast = 0 } = this.terms;
+    // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
+    if (this.operation === "acquire" && atLeast > connection.maxLease) {
+      return atLeast;
+    }
+    return this.leaseAt?.(time) ?? lease;
   }
 
   /** Rounds up, so that the server never gives up before the caller, and a wait never becomes a single try. */

@@ -49,7 +49,7 @@ export interface RequestFrame {
   /** The request number of an acquire, a withdrawal or an inspect, and otherwise the token. */
   readonly id: bigint;
   readonly wait: number;
-  /** What an extended acquire asks for in place of the lease of its terms. */
+  /** What an extended acquire or a renewal asks for in place of the lease of its terms. */
   readonly lease: number;
   readonly delay: number;
   /** How often the acquire has been sent as an extended request before. */
@@ -154,7 +154,7 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
     case "renew":
       opcode = basic ? "K" : "P";
       // The lock may come from a connection that offered more. Rounding down would end it before its holder expects.
-      next = basic ? out.writeUInt16BE(Math.ceil(terms.lease / 1000), next) : out.writeUInt32BE(terms.lease, next);
+      next = basic ? out.writeUInt16BE(Math.ceil(request.lease / 1000), next) : out.writeUInt32BE(request.lease, next);
       break;
     case "release later":
       opcode = "D";

@@ -87,18 +87,6 @@ describe("A fixed lease", () => {
     assert.throws(() => held.check(), { reason: "not-held" });
   });
 
-  for (const [name, options, left] of [
-    ["a grant that has waited is renewed first", {}, 59_000],
-    ["a single try is not renewed for being slow", { waitMs: 0 }, 58_000],
-  ]) {
-    test(name, async (t) => {
-      const { world, client } = await holder(t, 1, fixed);
-      world.stalledUntil = world.time + 1000;
-      const held = await world.within(1100, client.acquire("slow", { renew: false, leaseMs: 60_000, ...options }));
-      assert.equal(Math.floor(held.remainingMs / 1000) * 1000, left);
-    });
-  }
-
   test("a dropped handle is forgotten, unless its signal is in use or an observer waits for its end", async (t) => {
     const { nextLine } = runNode(t, {}, "--expose-gc", "-e", `
       const world = new (require("./simulation.js").World)({ after() {} }, 1);

@@ -69,9 +69,9 @@ class Link {
     this.receiver.end(new Error("connection reset"));
   }
 
-  writeFrame({ operation, terms, id, delay }) {
+  writeFrame({ operation, terms, id, lease, delay }) {
     const { world, member } = this;
-    const { keys: [key], lease } = terms;
+    const [key] = terms.keys;
     const request = { operation: id === PROBE_TOKEN ? "probe" : operation, key, lease, id, delay, at: world.time, link: this };
     this.requests.push(request);
     world.requests.push(request);

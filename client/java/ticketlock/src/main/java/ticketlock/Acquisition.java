@@ -148,8 +148,16 @@ final class Acquisition {
         long drift = options.atLeast - Limits.guaranteedPart(options.atLeast);
         long keptUntil = options.atLeast == 0 ? 0 : clock.now() + options.atLeast + drift;
         int place = options.limit == 0 || options.keys.count() > 1 ? -1 : reply.place();
+        long now = clock.now();
+        long wall = clock.wall();
+        long waited = Math.max(now - granted.sentAt, wall - granted.sentAtWall);
         try {
-            return startLease(confirm(granted), place, keptUntil, granted.connection);
+            if (waited > Confirmation.longWait(options)) {
+                return startLease(refresh(now), null, place, keptUntil, granted.connection);
+            }
+            boolean hasWaited = wait > 0 && waited > Timers.FIXED_LEASE_WAIT_MAX;
+            Confirmation confirmation = hasWaited && !options.automatic ? new Confirmation(options, now, wall) : null;
+            return startLease(granted, confirmation, place, keptUntil, granted.connection);
         } catch (InterruptedException | RuntimeException e) {
             router.loop.runLocked(() -> router.cancel(request));
             throw e;
@@ -157,27 +165,12 @@ final class Acquisition {
     }
 
     /**
-     * Returns the call from which the lease counts. The client must assume that the lease began when the request was sent, so after a
-     * long wait the caller would get little or none of it. Such a grant is renewed first.
+     * Renews a grant before the caller gets it, and returns the call from which the lease then counts. The client must assume that the
+     * lease began when the request was sent, so after a long wait the caller would get little or none of it.
      */
-    private Call confirm(Call granted) throws InterruptedException {
-        long now = clock.now();
-        long age = Math.max(now - granted.sentAt, clock.wall() - granted.sentAtWall);
-        if (age > options.lease / 10) {
-            // A short leader timeout must not cost the grant while the caller's wait still has time left.
-            return renewGrant(now + Math.max(Timers.RETRY_TIME, router.settings.leaderTimeout()));
-        }
-        if (options.automatic || wait == 0 || age <= Timers.FIXED_LEASE_WAIT_MAX) {
-            return granted;
-        }
-        try { // no later renewal will make up for the wait
-            return renewGrant(now + Math.min(options.lease / 10, router.settings.leaderTimeout()));
-        } catch (UnavailableException | AuthenticationException e) { // most of the lease is left even so
-            return granted;
-        }
-    }
-
-    private Call renewGrant(long giveUpAt) throws InterruptedException {
+    private Call refresh(long now) throws InterruptedException {
+        // A short leader timeout must not cost the grant while the caller's wait still has time left.
+        long giveUpAt = now + Math.max(Timers.RETRY_TIME, router.settings.leaderTimeout());
         Request renewal = Request.renewal(options.keys, reply.token(), options.lease, Math.min(giveUpAt, deadline()));
         if (router.ask(renewal).op() == Reply.NOT_HELD) {
             throw new LockLostException(options.keys, Reason.NOT_HELD, null);
@@ -185,13 +178,13 @@ final class Acquisition {
         return renewal.call;
     }
 
-    private Held startLease(Call confirmed, int place, long keptUntil, Connection grantedOn) {
+    private Held startLease(Call confirmed, Confirmation confirmation, int place, long keptUntil, Connection grantedOn) {
         router.loop.lock();
         try {
             if (router.isClosing()) {
                 throw new ClientClosedException();
             }
-            lease = new Lease(router, confirmed, reply.token(), options);
+            lease = new Lease(router, confirmed, reply.token(), options, confirmation);
             lease.start();
             lease.requireValid();
             router.grantTaken(request);

@@ -8,6 +8,8 @@ final class Call {
     final long sentAt;
     final long sentAtWall;
     final long wait;
+    /** What this try asks for. Only for a fixed lease's own renewal is it not the request's. */
+    final long lease;
     /** How many connections had broken before this one could. */
     final long breaks;
 
@@ -21,6 +23,7 @@ final class Call {
         this.sentAtWall = sentAtWall;
         this.breaks = breaks;
         wait = request.nextWait(connection.features, sentAt);
+        lease = request.nextLease(connection.features, sentAt, sentAtWall);
     }
 
     /** Reports whether it keeps its connection from being idle. Of late tries only the first does, so that a stall piles up none. */

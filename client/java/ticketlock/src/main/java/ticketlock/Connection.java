@@ -232,8 +232,12 @@ final class Connection {
             last.next = call;
         }
         unanswered++;
-        long wait = request.kind == Request.Kind.RELEASE_LATER ? request.nextDelay(call.sentAt) : call.wait;
-        Frames.write(out, request, wait, features, maxLease);
+        long time = switch (request.kind) {
+            case RELEASE_LATER -> request.nextDelay(call.sentAt);
+            case RENEW -> call.lease;
+            default -> call.wait;
+        };
+        Frames.write(out, request, time, features, maxLease);
         lastKeys = request.keys;
         lastWriteAt = call.sentAt;
         markUsed(call, call.sentAt);

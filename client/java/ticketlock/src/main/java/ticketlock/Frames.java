@@ -60,26 +60,29 @@ final class Frames {
         return bytes;
     }
 
-    /** Appends a request, with this try's wait or delay. The buffer must have room for REQUEST_BYTES_MAX. */
-    static void write(ByteBuffer out, Request request, long wait, Features features, long maxLease) {
+    /**
+     * Appends a request. Time is this try's wait for an acquire, its lease for a renewal, or its delay for a release. The buffer must have
+     * room for REQUEST_BYTES_MAX.
+     */
+    static void write(ByteBuffer out, Request request, long time, Features features, long maxLease) {
         boolean basic = features == Features.BASIC;
         switch (request.kind) {
             case ACQUIRE -> {
                 if (!basic) {
                     // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
-                    writeExtendedAcquire(out, request, wait, request.atLeast > maxLease ? request.atLeast : request.lease, features);
+                    writeExtendedAcquire(out, request, time, request.atLeast > maxLease ? request.atLeast : request.lease, features);
                     return;
                 }
-                out.put((byte) 'A').putShort(seconds(wait)).putShort(seconds(request.lease)).putLong(request.id);
+                out.put((byte) 'A').putShort(seconds(time)).putShort(seconds(request.lease)).putLong(request.id);
             }
             case RENEW -> {
                 if (basic) {
-                    out.put((byte) 'K').putLong(request.id).putShort(seconds(request.lease));
+                    out.put((byte) 'K').putLong(request.id).putShort(seconds(time));
                 } else {
-                    out.put((byte) 'P').putLong(request.id).putInt(millis(request.lease));
+                    out.put((byte) 'P').putLong(request.id).putInt(millis(time));
                 }
             }
-            case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(wait));
+            case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(time));
             case WITHDRAW -> out.put((byte) 'W').putLong(request.id);
             case INSPECT -> out.put((byte) 'I').putLong(request.id);
             default -> out.put((byte) 'R').putLong(request.id);

@@ -23,7 +23,6 @@ final class Lease {
 
     final Keys keys;
     final long token;
-    final long length;
     final Options options;
     /** Of the thread that has acquired the lock. The thread itself could keep the lock's handle reachable. */
     final long threadId = Thread.currentThread().getId();
@@ -35,8 +34,7 @@ final class Lease {
     private final Router router;
     private final Clock clock;
     private final boolean automatic;
-    /** The shortest lease that the server accepts. */
-    private final long shortest;
+    private final long length;
     private final Alarms.Alarm alarm;
 
     /** The longest lease that a server may have granted. */
@@ -50,6 +48,8 @@ final class Lease {
     /** The router's count when a server last confirmed the lock. If that has grown, the holder should learn the truth now. */
     private long breaks;
     private Request renewal;
+    /** Is null unless the wait still shortens the deadline of a fixed lease. */
+    private Confirmation confirmation;
     /** The renewals that the holder has asked for and waits for. They end with the lock, so that none is sent after its release. */
     private final List<Request> requested = new ArrayList<>();
     private long retryAt;
@@ -67,7 +67,7 @@ final class Lease {
     private final List<Thread> doubters = new ArrayList<>();
 
     /** Confirmed is the call, an acquire or a renewal, from which the lease counts. The caller then calls start. */
-    Lease(Router router, Call confirmed, long token, Options options) {
+    Lease(Router router, Call confirmed, long token, Options options, Confirmation confirmation) {
         this.router = router;
         this.token = token;
         this.options = options;
@@ -76,10 +76,10 @@ final class Lease {
         clock = router.loop.clock;
         keys = confirmed.request.keys;
         length = confirmed.request.lease;
-        shortest = Math.max(Limits.LEASE_MIN, confirmed.connection.features.unit);
         alarm = router.loop.newAlarm(this::advance);
         longest = length;
         extend(confirmed);
+        this.confirmation = confirmation;
     }
 
     void start() {
@@ -229,13 +229,18 @@ final class Lease {
         if (!exposed) {
             exposed = true;
             advance();
-            awaitServerWhile(() -> renewal != null, clock.now() + Math.min(Timers.ANSWER_TIME, router.settings.leaderTimeout()));
+            BooleanSupplier isBeingChecked = () -> renewal != null && breaks != router.breaks();
+            awaitServerWhile(isBeingChecked, clock.now() + Math.min(Timers.ANSWER_TIME, router.settings.leaderTimeout()));
         }
     }
 
     /** Reports whether this is a fixed lease of whose loss nobody could learn, so that it is not worth a check after a break. */
     private boolean isLeftToExpire() {
-        return !automatic && onLost.isEmpty() && (!exposed || handle != null && handle.refersTo(null));
+        return !automatic && onLost.isEmpty() && (!exposed || isDropped());
+    }
+
+    private boolean isDropped() {
+        return handle != null && handle.refersTo(null);
     }
 
     /** Is called when the application has dropped a fixed lease. An observer still needs the alarm for its end. */
@@ -365,10 +370,9 @@ final class Lease {
             until = Math.min(until, now + Timers.RETRY_TIME);
         }
         long stopAt = stopIfDue();
-        long due = Math.max(renewalDue(), retryAt);
+        long due = Math.max(Math.min(renewalDue(), confirmationDue(now)), retryAt);
         if (renewal == null && now >= due) {
-            // A renewal never shortens a lease, so the shortest one only asks whether the lock is still held.
-            renewal = Request.renewal(keys, token, automatic ? length : shortest, Limits.FOREVER);
+            renewal = Request.renewal(keys, token, length, Limits.FOREVER);
             renewal.inBackground = true;
             renewal.renewed = this;
             renewal.then = this::renewalEnded;
@@ -390,6 +394,31 @@ final class Lease {
         // A third of the lease, rounded down to a common beat. Locks of different ages then share a wake-up and a write.
         long beat = length / BEATS;
         return (until - Limits.guaranteedPart(length) + length / 3) / beat * beat;
+    }
+
+    /** A view's grant is confirmed even if it is not exposed, because its unlock throws once the deadline has passed. */
+    private long confirmationDue(long now) {
+        boolean nobodyCouldTell = isDropped() && onLost.isEmpty();
+        if (confirmation == null || nobodyCouldTell) {
+            return until;
+        }
+        return now + confirmation.dueIn(now, clock.wall());
+    }
+
+    private boolean confirmsAt(long now, long wall) {
+        return confirmation != null && confirmation.dueIn(now, wall) <= 0;
+    }
+
+    /** Returns the lease for a try of the client's own renewal. */
+    long leaseToAsk(Features features, long now, long wall) {
+        if (automatic) {
+            return length;
+        }
+        long shortest = Math.max(Limits.LEASE_MIN, features.unit);
+        if (!confirmsAt(now, wall)) {
+            return shortest; // a renewal never shortens a lease, so this only asks whether the lock is still held
+        }
+        return Limits.roundUp(Math.max(confirmation.rest(now, wall), shortest), features.unit);
     }
 
     /** The client's own renewal fails only if the leader is too old for it. */
@@ -417,7 +446,7 @@ final class Lease {
         }
         if (reply.op() == Reply.NOT_HELD) {
             refused(call);
-        } else if (automatic || !call.request.inBackground) {
+        } else if (automatic || !call.request.inBackground || confirmsAt(call.sentAt, call.sentAtWall)) {
             extend(call);
         } else { // it was only a check
             breaks = Math.max(breaks, call.breaks);
@@ -427,24 +456,30 @@ final class Lease {
     }
 
     /**
-     * A renewal above the server's limit gets "not held" too. If the holder has asked for it, the lock keeps its deadline. If it is the
-     * client's own, the lock ends, because that answer hides whether it still exists.
+     * A renewal above the server's limit gets "not held" too. If the holder has asked for it, or it is a confirmation, the lock keeps its
+     * deadline. A lock that renews itself ends, because that answer hides whether it still exists.
      */
     private void refused(Call call) {
         LeaseTooLongException tooLong = LeaseTooLongException.of(call);
-        if (tooLong == null || call.request.inBackground) {
+        boolean isOwn = call.request.inBackground;
+        if (tooLong == null || (isOwn && automatic)) {
             failure = tooLong;
             end(Reason.NOT_HELD);
+        } else if (isOwn) {
+            confirmation = null;
         }
     }
 
     private void extend(Call call) {
-        long guaranteed = Limits.guaranteedPart(call.request.lease);
+        long guaranteed = Limits.guaranteedPart(call.lease);
         if (call.sentAt + guaranteed > until) { // the wall clock's deadline can move back, if that clock has been set back
             untilWall = call.sentAtWall + guaranteed + WALL_TOLERANCE;
             until = call.sentAt + guaranteed;
         } else {
             untilWall = Math.max(untilWall, call.sentAtWall + guaranteed + WALL_TOLERANCE);
+        }
+        if (confirmation != null && confirmation.isCoveredBy(call)) {
+            confirmation = null; // any renewal can do that, also one that the holder has asked for
         }
         breaks = Math.max(breaks, call.breaks);
         failure = null;

@@ -26,9 +26,9 @@ public final class LeaseTooLongException extends LockException {
         long limit = refused.connection.maxLease;
         if (request.kind == Request.Kind.RELEASE_LATER) {
             return ofDelay(request.nextDelay(refused.sentAt), limit);
-        } else if (request.lease > limit) {
-            String what = request.lease == Options.DEFAULT_LEASE ? "the default lease of" : "the lease of";
-            return new LeaseTooLongException(what, request.lease, limit);
+        } else if (refused.lease > limit) {
+            String what = refused.lease == Options.DEFAULT_LEASE ? "the default lease of" : "the lease of";
+            return new LeaseTooLongException(what, refused.lease, limit);
         }
         return request.atLeast > limit ? new LeaseTooLongException("keeping the key for at least", request.atLeast, limit) : null;
     }

@@ -159,13 +159,18 @@ final class Request {
         return Limits.roundUp(Math.max(Math.min(waitEndsAt - now, features.waitMax), 1), features.unit);
     }
 
+    /** Returns the lease of the next try. */
+    long nextLease(Features features, long now, long wall) {
+        boolean isOwnRenewal = inBackground && renewed != null;
+        return isOwnRenewal ? renewed.leaseToAsk(features, now, wall) : lease;
+    }
+
     /** Returns how long an answer may take beyond the wait. The renewal of a short lease gets less, to leave time for a second try. */
     long answerTime() {
         if (kind != Kind.RENEW) {
             return Timers.ANSWER_TIME;
         }
-        long length = inBackground ? renewed.length : lease; // the check of a fixed lease asks for the shortest
-        return Math.min(Timers.ANSWER_TIME, Math.max(length / 3, Timers.ANSWER_TIME_MIN));
+        return Math.min(Timers.ANSWER_TIME, Math.max(lease / 3, Timers.ANSWER_TIME_MIN));
     }
 
     /** Returns the reply of a request that is done, or throws its failure with the caller's stack. */

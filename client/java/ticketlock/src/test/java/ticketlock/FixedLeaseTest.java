@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
-/** A fixed lease that has waited, and one that is left to expire. */
+/** A fixed lease that is left to expire. */
 class FixedLeaseTest extends Scene {
     private long token = FakeServer.TOKEN;
 
@@ -59,28 +59,6 @@ class FixedLeaseTest extends Scene {
         a.hangUp();
         awaitConnections(0);
         return lock;
-    }
-
-    private Caller<Held> grantAfterHalfASecond(LockRequest request) throws Exception {
-        Caller<Held> caller = new Caller<>(request::acquire);
-        FakeServer.Frame acquire = a.expect('X');
-        pass(500 * MILLISECOND);
-        a.answer(acquire, 'A');
-        return caller;
-    }
-
-    @Test
-    void aGrantThatHasWaitedIsRenewedFirst() throws Exception {
-        Caller<Held> caller = grantAfterHalfASecond(fixed("k"));
-        a.answer(a.expect('P'), 'K');
-        assertEquals(Limits.guaranteedPart(10 * SECOND), caller.get().remaining().toNanos());
-    }
-
-    @Test
-    void aSingleTryAndARenewedLockNeedNoSuchRenewal() throws Exception {
-        grantAfterHalfASecond(fixed("k").tryOnce()).get();
-        grantAfterHalfASecond(request()).get();
-        a.expectNothing();
     }
 
     @Test

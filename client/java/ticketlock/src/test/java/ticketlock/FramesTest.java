@@ -58,8 +58,8 @@ class FramesTest {
         assertWrites("c acquire, all limits", request(Kind.ACQUIRE, -1, 65535 * SECOND, "k"), 65535 * SECOND, Features.BASIC);
         assertWrites("c acquire, utf-8", request(Kind.ACQUIRE, 1, 30 * SECOND, "주문/1"), 0, Features.BASIC);
         assertWrites("c release", request(Kind.RELEASE, 42, 0, "order-1"), 0, Features.BASIC);
-        assertWrites("c keep", request(Kind.RENEW, 42, 30 * SECOND, "order-1"), 0, Features.BASIC);
-        assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 0, Features.EXTENDED);
+        assertWrites("c keep", request(Kind.RENEW, 42, 30 * SECOND, "order-1"), 30 * SECOND, Features.BASIC);
+        assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 1500 * MILLISECOND, Features.EXTENDED);
         assertWrites("c withdraw", request(Kind.WITHDRAW, 7, 0, "k"), 0, Features.EXTENDED);
         assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 0, "k"), 1500 * MILLISECOND, Features.DETAILED);
         assertWrites("c inspect", request(Kind.INSPECT, 7, 0, "k"), 0, Features.INSPECTING);

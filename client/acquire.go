@@ -24,9 +24,10 @@ import (
 // be left. An error also matches ErrUnknownOutcome if an unanswered attempt may
 // hold the key. A grant that arrives after ctx is done is released.
 //
-// The client knows when it sent the request, but not when the lease began. After a
-// long wait, Acquire therefore renews the lease before it returns. A wait is long if it
-// exceeds a tenth of the lease or, without AutoRenew, a quarter of a second.
+// The client knows when it sent the request, but not when the lease began. After a wait of more
+// than a tenth of the lease, Acquire therefore renews the lease before it returns. After a shorter
+// wait it returns at once, and Lock.Remaining lacks the time waited. If that is more than a quarter
+// of a second, and the lock is still held at half its lease, the Client makes up for it with one renewal.
 func (c *Client) Acquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
 	return c.main.acquire(ctx, []string{key}, acquireOptions{}, options)
 }
@@ -55,8 +56,8 @@ func (p *pool) acquire(ctx context.Context, names []string, a acquireOptions, op
 		return nil, err
 	case a.autoRenew && !a.releases:
 		return l.renewingHandle(), nil
-	case l.observation != nil && !l.autoRenew && l.stop == nil:
-		return l.observedHandle(), nil
+	case l.droppable != nil:
+		return l.droppableHandle(), nil
 	}
 	return &l.handle, nil
 }
@@ -71,9 +72,10 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 	}
 	defer p.client.calls.Done()
 	a.atLeast = max(a.atLeast, caller.KeepsAtLeast(ctx))
+	a.workTime = a.lease - max(a.stopBefore, caller.StopsBefore(ctx))
 	a.readAt, a.deadline = a.began, a.began+a.timeout+p.client.leaderTimeout
 	for pauses := 1; ; pauses++ {
-		lock, again, err := p.queueOnce(ctx, &a.request, !a.autoRenew && !a.releases)
+		lock, again, err := p.queueOnce(ctx, &a.request, longWait(a))
 		if err == nil {
 			lock.begin(a)
 		}
@@ -101,8 +103,8 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 }
 
 // queueOnce takes one turn in the queue. again means that it ended without a
-// usable grant, and that the caller's wait allows another. fixed means that nothing will renew the lease.
-func (p *pool) queueOnce(ctx context.Context, r *request, fixed bool) (lock *grant, again bool, err error) {
+// usable grant, and that the caller's wait allows another.
+func (p *pool) queueOnce(ctx context.Context, r *request, longWait time.Duration) (lock *grant, again bool, err error) {
 	r.id, r.tries = 0, 0 // send gives it a number
 	got, err := p.do(ctx, r)
 	switch {
@@ -125,7 +127,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request, fixed bool) (lock *gra
 		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
 	}
 	arrivedAt := p.client.now()
-	if got.since, err = p.confirm(ctx, r, got, arrivedAt, fixed); err == nil {
+	if got.since, err = p.refresh(ctx, r, got, arrivedAt, longWait); err == nil {
 		lock = newGrant(p, r, got)
 		lock.arrivedAt = arrivedAt
 		return lock, false, nil
@@ -135,23 +137,13 @@ func (p *pool) queueOnce(ctx context.Context, r *request, fixed bool) (lock *gra
 	return nil, temporary && p.waitLeft(r) > 0, err
 }
 
-// confirm returns the time from which the lease of a new grant counts. The client must assume
+// refresh returns the time from which the lease of a new grant counts. The client must assume
 // that it began when the request was sent, so after a long wait the caller would get little
-// or none of it. Such a grant is renewed first. So is a fixed lease after a shorter wait, because no
-// later renewal makes up for that.
-func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Duration, fixed bool) (since time.Duration, err error) {
-	switch age := now - got.since; {
-	case !p.features.renewal:
-	case age > r.lease/10:
-		if got, err = p.renewGrant(ctx, r, got.token, now+p.client.leaderTimeout); err != nil {
-			return 0, err
-		}
-		now = p.client.now()
-	case fixed && r.timeout > 0 && age > fixedLeaseWaitMax:
-		renewed, err := p.renewGrant(ctx, r, got.token, now+min(p.client.leaderTimeout, r.lease/10))
-		if err == nil {
-			got = renewed
-		} else if ctx.Err() != nil || errors.Is(err, ErrClosed) { // after any other failure, most of the lease is left
+// or none of it. Such a grant is renewed first.
+func (p *pool) refresh(ctx context.Context, r *request, got answer, now, longWait time.Duration) (since time.Duration, err error) {
+	if p.features.renewal && now-got.since > longWait {
+		renewal := request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, deadline: min(now+p.client.leaderTimeout, r.deadline)}
+		if got, err = p.do(ctx, &renewal); err != nil {
 			return 0, err
 		}
 		now = p.client.now()
@@ -160,11 +152,6 @@ func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Dur
 		return 0, ErrLost
 	}
 	return got.since, nil
-}
-
-// renewGrant renews what the acquire r has been granted, before its caller gets the lock.
-func (p *pool) renewGrant(ctx context.Context, r *request, token uint64, giveUpAt time.Duration) (answer, error) {
-	return p.do(ctx, &request{op: proto.OpKeep, keys: r.keys, id: token, lease: r.lease, deadline: min(giveUpAt, r.deadline)})
 }
 
 func (p *pool) waitLeft(r *request) time.Duration {

@@ -226,10 +226,7 @@ func TestCancelAtTheInstantOfTheGrant(t *testing.T) {
 						backs <- n
 						return
 					}
-					switch r.Op {
-					case proto.OpKeep:
-						s.send(kept(r))
-					case proto.OpRelease:
+					if r.Op == proto.OpRelease {
 						n++
 						s.send(released(r))
 					}

@@ -161,7 +161,6 @@ func grantAfterASlowProbe(s *session) {
 	waiter, probe := s.want(opQ), s.want(proto.OpRelease)
 	pass(2 * answerTimeMin)
 	s.send(notHeld(probe), granted(waiter, 5))
-	s.send(kept(s.want(proto.OpRenew)))
 	s.wantEnd()
 }
 

@@ -96,16 +96,18 @@ type session struct {
 	in      *bufio.Reader
 	running func(func()) // on a goroutine of its own, for which the test waits
 
-	extended bool // set before handshake to offer Q, P and W
-	detailed bool // the same for X and D too
-	inspects bool // the same for I too
-	nonce    byte // set before handshake; the challenge repeats it
+	extended bool          // set before handshake to offer Q, P and W
+	detailed bool          // the same for X and D too
+	inspects bool          // the same for I too
+	nonce    byte          // set before handshake; the challenge repeats it
+	maxLease time.Duration // set before handshake to announce that limit
 	wasReset atomic.Bool
 }
 
 func (s *session) handshake() bool {
 	random := [proto.NonceBytes]byte(bytes.Repeat([]byte{s.nonce}, proto.NonceBytes))
-	nonce := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects}.Nonce(&random)
+	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
+	nonce := offered.Nonce(&random)
 	if _, err := s.nc.Write(proto.AppendNonceChallenge(nil, nonce)); err != nil {
 		return false
 	}

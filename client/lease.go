@@ -40,11 +40,13 @@ type leaseState struct {
 	lost    chan struct{} // made on demand; closed exactly when ending leaves notEnded
 	renewed chan struct{} // made on demand
 
-	renewal backgroundRenewal
+	renewal      backgroundRenewal
+	confirmation confirmation
 
-	// Each of these is nil without its option, and implies watched. The first two never change.
+	// Each of these is nil without its option, and implies watched. The first three never change.
 	stop        *earlyStop
 	observation *observation
+	droppable   *droppable
 	cleanup     *runtime.Cleanup // see renewingHandle
 }
 
@@ -129,10 +131,11 @@ func (l *grant) interruptHolders(cause error) {
 	}
 }
 
-// extend records a renewal at since or later. It reports false if the lease has ended anyway:
+// extend records a renewal for lease at since or later. It reports false if the lock has ended anyway:
 // the machine may have been suspended meanwhile. The caller holds mu.
-func (l *grant) extend(since time.Duration) bool {
-	l.until, l.failure = max(l.until, since+guaranteedPart(l.lease)), nil
+func (l *grant) extend(since, lease time.Duration) bool {
+	l.until = max(l.until, since+guaranteedPart(lease))
+	l.failure = nil
 	if l.advance() == 0 {
 		return false
 	}

@@ -38,7 +38,7 @@ const (
 	// denialWaitMin is the shortest wait whose early end is taken for a missing right.
 	denialWaitMin = 500 * time.Millisecond
 
-	// fixedLeaseWaitMax is how much of a fixed lease a wait may use up before the grant is renewed.
+	// fixedLeaseWaitMax is how much of a fixed lease a wait may use up without a confirmation.
 	fixedLeaseWaitMax = 250 * time.Millisecond
 
 	// selfWaitTime is how long a call may wait behind a lock of its own Client before that is

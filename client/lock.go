@@ -28,7 +28,7 @@ type Lock struct{ *grant }
 // grant is the state of a Lock. The Client refers only to this, so that it can notice when the
 // application has dropped a Lock that is still being renewed.
 type grant struct {
-	handle Lock // saves an allocation for all but renewingHandle and observedHandle
+	handle Lock // saves an allocation for all but renewingHandle and droppableHandle
 
 	pool       *pool
 	keys       []string
@@ -82,7 +82,12 @@ func (l *grant) begin(a *acquireOptions) {
 	if c.observer != nil {
 		l.observation = new(observation)
 	}
-	if a.autoRenew || l.stop != nil || l.observation != nil { // otherwise a block leaves this to hold, which comes next
+	l.planConfirmation(a)
+	wantsAlarm := l.observation != nil || l.needsConfirmation()
+	if wantsAlarm && !l.autoRenew && l.stop == nil {
+		l.droppable = new(droppable)
+	}
+	if wantsAlarm || a.autoRenew || l.stop != nil { // otherwise a block leaves this to hold, which comes next
 		l.mu.Lock()
 		l.watch()
 		l.mu.Unlock()
@@ -103,21 +108,28 @@ func (l *grant) renewingHandle() *Lock {
 	return handle
 }
 
-// observedHandle returns a Lock that only the application refers to. An observer gives every lock an
-// alarm, but a fixed lease that the application has dropped should still cost no request.
-func (l *grant) observedHandle() *Lock {
+// droppable belongs to a fixed lease that has an alarm from the start, for an observer or for its
+// confirmation. If the application drops its Lock, it should still cost no request.
+type droppable struct {
+	isHandedOut bool
+	handle      weak.Pointer[Lock]
+}
+
+// droppableHandle returns a Lock that only the application refers to.
+func (l *grant) droppableHandle() *Lock {
 	handle := &Lock{l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.observation.handle = new(weak.Make(handle))
+	*l.droppable = droppable{isHandedOut: true, handle: weak.Make(handle)}
 	return handle
 }
 
 // isLeftToExpire reports whether this is a fixed lease of whose loss nobody could learn, so that it
-// is not worth a check after a break. The caller holds mu.
+// is worth neither a check after a break nor a confirmation. The caller holds mu.
 func (l *grant) isLeftToExpire() bool {
-	o := l.observation
-	return o != nil && o.handle != nil && o.handle.Value() == nil && l.lost == nil && !l.isRenewed()
+	d := l.droppable
+	isDropped := d != nil && d.isHandedOut && d.handle.Value() == nil
+	return isDropped && l.lost == nil && !l.isRenewed()
 }
 
 func (l *grant) warnDropped() {
@@ -230,7 +242,7 @@ func (l *Lock) Keep(ctx context.Context) error {
 			return err
 		}
 	case got.op != proto.ReplyNotHeld:
-		if l.renewal.breaks = max(l.renewal.breaks, got.breaks); l.extend(got.since) {
+		if l.renewal.breaks = max(l.renewal.breaks, got.breaks); l.extend(got.since, r.lease) {
 			return nil
 		}
 	default:

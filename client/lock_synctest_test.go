@@ -123,47 +123,15 @@ func TestALateGrantIsRenewedFirst(t *testing.T) {
 }
 
 func TestAPromptGrantIsNotRenewed(t *testing.T) {
-	for name, tc := range map[string]struct {
-		takes   time.Duration
-		options []AcquireOption
-	}{
-		"a fixed lease":             {fixedLeaseWaitMax, nil},
-		"a single try":              {2 * time.Second, []AcquireOption{TryOnce()}},
-		"a lock that renews itself": {3 * time.Second, []AcquireOption{AutoRenew()}}, // a tenth of the lease
-	} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
-			env.serve("a:1", func(s *session) {
-				r := s.want(opX)
-				pass(tc.takes)
-				s.send(granted(r, 1))
-				s.wantEnd()
-			})
-			wantAt(t, name, env.mustAcquireWith(tc.options...).Remaining(), lease30-tc.takes)
+	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			r := s.want(proto.OpAcquire)
+			pass(3 * time.Second) // a tenth of the lease
+			s.send(granted(r, 1))
+			s.wantEnd()
 		})
-	}
-}
-
-func TestAFixedLeaseIsRenewedAfterAShortWait(t *testing.T) {
-	for name, tc := range map[string]struct {
-		answers bool
-		left    time.Duration
-	}{
-		"the whole lease is left":                     {true, lease30},
-		"without an answer, the caller gets the rest": {false, lease30 - time.Second - 3*time.Second},
-	} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
-			env.serveInTurn("a:1", func(s *session) {
-				r := s.want(opX)
-				pass(time.Second)
-				s.send(granted(r, 1))
-				if renewal := s.want(proto.OpRenew); tc.answers {
-					s.send(kept(renewal))
-				}
-				s.swallow()
-			})
-			wantAt(t, name, env.mustAcquireWith().Remaining(), tc.left)
-		})
-	}
+		wantAt(t, "the deadline", env.mustAcquireWith(AutoRenew()).Remaining(), lease30-3*time.Second)
+	})
 }
 
 // The grant came so late that its lease had expired. What is left of the wait is

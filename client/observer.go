@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-	"weak"
 )
 
 // WithObserver has observe called once for each acquire, and once for the end of each lock that was
@@ -68,8 +67,7 @@ const (
 type observation struct {
 	ctx          context.Context // nil until EventAcquire is over, and again after EventEnd
 	waited, held time.Duration
-	wasRenewed   bool                // when it ended
-	handle       *weak.Pointer[Lock] // nil unless the Lock is from observedHandle
+	wasRenewed   bool // when it ended
 	reported     atomic.Bool
 }
 

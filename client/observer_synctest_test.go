@@ -83,7 +83,7 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 	}
 	handle := func(use func(*Lock), options ...AcquireOption) func(*testEnv) {
 		return func(env *testEnv) {
-			lock := env.mustAcquireWith(append(options, TryOnce())...) // so that the slow grant is not renewed
+			lock := env.mustAcquireWith(append(options, TryOnce())...) // so that the slow grant is not confirmed
 			pass(2 * time.Second)
 			use(lock)
 		}

@@ -20,6 +20,7 @@ type acquireOptions struct {
 	releases   bool // the call releases the lock by itself, as Do does
 	autoRenew  bool
 	stopBefore time.Duration
+	workTime   time.Duration // the lease, less the time by which the work stops before its end
 	// outwaitsBusy makes ErrBusy a reason to try again, for as long as the wait lasts.
 	outwaitsBusy bool
 	err          error

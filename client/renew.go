@@ -99,6 +99,8 @@ func (l *grant) renewalDue() time.Duration {
 		return l.until
 	case l.renewal.breaks != l.pool.breaks.Load():
 		return 0
+	case !l.isRenewed() && l.needsConfirmation():
+		return min(l.confirmation.dueAt, l.until)
 	case !l.isRenewed():
 		return l.until
 	}
@@ -116,8 +118,8 @@ func (l *grant) sendRenewal(cn *conn) {
 		return
 	}
 	r := l.renewalRequest()
-	if !l.isRenewed() { // nobody has asked for a longer lease, and a renewal never shortens one
-		r.lease = max(MinLease, cn.features.unit)
+	if !l.isRenewed() {
+		r.lease = l.fixedLeaseToAsk(l.pool.client.now(), cn.features.unit)
 	}
 	cl := l.pool.client.newCall(&r)
 	cl.renews = l
@@ -157,18 +159,31 @@ func (l *grant) renewalEnded(cl *call) {
 	}
 	switch {
 	case cl.err == nil && cl.answer.op == proto.ReplyNotHeld:
-		l.notHeld(cl.answer.from.checkMaxLease(&cl.request))
+		l.renewalRefused(cl)
 	case l.ending != notEnded:
 	case cl.err != nil:
 		l.renewalFailed(cl.err)
 		l.advance()
-	case cl.request.lease == l.lease:
+	case cl.request.lease == l.lease, l.confirmsAt(cl.sentAt):
 		l.renewal.breaks = max(l.renewal.breaks, cl.answer.breaks)
-		l.extend(cl.answer.since)
+		l.extend(cl.answer.since, cl.request.lease)
 	default: // it was only a check
 		l.renewal.breaks, l.failure = max(l.renewal.breaks, cl.answer.breaks), nil
 		l.advance()
 	}
+}
+
+// renewalRefused takes the answer "not held" to a background renewal. The caller holds mu.
+func (l *grant) renewalRefused(cl *call) {
+	tooLong := cl.answer.from.checkMaxLease(&cl.request)
+	wasConfirmation := cl.request.lease < l.lease
+	if tooLong != nil && wasConfirmation {
+		// The server has got a lower limit since the grant. The lock keeps the deadline that it has.
+		l.confirmation = confirmation{}
+		l.advance()
+		return
+	}
+	l.notHeld(tooLong)
 }
 
 // queuedLock is a lock in the renewer's queue.

@@ -99,11 +99,7 @@ func TestANewLeaderIsSwitchedTo(t *testing.T) {
 			s.send(granted(r, 1))
 			s.wantEnd()
 		})
-		env.serve("b:1", func(s *session) {
-			s.send(granted(s.want(proto.OpAcquire), 2))
-			s.send(kept(s.want(proto.OpKeep))) // for the old leader's grant, which has waited
-			s.wantEnd()
-		})
+		env.serve("b:1", func(s *session) { s.send(granted(s.want(proto.OpAcquire), 2)); s.wantEnd() })
 		var old sync.WaitGroup
 		old.Go(func() {
 			if lock := env.mustAcquire(); lock.Token() != 1 {

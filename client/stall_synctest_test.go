@@ -109,7 +109,6 @@ func TestAnAnswerThatComesJustAsItIsLateCostsNoWaiterItsPosition(t *testing.T) {
 			s.send(notHeld(s.want(proto.OpRelease)))
 			pass(time.Second)
 			s.send(granted(waiter, 5))
-			s.send(kept(s.want(proto.OpRenew)))
 			s.wantEnd()
 		})
 		result := make(chan error)

@@ -24,7 +24,9 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	signals := catchSignals()
 	out.quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))
-	c, lock, err := f.lock(caller.AtLeast(context.Background(), time.Duration(f.AtLeast)), g, out, f.Key, signals)
+	ctx := caller.AtLeast(context.Background(), time.Duration(f.AtLeast))
+	ctx = caller.StopBefore(ctx, f.stopBefore())
+	c, lock, err := f.lock(ctx, g, out, f.Key, signals)
 	if err != nil {
 		restoreSignals(signals)
 		return f.onConflict(err)

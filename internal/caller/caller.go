@@ -25,8 +25,8 @@ func From(ctx context.Context) *proto.Caller {
 
 type stopKey struct{}
 
-// StopBefore returns a context for Lock.Hold whose work is stopped d before the lease ends, as that
-// of `ticket run` is. The Client then paces its renewals for that earlier deadline.
+// StopBefore returns a context for an acquire or for Lock.Hold whose work is stopped d before the lease
+// ends, as that of `ticket run` is. The Client then times its renewals for that earlier deadline.
 func StopBefore(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, stopKey{}, d)
 }

@@ -70,7 +70,8 @@ var aHandle = []scenario{
 	}},
 	{name: "a fixed lease is renewed only on request, and then runs out", play: func(s *scene) {
 		a := s.start()
-		c := a.holdHandle(ask{fixed: true, lease: 2 * s.lease})
+		// A single try, because on a busy machine any other grant may look as if it had waited, and be confirmed.
+		c := a.holdHandle(ask{fixed: true, once: true, lease: 2 * s.lease})
 		before := len(s.frames(proxy.Renew)) // a slow grant is renewed before use
 		r := s.queueRival(s.key)
 		s.letPass(c.lease * 6 / 10)

@@ -9,19 +9,67 @@ import (
 
 // fixedLeases are the scenarios of "A handle" about the length and the cost of a lease that nothing renews.
 var fixedLeases = []scenario{
-	{name: "a fixed lease is not shortened by the wait", play: func(s *scene) {
-		c, asked := waitForFixedLease(s, s.lease*2/3)
-		c.awaitWorking()
-		r := s.queueRival(s.key)
-		s.letPass(time.Until(asked.Add(c.lease)))
-		c.handOver(r)
-	}},
-	{name: "a fixed lease is granted although no server answers after the wait", play: func(s *scene) {
+	{name: "a fixed lease is handed over at once after a short wait", play: func(s *scene) {
 		s.setRule(proxy.Every(proxy.Renew, silence))
-		c, _ := waitForFixedLease(s, s.lease/3)
+		w := waitForFixedLease(s)
+		w.handOver(s.queueRival(s.key))
+		s.require(len(s.frames(proxy.Renew)) == 0, "the next waiter has had to wait for a renewal of a lock that was held only briefly")
+	}},
+	{name: "a fixed lease is neither shortened by the wait nor kept much longer", play: func(s *scene) {
+		waitForFixedLease(s).expectWholeLease()
+	}},
+	{name: "an outage at half of a fixed lease does not lengthen it", play: func(s *scene) {
+		w := waitForFixedLease(s)
+		w.passUntil(w.lease * 4 / 10)
+		s.resetEverything()
+		w.passUntil(w.lease * 7 / 10)
+		s.setRule(nil)
+		w.expectWholeLease()
+	}},
+	{name: "a fixed lease whose grant came late ends in time if no server answers again", play: func(s *scene) {
+		s.setRule(proxy.Every(proxy.Granted, proxy.Action{Delay: s.lease * 2 / 3}))
+		c := s.start().holdHandle(ask{fixed: true, lease: fixedLeaseOf(s)})
+		s.setRule(proxy.Every(proxy.Renew, silence))
+		r := s.queueRival(s.key)
+		s.letPass(c.lease * 8 / 10)
+		s.require(c.valid(), "the client has given up a lock whose lease is running")
+		r.awaitGrant()
+		s.forbid(c.valid(), "two holders: the client calls its lock valid after the rival got the key")
+	}},
+	{name: "a release at half of a fixed lease is the last word", play: func(s *scene) {
+		w := waitForFixedLease(s)
+		w.passUntil(w.lease * 4 / 10)
+		s.resetEverything()
+		w.passUntil(w.lease * 6 / 10)
+		w.tell(command{Do: "finish"})
+		s.letPass(s.lease / 3)
+		before := len(s.frames(proxy.Renew))
+		s.setRule(nil)
+		s.expect(w.await("ended"))
+		s.take(s.key)
+		s.letPass(s.lease)
+		s.require(len(s.frames(proxy.Renew)) == before, "the client has renewed a lock that the program had released")
+	}},
+	{name: "an extension at half of a fixed lease is not undone", play: func(s *scene) {
+		w := waitForFixedLease(s)
+		r := s.queueRival(s.key)
+		// The extension is still unanswered at half of the lease, so the client's own renewal is answered after it.
+		s.setRule(proxy.Every(proxy.Renewed, proxy.Action{Delay: 2 * time.Second}))
+		w.passUntil(w.lease/2 - time.Second)
+		w.renew(w.lease)
+		w.passUntil(w.lease + time.Second)
+		w.handOver(r)
+	}},
+	{name: "a wait does not use up the time that a fixed lease leaves for the work", play: func(s *scene) {
+		r := s.take(s.key)
+		lease := 2 * fixedLeaseOf(s)
+		c := s.start().begin("acquire", ask{fixed: true, lease: lease, stopBefore: lease - s.lease})
+		s.awaitWaiters(s.key, 1)
+		s.letPass(s.lease)
+		r.release()
 		c.awaitWorking()
-		s.holder(s.key, c)
-		s.require(c.valid(), "the client says that the lock is not valid")
+		s.require(len(s.frames(proxy.Renewed)) > 0, "the work has started after its time to stop")
+		c.succeed()
 	}},
 	{name: "a fixed lease that is left to expire is not checked after a break", needs: needs(canThrottle), play: throttleAndBreak},
 	{name: "an observer does not make the client check a lease that is left to expire", needs: needs(canThrottle), play: func(s *scene) {
@@ -30,17 +78,45 @@ var fixedLeases = []scenario{
 	}},
 }
 
-// waitForFixedLease keeps an acquire in the queue for a time, and returns when the client sent it. The lease is
-// more than ten times as long, since every client renews a grant that has waited for a tenth of its lease.
-func waitForFixedLease(s *scene, wait time.Duration) (c *call, asked time.Time) {
+// fixedLeaseOf is more than ten times a short wait, since every client renews a grant that has waited for a tenth
+// of its lease before it hands it over.
+func fixedLeaseOf(s *scene) time.Duration { return 10 * s.lease }
+
+// waitedLease is a handle with a fixed lease that was granted after a short wait.
+type waitedLease struct {
+	*call
+	asked   time.Time // when the client sent the acquire
+	granted time.Time
+}
+
+// waitForFixedLease keeps an acquire in the queue for a short time, and returns when its work has started.
+func waitForFixedLease(s *scene) waitedLease {
 	r := s.take(s.key)
-	c = s.start().begin("acquire", ask{fixed: true, lease: 10 * s.lease})
+	w := waitedLease{call: s.start().begin("acquire", ask{fixed: true, lease: fixedLeaseOf(s)})}
 	s.awaitWaiters(s.key, 1)
 	acquires := s.frames(proxy.Acquire)
-	asked = acquires[len(acquires)-1].At
-	s.letPass(time.Until(asked.Add(wait)))
+	w.asked = acquires[len(acquires)-1].At
+	s.letPass(time.Until(w.asked.Add(s.lease * 2 / 3)))
 	r.release()
-	return c, asked
+	w.awaitWorking()
+	w.granted = s.awaitFrame(proxy.Granted).At
+	return w
+}
+
+// passUntil lets time pass until d after the grant.
+func (w waitedLease) passUntil(d time.Duration) { w.scene.letPass(time.Until(w.granted.Add(d))) }
+
+// expectWholeLease checks that the holder gets back the time of its wait, and that the server keeps the key no
+// longer than that.
+func (w waitedLease) expectWholeLease() {
+	s := w.scene
+	r := s.queueRival(s.key)
+	s.letPass(time.Until(w.asked.Add(w.lease)))
+	s.require(w.valid(), "the wait has shortened the lease")
+	w.passUntil(w.lease)
+	kept := r.awaitGrant().at.Sub(w.granted)
+	s.forbid(w.valid(), "two holders: the client calls its lock valid after the rival got the key")
+	s.require(kept < w.lease+s.lease, "the key was kept for %v, with a lease of %v", kept, w.lease)
 }
 
 // throttleAndBreak drops the handles of many fixed leases, keeps one, and breaks the connections.

@@ -112,6 +112,31 @@ func TestTheGatewayRenewsNothingByItself(t *testing.T) {
 	})
 }
 
+// The caller keeps the deadline, so the gateway cannot make up for the wait later.
+func TestAShortWaitIsTakenFromTheLeaseAndCostsNoRenewal(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&wait=10s&lease=30s"))
+		q := r.next(edge.AcquireExtended)
+		time.Sleep(2 * time.Second)
+		q.grant()
+		want(200, `"lease_s":27.94`)
+		if time.Sleep(20 * time.Second); len(r.requests) > 0 {
+			r.t.Errorf("it has sent %+v", <-r.requests)
+		}
+	})
+}
+
+func TestAGrantIsRenewedAfterALongWait(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&wait=10s&lease=30s"))
+		q := r.next(edge.AcquireExtended)
+		time.Sleep(4 * time.Second)
+		q.grant()
+		r.next(edge.Renew).answer(proto.AppendKept(nil, 7, key))
+		want(200, `"lease_s":29.94`)
+	})
+}
+
 type brokenWriter struct{ http.ResponseWriter }
 
 func (brokenWriter) FlushError() error { return io.ErrClosedPipe }

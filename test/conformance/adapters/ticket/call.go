@@ -80,6 +80,7 @@ func arguments(line adapter.Command) []string {
 	}
 	add(line.StopBeforeMS > 0, "--stop-before=%dms", line.StopBeforeMS)
 	add(line.Limit > 0, "--limit=%d", line.Limit)
+	add(line.Fixed, "--no-keep")
 	add(line.Shared, "--shared")
 	add(line.AtLeastMS > 0, "--at-least=%dms", line.AtLeastMS)
 	add(line.AtLeastMS > 0, "--no-linger")

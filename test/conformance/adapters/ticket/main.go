@@ -18,7 +18,7 @@ var cannot = map[string]string{
 	"long_life":         "each call is a new process",
 	"release_later":     "a command cannot end its lock before it exits; scripts have ticket release --after",
 	"refuse_at_least":   "with an older server, ticket run waits instead",
-	"A handle":          otherCommands,
+	"throttle":          otherCommands,
 	"By token":          otherCommands,
 	"Who holds it":      otherCommands,
 	"Not behind itself": "each call is a new process, which knows no other grant",
@@ -26,6 +26,11 @@ var cannot = map[string]string{
 	"Observable":        "a script has the exit code instead of a callback",
 
 	"Time to stop/the lock stays valid, and is renewed": "a command that got SIGTERM has lost its lock",
+
+	"A handle/renews itself until it is released, and a try answers no":    otherCommands,
+	"A handle/a fixed lease is renewed only on request, and then runs out": otherCommands,
+	"A handle/a fixed lease is extended by any time, and never shortened":  otherCommands,
+	"A handle/an extension at half of a fixed lease is not undone":         otherCommands,
 }
 
 // stopsEarly is the default of --stop-before, as a part of the lease.
@@ -44,7 +49,7 @@ func main() {
 		switch {
 		case !ok, line.Do == "exit":
 			return
-		case line.Do == "call":
+		case line.Do == "call", line.Do == "acquire":
 			var err error
 			if line.Keys, err = keysFor(os.Args[1], line.Keys); err != nil {
 				adapter.Emit("ended", adapter.Fields{"call": line.Call, "errors": []string{"other"}, "message": err.Error()})

@@ -75,6 +75,8 @@ func (f Frame) String() string {
 	switch f.Kind {
 	case Acquire:
 		text += fmt.Sprintf(" wait %v lease %v", f.Wait, f.Lease)
+	case Renew:
+		text += fmt.Sprint(" lease ", f.Lease)
 	case ReleaseLater:
 		text += fmt.Sprint(" delay ", f.Delay)
 	}

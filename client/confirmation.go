@@ -1,0 +1,61 @@
+package client
+
+import "time"
+
+// The client must count a lease from when it sent the acquire, so a wait shortens its deadline. The
+// server counts from the grant, and has the whole lease. A lock that is renewed in the background soon
+// makes up for the difference, but a fixed lease would not.
+//
+// A renewal before the caller gets the lock would keep all other waiters waiting for a further round
+// trip. So the caller gets it at once, and most callers release it long before its end. Only a lock that
+// is still held at half its lease gets a renewal, the confirmation, which asks for the rest.
+
+// confirmation says when a fixed lease is confirmed, and for how long. The lock's mu guards it.
+type confirmation struct {
+	dueAt    time.Duration
+	leaseEnd time.Duration // one lease after the grant arrived
+	// wantedUntil is the deadline that the lock would have had without the wait. It is 0 for a lock
+	// that needs no confirmation.
+	wantedUntil time.Duration
+}
+
+// longWait is the wait above which a grant is renewed before its caller gets it. With a time to stop,
+// the work may have only a small part of the lease, and a confirmation must fit in before that ends.
+func longWait(a *acquireOptions) time.Duration {
+	return min(a.lease/10, a.workTime/4)
+}
+
+// planConfirmation decides whether the new lock l needs a confirmation. No other goroutine knows l yet.
+func (l *grant) planConfirmation(a *acquireOptions) {
+	wantedUntil := l.arrivedAt + guaranteedPart(l.lease)
+	hasWaited := a.timeout > 0 && wantedUntil-l.until > fixedLeaseWaitMax
+	// The gateway only passes the deadline on to its caller, and keeps no lock.
+	canConfirm := l.pool.features.renewal && !l.forGateway
+	if hasWaited && canConfirm && !l.autoRenew {
+		l.confirmation = confirmation{
+			dueAt:       l.arrivedAt + a.workTime/2,
+			leaseEnd:    l.arrivedAt + l.lease,
+			wantedUntil: wantedUntil,
+		}
+	}
+}
+
+// needsConfirmation reports whether the wait still shortens the deadline. Any renewal that reaches far
+// enough ends that, also one that the application has asked for. The caller holds mu.
+func (l *grant) needsConfirmation() bool { return l.until < l.confirmation.wantedUntil }
+
+// confirmsAt reports whether a renewal that the client sends at this time is a confirmation. The caller holds mu.
+func (l *grant) confirmsAt(now time.Duration) bool {
+	return l.needsConfirmation() && now >= l.confirmation.dueAt
+}
+
+// fixedLeaseToAsk returns the lease for a renewal that the client sends by itself for a fixed lease.
+// unit is that of the connection. The caller holds mu.
+func (l *grant) fixedLeaseToAsk(now, unit time.Duration) time.Duration {
+	shortest := max(MinLease, unit)
+	if !l.confirmsAt(now) {
+		return shortest // a renewal never shortens a lease, so this only checks the lock
+	}
+	// Each try asks for what is left by then. Otherwise an outage would lengthen the lease.
+	return max(roundUp(l.confirmation.leaseEnd-now, unit), shortest)
+}

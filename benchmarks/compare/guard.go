@@ -28,8 +28,6 @@ func (c *comparison) guard(plan guardPlan) (err error) {
 		lines := slices.Concat([]string{s.name + ": " + v.headline()}, v.failures, v.remarks)
 		if len(v.failures) > 0 {
 			failed = append(failed, s.name)
-		}
-		if len(v.failures) > 0 || v.allLost {
 			lines = append(lines, "to run this load alone: "+plan.commandFor(s))
 		}
 		summary = append(summary, strings.Join(lines, "\n    "))

@@ -56,9 +56,11 @@ func (o outcome) costs() (costs []cost) {
 	for _, g := range o.groups {
 		clientsTime += g.ProcessorTime
 		clientsBytes += g.peakBytes
-		if g.Kind != group.Holders {
-			costs = append(costs, cost{"time for a pair of " + g.Name, 1000 * g.Took.Seconds() / float64(g.Pairs), "ms", elapsedTime})
-		} else if g.Size() >= timedLocksMin {
+		if g.Kind != group.Holders || g.Pause > 0 {
+			pairs := max(g.Pairs, 1) // a holder that starves must still get to report its lost locks
+			costs = append(costs, cost{"time for a pair of " + g.Name, 1000 * g.Took.Seconds() / float64(pairs), "ms", elapsedTime})
+		}
+		if g.Kind == group.Holders && g.Size() >= timedLocksMin {
 			costs = append(costs, cost{"time for the locks of " + g.Name, g.ready.Took.Seconds(), "s", elapsedTime})
 		}
 		if g.Kind == group.Callers {
@@ -95,17 +97,21 @@ func (o outcome) String() string {
 	return strings.Join(figures, "; ")
 }
 
-// workRatio returns at most how many times the work of theirs was done in o. A measurement lasts
-// a fixed time, in which holders always do the same, and other groups as many pairs as they can.
-func (o outcome) workRatio(theirs outcome) (most float64) {
-	for i, g := range o.groups {
+// workRatio returns how many times the work of theirs was done in o. A measurement lasts a fixed time, in which
+// holders always do the same, and other groups as many pairs as they can. Each group counts with the processor time
+// that it has used in theirs, so that a few callers who have become faster do not excuse the costs of a large holder.
+func (o outcome) workRatio(theirs outcome) float64 {
+	var ourWork, theirWork float64
+	for i, g := range theirs.groups {
 		ratio := 1.0
 		if g.Kind != group.Holders {
-			ratio = float64(g.Pairs) / float64(theirs.groups[i].Pairs)
+			ratio = float64(o.groups[i].Pairs) / float64(g.Pairs)
 		}
-		most = max(most, ratio)
+		weight := max(g.ProcessorTime, time.Millisecond).Seconds()
+		theirWork += weight
+		ourWork += weight * ratio
 	}
-	return most
+	return ourWork / theirWork
 }
 
 // regressions returns the evidence for each figure in which o is worse than theirs, by the name of the figure.

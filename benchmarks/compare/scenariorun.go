@@ -70,13 +70,11 @@ func (r *scenarioRun) part() part {
 // runScenario makes one run with new servers.
 func (c *comparison) runScenario(s scenario, b build) (_ outcome, err error) {
 	r := c.newScenarioRun(s, b)
+	if s.storesInMemory {
+		r.dir = fmt.Sprint("/dev/shm/ticketing-guard-", os.Getuid())
+	}
 	if err := os.RemoveAll(r.dir); err != nil { // an interrupted run leaves its stores
 		return outcome{}, err
-	}
-	if s.storesInMemory {
-		if r.dir, err = os.MkdirTemp("/dev/shm", "ticketing-guard-"); err != nil {
-			return outcome{}, err
-		}
 	}
 	syscall.Sync() // what the last run has written must not slow this one
 	_, err = c.runPart(r.part())

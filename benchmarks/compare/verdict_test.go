@@ -24,12 +24,12 @@ func usualOutcome(changes ...change) outcome {
 	o := outcome{membersTime: 10 * time.Second, memberPeakBytes: 100e6, groups: []groupOutcome{
 		testLarge: {
 			Group:  group.Group{Name: "large", Kind: group.Holders, Clients: 1000, PerClient: 500},
-			Report: group.Report{ProcessorTime: 4 * time.Second}, ready: group.Ready{Took: 10 * time.Second}, peakBytes: 100e6,
+			Report: group.Report{ProcessorTime: 3 * time.Second}, ready: group.Ready{Took: 10 * time.Second}, peakBytes: 100e6,
 		},
 		testSmall: {Group: group.Group{Name: "small", Kind: group.Holders, Clients: 1, PerClient: 5}, ready: group.Ready{Took: time.Millisecond}},
 		testCallers: {
 			Group:  group.Group{Name: "callers", Kind: group.Callers},
-			Report: group.Report{Pairs: 3000, Took: 6 * time.Second, AcquireP99: time.Second},
+			Report: group.Report{Pairs: 3000, Took: 6 * time.Second, AcquireP99: time.Second, ProcessorTime: time.Second},
 		},
 	}}
 	for _, change := range changes {
@@ -55,6 +55,16 @@ func readySeconds(group int, n time.Duration) change {
 	return func(o *outcome) { o.groups[group].ready.Took = n * time.Second }
 }
 
+// holderCalls lets the large holder also take and release other locks.
+func holderCalls(pairs int) change {
+	return func(o *outcome) {
+		g := &o.groups[testLarge]
+		g.Pause = time.Millisecond
+		g.Pairs = pairs
+		g.Took = 6 * time.Second
+	}
+}
+
 func withoutHolders(o *outcome) { o.groups = o.groups[testCallers:] }
 
 func TestWhatIsWorseInOneRun(t *testing.T) {
@@ -76,7 +86,15 @@ func TestWhatIsWorseInOneRun(t *testing.T) {
 		"1.5 times the members' time":         {ours: []change{membersSeconds(15)}, worse: "processor time of the members"},
 		"1.4 times the members' time":         {ours: []change{membersSeconds(14)}},
 		"1.5 times a member's memory":         {ours: []change{memberMB(150)}, worse: "memory of the largest member"},
-		"twice the costs for twice the work":  {ours: []change{membersSeconds(20), memberMB(200), makesPairs(6000)}},
+		"twice the costs for twice the work": {
+			ours: []change{membersSeconds(20), memberMB(200), makesPairs(6000), withoutHolders}, theirs: []change{withoutHolders},
+		},
+		"twice the time for twice the pairs of a small group": {
+			ours: []change{membersSeconds(20), makesPairs(6000)}, worse: "processor time of the members",
+		},
+		"a holder whose own calls starve": {
+			ours: []change{holderCalls(0)}, theirs: []change{holderCalls(150)}, worse: "time for a pair of large",
+		},
 		"1.5 times the clients' time": {
 			ours: []change{func(o *outcome) { o.groups[testSmall].ProcessorTime = 2 * time.Second }}, worse: "processor time of the clients",
 		},
@@ -171,28 +189,31 @@ func TestABuildIsWorseOnlyInThreeRunsOfThree(t *testing.T) {
 		"a comparison that a loss has spoilt is mentioned": {
 			script: script{"b": {lost}}, order: "new a b", remark: "in run 1, b lost 5 locks, so its costs were not compared",
 		},
+		"a run in which the others lose clears nothing": {
+			script: script{"new": {slow, slow, slow, slow}, "a": {lost}, "b": {lost}}, order: "new a b b a new new a b b a new",
+			failures: []string{"worse than a in p99", "worse than b in p99"},
+		},
+		"nor does a late one": {
+			script: script{"new": {lost, lost, lost, lost}, "a": {lost}, "b": {unchanged, unchanged, lost}}, order: "new a b b new new b b new",
+			failures: []string{"worse than b in lost locks"},
+		},
+		"too few runs count for a verdict": {
+			script:   script{"new": {slow}, "a": {lost}, "b": {unchanged, lost, lost, lost, lost, lost}},
+			order:    "new a b b new new b b new new b b new",
+			failures: []string{"no verdict, because only 1 of 6 runs counted, but worse than b in p99"},
+		},
+		"every build always loses": {
+			script: script{"new": {lost, lost, lost}, "a": {lost, lost, lost}, "b": {lost, lost, lost}}, order: "new a b b a new new a b",
+			failures: []string{"no verdict, because every build lost locks"},
+		},
+		"only the others always lose": {
+			script: script{"a": {lost, lost, lost}, "b": {lost, lost, lost}}, order: "new a b b a new new a b",
+		},
 		"the build cannot run":  {script: script{"new": {nil}}, order: "new", failures: []string{"it could not run on new: no leader"}},
 		"a release cannot run":  {script: script{"b": {nil}}, order: "new a b", failures: []string{"it could not run on b"}},
 		"a repetition can fail": {script: script{"new": {slow, nil}}, order: "new a b b a new", failures: []string{"it could not run on new"}},
 	} {
 		t.Run(name, func(t *testing.T) { c.check(t, trial.findWorse, "a", "b") })
-	}
-}
-
-func TestALoadThatNoBuildBearsIsNotCalledPassed(t *testing.T) {
-	lost := []change{loses(testLarge)}
-	for name, c := range map[string]struct {
-		script   script
-		headline string
-	}{
-		"all lose":              {script{"new": lost, "a": lost, "b": lost}, "INCONCLUSIVE"},
-		"only the others lose":  {script{"a": lost, "b": lost}, "passed"},
-		"one other loses, once": {script{"new": lost, "a": lost}, "passed"},
-		"one cannot run":        {script{"a": {nil}}, "FAILED"},
-	} {
-		if v, _ := c.script.play(trial.findWorse, "a", "b"); !strings.HasPrefix(v.headline(), c.headline) {
-			t.Errorf("%s: %s", name, v.headline())
-		}
 	}
 }
 

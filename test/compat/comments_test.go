@@ -28,11 +28,11 @@ func TestASecretFileThatBeginsWithACommentIsChangedWithoutAnOutage(t *testing.T)
 		step2  = "new\n#old\n\"#old\"\n"
 		step3  = "new\n"
 	)
-	for _, release := range []cluster.Release{cluster.Release100, cluster.Release110} {
+	for _, release := range newestInCI(beforeRules4) {
 		t.Run(release.Name, func(t *testing.T) {
 			t.Parallel()
 			oldServer, newServer := release.Program(t, "ticketd"), cluster.Build(t, "ticketing/cmd/ticketd")
-			r := newSecretRotation(t, release, before)
+			r := newSecretRotation(t, release.Release, before)
 
 			refused := run(t, exec.Command(newServer, "serve", "--memory", "--listen", anyPort, "--http", "", "--auth-token-file", r.write("refused", before)))
 			if refused.end != "exit status 2" || !bytes.Contains(refused.stderr, []byte("without an outage")) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"ticketing/test/cluster"
@@ -49,7 +50,12 @@ func TestPythonTalksToServersOfAnotherVersion(t *testing.T) {
 	all := releases(rules3)
 	for i, released := range all {
 		recorded := recordedFacts(t, "python", all[:i+1])
-		for library, server := range map[version]version{released: today, today: released} {
+		serverOf := map[version]version{released: today}
+		// The oldest server lacks the most, so in CI today's package meets only that.
+		if slices.Contains(oldestInCI(all), released) {
+			serverOf[today] = released
+		}
+		for library, server := range serverOf {
 			var observed facts
 			observePythonWith(t, library, server, &observed)
 			for _, problem := range compare(recorded, observed, nil) {

@@ -153,7 +153,7 @@ func wantHeld(d *deployment, token uint64) {
 // Tokens that were issued can't be taken back, so these stores keep their locks and grant
 // only what is left. The flag stays, as it would in a settings file.
 func TestStoreThatAReleaseBroughtNearTheLastTokenOpens(t *testing.T) {
-	forEach(t, beforeRules4, func(t *testing.T, released version) {
+	forEach(t, oldestInCI(beforeRules4), func(t *testing.T, released version) {
 		for _, mode := range []string{"standalone", "cluster"} {
 			t.Run(mode, func(t *testing.T) {
 				const floor = math.MaxUint64 - 2

@@ -32,6 +32,10 @@ var (
 	Releases = []Release{Release100, Release110, Release120, Release130, Release140}
 )
 
+// compileQuickly switches off inlining and debug information for our own packages, because CI compiles
+// those anew for every release. The programs behave the same, but are a little slower than the released ones.
+const compileQuickly = "-gcflags=ticketing/...=-l -dwarf=false"
+
 var buildingRelease sync.Mutex
 
 // Program returns the path of the release's cmd/name, such as "ticketd". It is built
@@ -46,7 +50,7 @@ func (r Release) Program(t testing.TB, name string) string {
 	}
 	// An interrupted or concurrent run must not find half a program.
 	partial := fmt.Sprint(program, ".", os.Getpid())
-	build := exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-w", "-o", partial, "./cmd/"+name)
+	build := exec.Command("go", "build", "-buildvcs=false", "-trimpath", compileQuickly, "-ldflags=-w", "-o", partial, "./cmd/"+name)
 	build.Dir, build.Env = r.Source(t), append(os.Environ(), "CGO_ENABLED=0")
 	if _, err := run(build); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"path"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 )
 
@@ -46,9 +47,14 @@ const (
 	checkHistory       Check = "history"
 	checkStorage       Check = "storage"
 
-	checkLoss      Check = "needless-loss"
-	checkLightWait Check = "light-clients"
-	checkRenewals  Check = "renewal-order"
+	checkLoss         Check = "needless-loss"
+	checkLightWait    Check = "light-clients"
+	checkProgress     Check = "heavy-clients"
+	checkRenewalOrder Check = "renewal-order"
+	checkRequestOrder Check = "request-order"
+	checkWaiters      Check = "waiter-order"
+	checkQuotaLoad    Check = "quota-bounds"
+	checkElections    Check = "needless-election"
 
 	// Recovery fails if the cluster is stuck after the faults have ended.
 	Recovery Check = "recovery"
@@ -59,17 +65,20 @@ const (
 )
 
 // Checks lists the simulator's own checks.
-var Checks = []Check{
+var Checks = append([]Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
-	checkLoss, checkLightWait, checkRenewals,
+}, loadChecks...)
+
+var loadChecks = []Check{
+	checkLoss, checkLightWait, checkProgress, checkRenewalOrder, checkRequestOrder, checkWaiters, checkQuotaLoad, checkElections,
 }
 
 // NeedsLoad reports whether only runs with Options.Load make this check.
-func (c Check) NeedsLoad() bool { return c == checkLoss || c == checkLightWait || c == checkRenewals }
+func (c Check) NeedsLoad() bool { return slices.Contains(loadChecks, c) }
 
 // Failure is what ended a run.
 type Failure struct {

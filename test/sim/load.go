@@ -2,84 +2,35 @@ package sim
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 
 	"ticketing/consensus"
+	"ticketing/node"
 	"ticketing/proto"
 )
 
 // A run with load
 //
 // Other runs have few requests and many faults, and check each step against a model. A run with load has tens of
-// thousands of requests, and a cluster of finite speed. It judges only what its clients see:
+// thousands of requests, and a cluster of finite speed. It judges only what its clients see.
 //
-//   - A holder keeps its locks if a third of its lease covers ten commits, plus the time to renew each lock of its name
-//     once. A name is a secret's name, and can count on an equal share of half of the cluster's throughput.
-//   - A light client gets its answer within 15 commits, plus the time to serve up to 4 KiB for each connection of its name.
-//   - A renewal never succeeds after the lock's release or disconnect, or under a name that has no right to it.
-//
-// load_cluster.go has the servers, load_conn.go the connections, load_clients.go the clients that the first two
-// rules are about, and load_probes.go those that test the third.
+//   - The cluster: load_params.go says how fast it is, load_cluster.go runs it, load_queueing.go says what queueing
+//     costs, and load_faults.go disturbs it.
+//   - The clients: load_holders.go, load_jobs.go, load_waiters.go, load_quotas.go and load_probes.go. Each kind checks
+//     its own answers. They send requests with load_caller.go, over the connections of load_conn.go.
+//   - What holds for all clients: load_shares.go says how long a request may take, and load_order.go which
+//     requests it may overtake.
 
 const (
-	// loadEntryBytes is a sixteenth of the usual size of an entry. All amounts of load are multiples of it, so a run
-	// needs a sixteenth of the requests that would overload a real server.
-	loadEntryBytes = 16 << 10
-	// promisedCommits is the number of commits in the first rule.
-	promisedCommits = 10
-	// lightCommits is the number in the second rule. Whatever is queued, a request can be behind a window that has just
-	// grown too large and a slice of Expires, which together can take about twelve commits.
-	lightCommits = 15
-	// connectionBytes is the 4 KiB of the second rule.
-	connectionBytes = 4 << 10
-	// requestOverheadBytes is at least what a request takes in the log beside its key, and callerBytes what an HTTP
-	// call takes in addition.
-	requestOverheadBytes = 32
-	callerBytes          = 32
+	// longLease outlasts every run with load.
+	longLease = 10_000 * second
+	// leaseMin is the shortest lease that a server accepts.
+	leaseMin = proto.LeaseMinMillis * millisecond
+
+	// runEntriesMax limits the duration of a run, by how many entries the cluster could decide meanwhile. That is what a
+	// run costs.
+	runEntriesMax = 500
 )
-
-// loadParams describe the cluster of a run with load at its slowest.
-type loadParams struct {
-	Members             int
-	LinkDelay, SyncTime Time    // LinkDelay is one way between members; SyncTime is 0 for --memory
-	EntryTime           Time    // how long a member takes to apply a full entry
-	Speedup             float64 // how many times faster links and disks are while they are fast
-	Names               int
-	ReleaseOnDisconnect bool
-}
-
-func drawLoadParams(r rng) loadParams {
-	commit := r.span(10*millisecond, 400*millisecond)
-	p := loadParams{
-		Members: oneOf(r, []int{1, 3, 3}), SyncTime: commit, EntryTime: Time(float64(commit) / oneOf(r, []float64{1, 2, 4, 8, 16})),
-		Speedup: oneOf(r, []float64{2, 5, 20, 100}), Names: oneOf(r, []int{1, 1, 2, 3}), ReleaseOnDisconnect: r.chance(0.2),
-	}
-	if p.Members > 1 {
-		p.LinkDelay = r.span(0, commit/2)
-		p.SyncTime -= 2 * p.LinkDelay
-	} else if r.chance(0.5) {
-		p.SyncTime = 0
-	}
-	return p
-}
-
-// commitTime is how long a full entry takes to be decided if nothing is ahead of it.
-func (p *loadParams) commitTime() Time { return 2*p.LinkDelay + p.SyncTime + p.EntryTime }
-
-// timePerEntry is the time between two full entries at the cluster's top speed. A standalone server writes an entry and
-// then applies it. In a cluster the writes overlap, but a follower applies the earlier entries before it writes the next
-// ones. So even with the largest window, the leader and a follower apply one after the other.
-func (p *loadParams) timePerEntry() Time {
-	if p.Members == 1 {
-		return p.SyncTime + p.EntryTime
-	}
-	return 2 * p.EntryTime
-}
-
-// timeAtShare is how long it takes to decide so many bytes of requests with one name's share of the throughput.
-func (p *loadParams) timeAtShare(bytes int) Time {
-	return p.timePerEntry() * Time(2*p.Names*bytes) / loadEntryBytes
-}
 
 // loadRun is one run with load.
 type loadRun struct {
@@ -88,54 +39,106 @@ type loadRun struct {
 	rand  rng
 	trace trace
 
-	members              []*loadMember
-	near                 *loadMember // the follower whose links to the first leader may be fast; nil if standalone
-	slowLinks, slowDisks bool
+	// What the seed has drawn for the run.
+	duration      Time // from when the holders have their locks
+	changesLeader bool // a fault will change the leader
+	keysExpire    bool // a job lets its keys expire
+	extraNames    int  // how many names beside the teams send enough to need a share
+	quotas        node.Quotas
 
-	gateway  *loadConn // the connection that all HTTP callers share
-	holders  []*holder
-	lights   []*lightClient
-	starts   []func()       // each starts a client, once the holders have their locks
-	locks    map[string]int // by name: the bytes that one renewal of each lock takes
-	requests map[string]int // by name: how many bytes of its requests may be served ahead of a light client's
-	clients  []int
-	sent     int    // how many requests have been sent
-	numbers  uint64 // the last number that was used for a request or a prefix
-	faults   []int
+	// The cluster.
+	members        []*loadMember
+	near           *loadMember // the follower whose links may be fast, and which may stop; nil if none may
+	slowLinks      bool
+	slowDisks      bool
+	interrupted    bool             // a fault has changed the leader or broken a connection
+	ballot         consensus.Ballot // the highest so far
+	electionsUntil Time             // the ballot may rise only before this
+
+	// The clients.
+	conns      []*loadConn
+	gateway    *loadConn              // the connection that all HTTP callers share
+	tenants    map[string]*loadTenant // by the secret's name
+	holders    []*holder
+	starts     []func() // each starts a client, once the holders have their locks
+	finally    []func() // each checks a client at the end of the run
+	lastNumber uint64   // see newNumber
+
+	// For the Result.
+	clients []int
+	faults  []int
+	sent    int // how many requests have been sent
+}
+
+func newLoadRun(seed uint64, opt Options) *loadRun {
+	r := &loadRun{
+		rand:    newRNG(seed, streamLoad),
+		trace:   trace{out: opt.Trace, keep: opt.Explain, hash: seed},
+		quotas:  node.Quotas{},
+		tenants: map[string]*loadTenant{},
+	}
+	r.loadParams = drawLoadParams(r.rand)
+	r.trace.line(0, "--", "world", "%+v", r.loadParams)
+	return r
 }
 
 func runWithLoad(seed uint64, opt Options) (res Result) {
-	r := &loadRun{rand: newRNG(seed, streamLoad), trace: trace{out: opt.Trace, keep: opt.Explain, hash: seed}}
-	r.loadParams, r.locks, r.requests = drawLoadParams(r.rand), map[string]int{}, map[string]int{}
-	r.trace.line(0, "--", "world", "%+v", r.loadParams)
+	r := newLoadRun(seed, opt)
 	defer func() {
-		res = Result{Seed: seed, Hash: r.trace.hash, Simulated: r.now, Members: r.Members, Requests: r.sent}
-		res.Faults, res.Clients, res.lines = r.faults, r.clients, r.trace.lines
+		res = Result{
+			Seed: seed, Hash: r.trace.hash, Simulated: r.now, Members: r.Members, Requests: r.sent,
+			Faults: r.faults, Clients: r.clients, lines: r.trace.lines,
+		}
 		if failure := recover(); failure != nil {
 			res.Failure = failureOf(failure)
 		}
 	}()
 	r.startCluster()
 	r.drawClients()
-	duration := r.startHolders()
+	interrupt := r.drawInterruption()
+	r.startHolders()
+
 	for _, start := range r.starts {
-		r.after(r.rand.span(0, duration/8), start)
+		r.after(r.rand.span(0, r.duration/8), start)
 	}
 	for range r.rand.between(1, 4) {
-		r.after(r.rand.span(0, duration/3), r.changeSpeed)
+		r.after(r.rand.span(0, r.duration/3), r.changeSpeed)
 	}
-	if !r.ReleaseOnDisconnect && r.rand.chance(0.5) { // with it, a break is meant to cost locks
-		r.after(r.rand.span(duration/8, duration/2), r.interrupt)
+	if interrupt != nil {
+		r.after(r.rand.span(r.duration/8, r.duration/2), interrupt)
 	}
-	for end := r.now + duration; r.step(end); {
+	for end := r.now + r.duration; r.step(end); {
 	}
-	for _, h := range r.holders {
-		h.checkLeases()
+
+	for _, check := range r.finally {
+		check()
 	}
-	for _, l := range r.lights {
-		l.checkWait()
+	for _, c := range r.conns {
+		for _, q := range c.unanswered() {
+			r.checkWait(q)
+		}
 	}
 	return res
+}
+
+// drawClients makes the clients of a run. None has sent anything when it returns.
+func (r *loadRun) drawClients() {
+	r.drawHolders()
+	r.drawJobs()
+	if r.rand.chance(0.3) {
+		r.addRenewalFlood()
+	}
+	if r.rand.chance(0.3) {
+		r.addHotKey()
+	}
+	r.drawQuotas()
+	r.addLightClient()
+	r.addProbes()
+}
+
+// lastAtLeast makes the run long enough to judge a client, as far as runEntriesMax allows.
+func (r *loadRun) lastAtLeast(t Time) {
+	r.duration = min(max(r.duration, t), runEntriesMax*r.timePerEntry())
 }
 
 // await runs the simulation until happened returns true. It fails the run if that takes over 1,000 commits.
@@ -147,49 +150,25 @@ func (r *loadRun) await(what string, happened func() bool) {
 	}
 }
 
-// startHolders lets the holders acquire their locks, and returns how long the run must go on to judge them.
-func (r *loadRun) startHolders() (duration Time) {
-	for _, h := range r.holders {
-		third := promisedCommits*r.commitTime() + r.timeAtShare(r.locks[h.name])
-		h.start(max(3*r.rand.span(third, third+third/10), proto.LeaseMinMillis*millisecond))
-		duration = max(duration, 3*h.lease/2)
-	}
-	r.await("the holders' locks", func() bool {
-		return !slices.ContainsFunc(r.holders, func(h *holder) bool { return len(h.locks) < h.count })
-	})
-	return duration
+// newNumber returns a number that is higher than all before it. It serves for requests, and to make keys unique.
+func (r *loadRun) newNumber() uint64 {
+	r.lastNumber++
+	return r.lastNumber
 }
 
-func (r *loadRun) fault(format string, args ...any) {
-	r.faults = append(r.faults, len(r.faults))
-	r.trace.line(r.now, "--", "fault", format, args...)
-}
+// staleToken returns a new token that holds nothing. Like that of an expired lock, it is below those that the cluster issues.
+func (r *loadRun) staleToken() uint64 { return loadTokenSeed/2 + r.newNumber() }
 
-// changeSpeed makes commits slower or faster without ending the term.
-func (r *loadRun) changeSpeed() {
-	if r.near != nil && r.near != r.leader() && r.leader() != nil && r.rand.chance(0.2) {
-		r.near.stopped = true
-	} else {
-		r.slowLinks, r.slowDisks = r.rand.chance(0.8), r.rand.chance(0.8)
-	}
-	r.fault("slow links: %v, slow disks: %v, near follower stopped: %v", r.slowLinks, r.slowDisks, r.near != nil && r.near.stopped)
-}
+// teamName is the secret's name of one of the run's teams, counted from 0.
+func teamName(team int) string { return fmt.Sprint("team-", team) }
 
-// interrupt changes the leader, or breaks a holder's connection.
-func (r *loadRun) interrupt() {
-	leader := r.leader()
-	successor := slices.IndexFunc(r.members, func(m *loadMember) bool { return m != leader && !m.stopped })
-	if leader != nil && successor >= 0 && r.rand.chance(0.5) {
-		next := r.members[successor]
-		r.fault("n%d takes over from n%d", next.id, leader.id)
-		r.near = nil // it may be needed for a majority from now on
-		next.node.Message(leader.id, &consensus.Message{Type: consensus.MsgTransferLeadership, Ballot: leader.node.Consensus().Ballot})
-		next.wantRound()
-		return
-	}
-	h := oneOf(r.rand, r.holders)
-	r.fault("the connection of %v breaks", h.caller)
-	h.conn.reconnect()
-}
+func (r *loadRun) drawName() string { return teamName(r.rand.IntN(r.Names)) }
 
-func (r *loadRun) drawName() string { return fmt.Sprint("team-", r.rand.IntN(r.Names)) }
+// drawPrefix returns a beginning for keys that no other client has. Most are long, so that fewer requests make up the load.
+func (r *loadRun) drawPrefix() string { return r.newPrefix(oneOf(r.rand, []int{20, 100, 100, 100})) }
+
+func (r *loadRun) longPrefix() string { return r.newPrefix(100) }
+
+func (r *loadRun) newPrefix(padding int) string {
+	return fmt.Sprintf("%d/%s/", r.newNumber(), strings.Repeat("x", padding))
+}

@@ -2,17 +2,20 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/node/edge"
-	"ticketing/node/exchange"
 )
 
-// loadMember is a server in a run with load. It never crashes, so its disk keeps nothing. A round takes time for
-// each byte that it applies, and its results leave when that time is over.
+// loadTokenSeed is where the cluster's tokens begin. It is far above the numbers of requests.
+const loadTokenSeed = 1 << 40
+
+// loadMember is a server in a run with load. It never restarts, so its disk keeps nothing. A round takes time to
+// queue commands (load_queueing.go) and for each byte that it applies. Its results leave when that time is over.
 type loadMember struct {
 	run     *loadRun
 	id      consensus.NodeID
@@ -29,8 +32,11 @@ type loadMember struct {
 	lastArrival  [consensus.MaxMembers + 1]Time // by receiver; a link keeps the order of its messages
 }
 
+func (m *loadMember) String() string { return fmt.Sprint("n", m.id) }
+
 // startCluster returns when there is a leader. One of its followers is then near, and the other far.
 func (r *loadRun) startCluster() {
+	r.electionsUntil = math.MaxUint64
 	list := consensus.Founders(r.Members)
 	for i := range list.Members {
 		list.Members[i].Client = fmt.Sprintf("n%d:5225", i+1)
@@ -38,7 +44,8 @@ func (r *loadRun) startCluster() {
 	for _, m := range list.Members {
 		r.members = append(r.members, r.newMember(m.Node, list))
 	}
-	r.await("a leader", func() bool { return r.leader() != nil })
+	r.await("a leader", func() bool { return r.leader() != nil && r.leader().node.Serving() })
+	r.electionsUntil = r.now
 	if followers := slices.DeleteFunc(slices.Clone(r.members), func(m *loadMember) bool { return m == r.leader() }); len(followers) > 0 {
 		r.near, followers[1].far = followers[0], true
 	}
@@ -48,12 +55,15 @@ func (r *loadRun) newMember(id consensus.NodeID, list consensus.MemberList) *loa
 	const plenty = 1 << 20
 	commit := consensus.MonotonicTime(r.commitTime())
 	cfg := node.Config{
-		Consensus: consensus.Config{Node: id, List: list, Heartbeat: commit, ElectionTimeout: 10 * commit, Seed: r.rand.Uint64()},
+		Consensus: consensus.Config{
+			Node: id, List: list, Heartbeat: commit, ElectionTimeout: consensus.MonotonicTime(r.electionTimeout()), Seed: r.rand.Uint64(),
+		},
 		Settings: lock.Settings{
-			Version: lock.Version, MaxKeys: plenty, MaxWaiters: plenty, MaxWaitersPerKey: plenty, TokenSeed: 1 << 40,
+			Version: lock.Version, MaxKeys: plenty, MaxWaiters: plenty, MaxWaitersPerKey: plenty, TokenSeed: loadTokenSeed,
 			TakeOverExpired: r.Members == 1, ReleaseOnDisconnect: r.ReleaseOnDisconnect,
 		},
 		PingInterval: 10 * commit, MaxInflight: plenty, EntryBytes: loadEntryBytes,
+		OvershootKeys: loadOvershootKeys, Quotas: func() node.Quotas { return r.quotas },
 	}
 	if r.SyncTime > 0 {
 		cfg.RenewalGap = consensus.MonotonicTime(50 * millisecond)
@@ -67,14 +77,32 @@ func (r *loadRun) newMember(id consensus.NodeID, list consensus.MemberList) *loa
 	return m
 }
 
-// leader returns the member that leads and whose edge accepts detailed requests, or nil.
+// leader returns the member that leads under the highest ballot that anybody has promised, or nil. So clients reach a new
+// leader as soon as it is elected, when its table may still lack the newest grants.
 func (r *loadRun) leader() *loadMember {
 	for _, m := range r.members {
-		if m.node.Serving() && m.edge.Detailed() {
+		outdated := slices.ContainsFunc(r.members, func(other *loadMember) bool { return m.ballot().Less(other.ballot()) })
+		if m.leads() && !outdated && m.edge.Detailed() {
 			return m
 		}
 	}
 	return nil
+}
+
+func (m *loadMember) ballot() consensus.Ballot { return m.node.Consensus().Ballot }
+
+func (m *loadMember) leads() bool { return m.node.Consensus().Role == consensus.RoleLeader }
+
+// checkBallot fails the run if m has begun an election that no fault has caused.
+func (m *loadMember) checkBallot() {
+	r := m.run
+	if !r.ballot.Less(m.ballot()) {
+		return
+	}
+	if r.now >= r.electionsUntil {
+		checkElections.failf("%v begins an election, although nothing but load has troubled the leader", m)
+	}
+	r.ballot = m.ballot()
 }
 
 // paced returns how long a link or a disk takes now. t is its time while it is slow.
@@ -95,16 +123,18 @@ func (m *loadMember) wantRound() {
 
 func (m *loadMember) round() {
 	m.wanted = false
-	var s exchange.Submission
-	m.edge.TakeSubmission(&s)
-	m.node.Submit(0, &s)
+	m.run.after(m.submit(), m.decide)
+}
+
+func (m *loadMember) decide() {
 	m.node.EndRound(consensus.MonotonicTime(m.run.now), &m.out)
+	m.checkBallot()
 	applied := 0
 	for i := range m.out.Applied {
 		applied += len(m.out.Applied[i].Payload)
 	}
 	if applied > 0 && m.node.Serving() {
-		m.run.trace.line(m.run.now, fmt.Sprint("n", m.id), "apply", "%d entries with %d bytes", len(m.out.Applied), applied)
+		m.run.trace.line(m.run.now, m.String(), "apply", "%d entries with %d bytes", len(m.out.Applied), applied)
 	}
 	m.run.after(m.run.EntryTime*Time(applied)/loadEntryBytes, m.finishRound)
 }
@@ -164,7 +194,7 @@ func (m *loadMember) send(to *loadMember, arrive func()) {
 	r := m.run
 	m.lastArrival[to.id] = max(m.lastArrival[to.id], r.now+r.paced(r.LinkDelay, r.slowLinks || m.far || to.far))
 	r.at(m.lastArrival[to.id], func() {
-		if !to.stopped {
+		if !to.stopped && !m.stopped {
 			arrive()
 			to.wantRound()
 		}

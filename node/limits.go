@@ -18,7 +18,7 @@ const (
 	pendingBytesMax = 256 << 20
 
 	// These estimates count towards pendingBytesMax. runBytes is the memory of a queued run without its commands,
-	// and mapEntryBytes that of a tombstone or an entry in queues.releases.
+	// and mapEntryBytes that of a tombstone or an entry in queues.index.
 	runBytes      = 256
 	mapEntryBytes = 96
 

@@ -37,7 +37,7 @@ func (n *Node) admit(b *exchange.Batch, commands []byte) {
 		commands = n.place(b, commands)
 	}
 	if len(commands) > 0 {
-		n.queues.add(b, commands, n.goesFirst)
+		n.queues.add(b, commands, n.renewsHeldLock)
 	}
 }
 
@@ -55,9 +55,9 @@ func (n *Node) closeQueued(c *connQueues) {
 	}
 }
 
-// goesFirst reports whether r renews a held lock. The table of a new leader may still lack the newest grants, so
+// renewsHeldLock reports whether r belongs in the half for renewals. The table of a new leader may still lack the newest grants, so
 // until it has caught up, any token above its last one is taken to hold a lock.
-func (n *Node) goesFirst(r *lock.Sent) bool {
+func (n *Node) renewsHeldLock(r *lock.Sent) bool {
 	if !r.Renews() {
 		return false
 	}
@@ -87,7 +87,7 @@ func (n *Node) fillEntry() (renewalBytes int) {
 	before := q.bytes
 	for n.mayFillEntry() && n.pending.unproposedBytes() < n.window.fullEntry() && before-q.bytes < entryBytes {
 		r := q.root.next()
-		if r.queue == &r.conn.renewals {
+		if q.isForRenewals(r.queue) {
 			renewalBytes += len(r.commands)
 		}
 		if r.Renewals && n.cfg.Settings.ReleaseOnDisconnect && !r.conn.closed {

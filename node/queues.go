@@ -11,27 +11,26 @@ import (
 // order, but they take their turns separately. So a renewal does not wait for the acquires that were sent before it.
 //
 // Clients match the answers for one token by their order, so requests with the same token must not pass each other.
-// Call a request a "release" if it has a token and is among the other commands. Two rules then keep that order:
+// Among the other commands, those with a token are releases, and the odd renewal of a lock that is not held. Two rules
+// keep their order with the renewals:
 //
-//  1. A release waits for all renewals that its connection has queued before it. See run.after.
-//  2. A request with the token of a queued release goes into the queue of that release. See queues.releases.
+//  1. Such a command waits for all renewals that its connection has queued before it. See run.after.
+//  2. Its token is put into an index. A later request with that token is found there, and joins the same queue.
 //
-// The first rule is coarse on purpose. To wait only for the renewals with its own token, a release would need an index
-// of them. That costs more than deciding them does, just when a client renews all its locks at once after a break.
+// The first rule is coarse on purpose. To wait only for the renewals with its own token, a release would need them in
+// the index too. That costs more than deciding them does, just when a client renews all its locks at once after a break.
 //
-// The connection of an HTTP gateway carries the calls of many tenants. It has a queue of other commands for each of them.
-// But it has only one queue of renewals, because two tenants may renew the same token.
-
-// gatewayTenant has the gateways' queues of renewals. No secret has this name.
-const gatewayTenant = "HTTP callers"
+// The connection of an HTTP gateway carries the calls of several tenants, and has two queues for each. They must not wait
+// for each other, but two of them may use the same token. So there the renewals are indexed too, and a release waits only
+// for those with its token. That is affordable, because each of them has cost a whole HTTP call.
 
 // queues hold the commands for which the window has no room yet.
 type queues struct {
 	*turns
 	conns      map[lock.Conn]*connQueues // the connections that have a run
-	releases   map[connToken]*run        // the last run with a release of each token, for the connections that are indexed
+	index      map[connToken]*run        // the last run with each token, as far as connQueues.indexed asks for it
 	bytes      int                       // of all commands
-	tombstones tombstones
+	tombstones tombstones                // of the queued acquires that were withdrawn or retried; see tombstones.go
 }
 
 type connToken struct {
@@ -41,19 +40,33 @@ type connToken struct {
 
 // connQueues is what one connection has queued.
 type connQueues struct {
-	id       lock.Conn
-	renewals share
-	others   []*share // one for each tenant
-	runs     int
-	bytes    int
-	// indexed says that its releases are in queues.releases. That begins once they could be passed, so that a job which
-	// only acquires and releases does not pay for it.
-	indexed bool
+	id      lock.Conn
+	tenants []*tenantQueues // usually one
+	runs    int
+	bytes   int
+	indexed indexed
 	logged  string // the connection's last Identify in the log
 	latest  string // the last Identify that the edge has sent for it
-	marked  bool   // the edge is to be told when its runs are decided
+	marked  bool   // its edge wants to be told when its runs are decided; see mark
 	closed  bool   // its disconnect waits behind its runs
 }
+
+// tenantQueues are the two queues that a connection has for a tenant.
+type tenantQueues struct {
+	name     string
+	renewals share
+	others   share
+}
+
+// indexed says which of a connection's tokens are in queues.index. It rises only when the order is at risk, so
+// that a job which just acquires and releases pays nothing for it.
+type indexed uint8
+
+const (
+	indexedNone   indexed = iota // it has sent no renewal, so all its commands are in one queue
+	indexedOthers                // those among its other commands
+	indexedAll                   // those of its renewals too, because it has queues for several tenants
+)
 
 // run is up to about 4 KiB of commands from one caller, which leave their queue together in one turn.
 type run struct {
@@ -62,8 +75,8 @@ type run struct {
 	conn       *connQueues
 	queue      *share      // nil once the run has left it
 	after      *run        // the run of renewals that must leave first, or nil
-	tokens     []uint64    // those that it has in queues.releases
-	generation *generation // see tombstones
+	tokens     []uint64    // those that it has in queues.index
+	generation *generation // says which tombstones must outlast it
 }
 
 func (r *run) waitsForRenewals() bool { return r.after != nil && r.after.queue != nil }
@@ -72,7 +85,7 @@ func newQueues() *queues {
 	return &queues{
 		turns:      newTurns(),
 		conns:      map[lock.Conn]*connQueues{},
-		releases:   map[connToken]*run{},
+		index:      map[connToken]*run{},
 		tombstones: tombstones{newGeneration(), newGeneration()},
 	}
 }
@@ -82,17 +95,21 @@ func (q *queues) empty() bool { return len(q.conns) == 0 }
 // memory is about how many bytes q takes.
 func (q *queues) memory() int {
 	runs := q.tombstones.older.runs + q.tombstones.newer.runs
-	mapEntries := q.tombstones.len() + len(q.releases)
+	mapEntries := q.tombstones.len() + len(q.index)
 	return q.bytes + runs*runBytes + mapEntries*mapEntryBytes
 }
 
-// add copies the commands of b to the queues of their connection. goesFirst selects the renewals of held locks.
-func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Sent) bool) {
+// isForRenewals reports whether a queue is in the half for renewals.
+func (q *queues) isForRenewals(queue *share) bool { return queue.parent.parent == &q.renewals.share }
+
+// add copies the commands of b to the queues of their connection.
+func (q *queues) add(b *exchange.Batch, commands []byte, renewsHeldLock func(*lock.Sent) bool) {
 	// An Identify is not queued. Each run knows its caller, and Node.identify logs that when the run leaves.
 	commands, callerIsNew := bytes.CutPrefix(commands, []byte(b.Identify))
 	c := q.conns[b.Conn]
 	if c == nil {
-		c = q.addConn(b)
+		c = &connQueues{id: b.Conn}
+		q.conns[b.Conn] = c
 		if !callerIsNew {
 			c.logged = b.Identify
 		}
@@ -102,94 +119,99 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 		q.tombstones.add(commands)
 	}
 
-	others := c.queueOf(q.others.tenant(b.Name))
-	if b.Renewals || len(c.others) > 1 {
-		q.beginIndex(c)
+	own := q.queuesOf(c, b.Name)
+	if len(c.tenants) > 1 {
+		q.raiseIndexed(c, indexedAll)
+	} else if b.Renewals {
+		q.raiseIndexed(c, indexedOthers)
 	}
-	if c.indexed && len(commands) > 0 {
-		for s, command := range lock.Commands(commands) {
-			switch earlier := q.releases[connToken{c.id, s.Token}]; {
-			case s.Token == 0:
-				q.push(c, others, b, command, nil)
-			case earlier != nil:
-				q.pushRelease(c, earlier.queue, b, command, s.Token)
-			case goesFirst(s):
-				q.push(c, &c.renewals, b, command, nil)
-			default:
-				q.pushRelease(c, others, b, command, s.Token)
-			}
-		}
+	if c.indexed == indexedNone || len(commands) == 0 {
+		q.push(c, &own.others, b, commands, nil)
 	} else {
-		q.push(c, others, b, commands, nil)
+		for s, command := range lock.Commands(commands) {
+			queue, after := q.chooseQueue(c, own, s, renewsHeldLock)
+			r := q.push(c, queue, b, command, after)
+			q.indexToken(r, s.Token)
+		}
 	}
 	c.join()
 }
 
-func (q *queues) addConn(b *exchange.Batch) *connQueues {
-	tenant := b.Name
-	if b.Conn&lock.GatewayConn != 0 {
-		tenant = gatewayTenant
+// chooseQueue returns the queue for the command s, and the run of renewals that must leave before it, if any.
+// own are the queues of the command's tenant.
+func (q *queues) chooseQueue(c *connQueues, own *tenantQueues, s *lock.Sent, renewsHeldLock func(*lock.Sent) bool) (queue *share, after *run) {
+	if s.Token == 0 {
+		return &own.others, nil
 	}
-	c := &connQueues{id: b.Conn}
-	c.renewals.parent = q.renewals.tenant(tenant)
-	q.conns[b.Conn] = c
-	return c
+	if earlier := q.index[connToken{c.id, s.Token}]; earlier != nil {
+		if q.isForRenewals(earlier.queue) && !s.Renews() {
+			return &own.others, earlier // a release must also stay in order with its tenant's acquires
+		}
+		return earlier.queue, nil
+	}
+	if renewsHeldLock(s) {
+		return &own.renewals, nil
+	}
+	if c.indexed == indexedAll {
+		return &own.others, nil // a renewal with its token would have been in the index
+	}
+	return &own.others, own.renewals.lastRun()
 }
 
-// queueOf returns the queue for the other commands of a tenant.
-func (c *connQueues) queueOf(tenant *share) *share {
-	for _, queue := range c.others {
-		if queue.parent == tenant {
-			return queue
+// queuesOf returns the queues that c has for a tenant, and makes them if need be.
+func (q *queues) queuesOf(c *connQueues, name string) *tenantQueues {
+	for _, t := range c.tenants {
+		if t.name == name {
+			return t
 		}
 	}
-	queue := &share{parent: tenant}
-	c.others = append(c.others, queue)
-	return queue
+	t := &tenantQueues{name: name}
+	t.renewals.parent = q.renewals.tenant(name)
+	t.others.parent = q.others.tenant(name)
+	c.tenants = append(c.tenants, t)
+	return t
 }
 
 // join lets those queues of c wait for a turn that have become ready.
 func (c *connQueues) join() {
-	c.renewals.join()
-	for _, queue := range c.others {
-		queue.join()
+	for _, t := range c.tenants {
+		t.renewals.join()
+		t.others.join()
 	}
 }
 
-// beginIndex indexes the releases that c has queued so far, unless that has been done.
-func (q *queues) beginIndex(c *connQueues) {
-	if c.indexed {
+// raiseIndexed makes c.indexed at least wanted, and then indexes the runs that c has already.
+func (q *queues) raiseIndexed(c *connQueues, wanted indexed) {
+	if c.indexed >= wanted {
 		return
 	}
-	c.indexed = true
+	c.indexed = wanted
 	for _, r := range c.allRuns() {
 		for s := range lock.Commands(r.commands) {
-			if s.Token != 0 {
-				q.index(r, s.Token)
-			}
+			q.indexToken(r, s.Token)
 		}
 	}
 }
 
-func (q *queues) index(r *run, token uint64) {
-	q.releases[connToken{r.Conn, token}] = r
-	r.tokens = append(r.tokens, token)
+// indexToken notes that r is the last run with a token, unless its connection does not need that.
+func (q *queues) indexToken(r *run, token uint64) {
+	isNeeded := r.conn.indexed == indexedAll || !q.isForRenewals(r.queue)
+	if token != 0 && isNeeded {
+		q.index[connToken{r.Conn, token}] = r
+		r.tokens = append(r.tokens, token)
+	}
 }
 
-// allRuns returns the runs of c in an order in which they may be logged.
+// allRuns returns the runs of c in an order in which they may be logged. The renewals come first, since they wait for nothing.
 func (c *connQueues) allRuns() []*run {
 	runs := make([]*run, 0, c.runs)
-	runs = append(runs, c.renewals.runs...)
-	for _, queue := range c.others {
-		runs = append(runs, queue.runs...)
+	for _, t := range c.tenants {
+		runs = append(runs, t.renewals.runs...)
+	}
+	for _, t := range c.tenants {
+		runs = append(runs, t.others.runs...)
 	}
 	return runs
-}
-
-// pushRelease queues a release behind all renewals of its connection, and indexes it.
-func (q *queues) pushRelease(c *connQueues, queue *share, b *exchange.Batch, command []byte, token uint64) {
-	r := q.push(c, queue, b, command, c.renewals.lastRun())
-	q.index(r, token)
 }
 
 // push adds commands to the end of a queue, and returns their run. Unless after is nil, they leave only after that run.
@@ -262,8 +284,8 @@ func (q *queues) remove(c *connQueues) {
 // forget takes a run that leaves its queue out of the counts and the index. A connection is forgotten with its last run.
 func (q *queues) forget(r *run) {
 	for _, token := range r.tokens {
-		if id := (connToken{r.Conn, token}); q.releases[id] == r {
-			delete(q.releases, id)
+		if id := (connToken{r.Conn, token}); q.index[id] == r {
+			delete(q.index, id)
 		}
 	}
 	q.setCommands(r, nil)

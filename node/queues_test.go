@@ -180,18 +180,46 @@ func TestQueueingARenewalAllocatesNothingOfItsOwn(t *testing.T) {
 	}
 }
 
+// callAs makes the next requests on a gateway's connection those of an HTTP caller with this secret's name.
+func (r *replica) callAs(gateway *edge.Conn, name string) {
+	r.edge.Receive(gateway, proto.AppendCaller(nil, &proto.Caller{Address: "192.0.2.1:7", SecretName: name}))
+}
+
+func TestAnHTTPCallerDoesNotWaitForTheRenewalsOfAnotherName(t *testing.T) {
+	const backlog = 5000
+	for name, send := range map[string]func(r *replica, quiet *holder){
+		"a renewal": func(r *replica, quiet *holder) { r.renew(quiet, 0, 1) },
+		"a release": func(r *replica, quiet *holder) { r.release(quiet.conn, quiet.keys[0], quiet.tokens[0]) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := overloaded(t, roomForStorm)
+			large, quiet := r.newHolder("large", backlog), r.newHolder("quiet", 1)
+			gateway := r.open(edge.Gateway{})
+			large.conn = gateway
+			quiet.conn = gateway
+			r.callAs(gateway, "large")
+			r.renew(large, 0, backlog)
+			r.callAs(gateway, "quiet")
+			send(r, quiet)
+			r.settle()
+			i := slices.IndexFunc(r.got[gateway], func(answer string) bool { return strings.HasSuffix(answer, quiet.keys[0]) })
+			if i < 0 || i > backlog/10 {
+				t.Errorf("it gets answer %d", i)
+			}
+			r.expectEmptyQueues()
+		})
+	}
+}
+
 // The second name's renewal would pass the first one's, since only the first name has a backlog.
 func TestHTTPCallersOfTwoNamesRenewOneTokenInOrder(t *testing.T) {
 	r := overloaded(t, roomForStorm)
 	gateway := r.open(edge.Gateway{})
-	callAs := func(name string) {
-		r.edge.Receive(gateway, proto.AppendCaller(nil, &proto.Caller{Address: "192.0.2.1:7", SecretName: name}))
-	}
 	h := r.newHolder("first", 1000)
 	h.conn = gateway
-	callAs("first")
+	r.callAs(gateway, "first")
 	r.renew(h, 0, 1000)
-	callAs("second")
+	r.callAs(gateway, "second")
 	r.renew(h, 999, 1000)
 	r.settle()
 	last := fmt.Sprint("K ", h.tokens[999], " ", h.keys[999])

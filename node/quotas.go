@@ -121,10 +121,16 @@ func (n *Node) judgeAcquire(tenant string, left allowance, r *lock.Sent, command
 	if unapplied.keys+r.Keys-overshoot > max(0, left.keys) {
 		return false
 	}
-	// Only these count against the quota of waiters. If single tries and acquires of free keys did, a tenant
-	// with a small quota could make only about overshootKeys of them in each commit.
-	mayWait := !repeats && n.table.MayWait(r) && (wanted || n.table.WouldWait(r, false))
-	if mayWait && unapplied.keys > 0 && unapplied.waiters+r.Keys-overshoot > left.waiters {
+	// Only an acquire that may add a waiter counts against their quota. If single tries and acquires of free keys
+	// did, a tenant with a small quota could make only about overshootKeys of them in each commit. A repeat of the
+	// older kind counts, because any number of acquires with one owner may look like the repeat of one waiter.
+	replacesItself := repeats && r.Repeatable
+	mayWait := !replacesItself && n.table.MayWait(r) && (wanted || n.table.WouldWait(r, false))
+	room := left.waiters
+	if repeats {
+		room = max(0, room) // all waiters repeat at once after a break, and must not need a commit each
+	}
+	if mayWait && unapplied.keys > 0 && unapplied.waiters+r.Keys-overshoot > room {
 		return false
 	}
 	n.pending.add(command)

@@ -244,6 +244,28 @@ func TestAChangeOfLeaderCostsNoPositionAtAQuota(t *testing.T) {
 	next.expect(c, "B 4 k, R 1001 k, A 1002 2 k")
 }
 
+// After a change of leader, each of these acquires looks like the repeat of the one waiter that is detached.
+func TestAcquiresWithOneOwnerStayWithinTheQuotaOfWaiters(t *testing.T) {
+	const most = 10
+	tr := newTrio(t, withQuota(quota.Quota{Waiters: most}))
+	old := tr.leader(nil)
+	next := tr.follower(old)
+	c := old.openNamed("team")
+	old.acquire(c, "k", 0, 60, 1)
+	old.acquire(c, "k", 60, 60, 2)
+	tr.pass(func() bool { return old.node.table.Waiters() == 1 })
+	tr.handOver(old, next)
+
+	c = next.openNamed("team")
+	for range 20 * overshootKeys {
+		next.acquire(c, "k", 60, 60, 2)
+	}
+	tr.pass(func() bool { return c.Inflight() == next.node.table.Waiters() })
+	if waiters := next.node.table.Waiters(); waiters > most+overshootKeys {
+		t.Errorf("%d waiters under a quota of %d", waiters, most)
+	}
+}
+
 // Each entry brings acquires of keys that the table shows as free, and nearly all of them have to wait.
 func TestWaitersExceedTheirQuotaOnlyOnce(t *testing.T) {
 	const most, burst = 10, 400

@@ -111,9 +111,9 @@ func (s *share) charge(bytes int) {
 	}
 }
 
-// advance moves the virtual time on by each child's part of the bytes that one of them was served. It stops at finish,
-// where that child's run has finished. If the time ran ahead of the runs, many large ones would be overdue, and a light
-// client would wait for them all.
+// advance moves the virtual time on by each child's part of the bytes that one of them was served, but not beyond the
+// finish of that child's run. If the time ran ahead of the runs, they would fall further and further behind it, and a new
+// child would wait for them all. As it is, a new child waits for at most one run of each other child.
 func (s *share) advance(bytes int, finish uint64) {
 	bytes += s.remainder
 	s.remainder = bytes % len(s.children)

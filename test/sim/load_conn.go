@@ -23,8 +23,7 @@ type loadConn struct {
 	open        map[uint64][]*loadRequest
 	reconnected []func() // called after each new dial
 
-	flows    map[string]*flow // by name; only the gateway's connection has several
-	renewals renewalLoad
+	flows map[string]*flow // by name; only the gateway's connection has several
 }
 
 // socket is a loadConn from one dial until it is closed.
@@ -34,7 +33,7 @@ type socket struct {
 	ballot consensus.Ballot // under which the member led at the dial
 	edge   *edge.Conn
 	unsent []byte
-	order  answerOrder
+	orders map[*flow]*answerOrder
 }
 
 func (r *loadRun) newConn(codec edge.Codec, client edge.Client) *loadConn {
@@ -50,7 +49,7 @@ func (c *loadConn) dial() {
 		c.run.after(c.run.commitTime()/4, c.dial)
 		return
 	}
-	c.socket = &socket{conn: c, member: m, ballot: m.ballot(), edge: m.edge.Open(c.codec, c.client)}
+	c.socket = &socket{conn: c, member: m, ballot: m.ballot(), edge: m.edge.Open(c.codec, c.client), orders: map[*flow]*answerOrder{}}
 	c.socket.edge.Context = c.socket
 	for _, f := range c.flows {
 		f.openBytes = 0 // send counts them again
@@ -186,7 +185,7 @@ func (c *loadConn) receive(f *proto.Reply) {
 	}
 	q.token = f.Token
 	q.answer = f.Op
-	c.socket.order.check(q)
+	c.socket.orderOf(q.caller.flow).check(q)
 	c.run.checkWait(q)
 	q.caller.flow.answered(q)
 	q.done(q)

@@ -78,7 +78,7 @@ func (r *loadRun) startHolders() {
 
 func (h *holder) start() {
 	r := h.run
-	third := r.baseRenewalTime() + r.renewalTime(h.conn, h.timePerEntry)
+	third := r.baseRenewalTime() + r.renewalTime(h.flow, h.timePerEntry)
 	millis := 3 * r.rand.span(third, third+third/10) / millisecond
 	h.lease = max(millis*millisecond, leaseMin)
 	r.trace.line(r.now, "--", "start", "%v, with %d locks and leases of %.3f s", h.caller, h.count, h.lease.Seconds())

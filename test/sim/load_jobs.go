@@ -132,7 +132,7 @@ func (r *loadRun) addRenewalFlood() {
 		c.declareRequests(bytes)
 		if kind.Valid {
 			c.declareRenewals(bytes)
-			c.conn.renewals.flood = true
+			c.flow.renewals.flood = true
 		}
 	}
 

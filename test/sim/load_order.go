@@ -2,18 +2,25 @@ package sim
 
 import "ticketing/proto"
 
-// answerOrder checks the order of the answers on one socket, which is the order in which the requests were decided.
+// answerOrder checks the order of the answers to one name on one socket, which is the order in which the requests were decided.
 //
 //   - Renewals of held locks keep their order among themselves.
-//   - A release does not overtake such a renewal.
-//   - All requests but renewals keep their order. On the gateway's connection, that holds for each name.
+//   - A release does not overtake such a renewal. The gateway's callers are independent of each other, so they are exempt.
+//   - All requests but renewals keep their order.
 //
 // Requests with one token keep their order too. loadConn.receive checks that, since it needs it to match the answers.
 type answerOrder struct {
 	// These are the highest numbers of the requests that have been answered.
 	renewal uint64
 	release uint64
-	others  map[*flow]uint64
+	other   uint64
+}
+
+func (s *socket) orderOf(f *flow) *answerOrder {
+	if s.orders[f] == nil {
+		s.orders[f] = &answerOrder{}
+	}
+	return s.orders[f]
 }
 
 func (o *answerOrder) check(q *loadRequest) {
@@ -39,14 +46,11 @@ func (o *answerOrder) checkRenewal(q *loadRequest) {
 }
 
 func (o *answerOrder) checkOther(q *loadRequest) {
-	if q.number < o.others[q.caller.flow] {
+	if q.number < o.other {
 		checkRequestOrder.failf("the request %c of %v was overtaken by a later acquire or release on its connection", q.op, q.caller)
 	}
-	if o.others == nil {
-		o.others = map[*flow]uint64{}
-	}
-	o.others[q.caller.flow] = q.number
-	if q.op == proto.OpRelease {
+	o.other = q.number
+	if q.op == proto.OpRelease && q.caller.conn != q.caller.run.gateway {
 		o.release = max(o.release, q.number)
 	}
 }

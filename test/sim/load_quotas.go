@@ -108,11 +108,7 @@ func (g *greedyClient) ask() {
 func (g *greedyClient) timeAllowed() Time {
 	steps := Time(g.quota/loadOvershootKeys + 2)
 	bytes := greedyAcquires * g.callers[0].requestBytes(g.prefix)
-	allowed := steps*g.run.baseWait() + g.run.backlogTime(bytes)
-	if g.run.gateway != nil { // over HTTP, the last request is a release that waits for the renewals of all callers
-		allowed += g.run.earlierRenewalsTime(g.run.gateway)
-	}
-	return allowed
+	return steps*g.run.baseWait() + g.run.backlogTime(bytes)
 }
 
 func (g *greedyClient) answered(q *loadRequest) {

@@ -30,10 +30,11 @@ type loadTenant struct {
 	answeredBytes int     // of all its requests so far, except for renewals of held locks
 }
 
-// flow is the requests other than renewals that one name sends on one connection.
+// flow is the requests that one name sends on one connection.
 type flow struct {
 	tenant    *loadTenant
-	mostBytes int // the most that it has unanswered, as declared
+	renewals  renewalLoad
+	mostBytes int // the most that it has unanswered beside those renewals, as declared
 	openBytes int // what is unanswered now, of the requests that have a deadline
 }
 
@@ -43,7 +44,7 @@ type flowPosition struct {
 	answeredBytes int // loadTenant.answeredBytes
 }
 
-// renewalLoad is the renewals of held locks that a connection has declared.
+// renewalLoad is the renewals of held locks that a flow has declared.
 type renewalLoad struct {
 	bytes int  // the most that it has unanswered
 	flood bool // it repeats each renewal as soon as that is answered
@@ -70,7 +71,11 @@ func (c *caller) declareRequests(bytes int) {
 
 // declareRenewals says that c will have up to so many more bytes of renewals of held locks unanswered.
 func (c *caller) declareRenewals(bytes int) {
-	c.conn.renewals.bytes += bytes
+	f := c.flow
+	if f.renewals.bytes == 0 {
+		c.run.renewingFlows = append(c.run.renewingFlows, f)
+	}
+	f.renewals.bytes += bytes
 }
 
 // hasDeadline reports whether checkWait judges q. Holders judge their renewals by their leases, and waiters their turn.
@@ -114,23 +119,22 @@ func (r *loadRun) baseRenewalTime() Time {
 	return t
 }
 
-// renewalTime is how long it may take to serve all the renewals that c has declared. Meanwhile each other connection
-// of the same name is served as many bytes and one more turn, if it has that many. The gateway's connection has no
-// name, so its renewals count as those of one more.
-func (r *loadRun) renewalTime(c *loadConn, timePerEntry Time) Time {
-	own := c.renewals.bytes
+// renewalTime is how long it may take to serve all the renewals that f has declared. Meanwhile each other connection
+// of the same name is served as many bytes and one more turn, if it has that many.
+func (r *loadRun) renewalTime(f *flow, timePerEntry Time) Time {
+	own := f.renewals.bytes
 	if own == 0 {
 		return 0
 	}
 	bytes := 0
-	names := map[string]bool{c.client.SecretName: true} // those that need a share
-	for _, other := range r.conns {
+	names := map[*loadTenant]bool{f.tenant: true} // those that need a share
+	for _, other := range r.renewingFlows {
 		load := other.renewals
 		if load.flood || load.bytes >= turnBytes {
-			names[other.client.SecretName] = true
+			names[other.tenant] = true
 		}
 		switch {
-		case other.client.SecretName != c.client.SecretName:
+		case other.tenant != f.tenant:
 		case load.flood:
 			bytes += own + min(load.bytes, turnBytes)
 		default:
@@ -161,9 +165,9 @@ func (r *loadRun) backlogTime(bytes int) Time {
 	return backlogMargin * timeAtShare(bytes, r.Names+r.extraNames, timePerEntry)
 }
 
-// earlierRenewalsTime is how long a release on c, and all behind it, may wait for the renewals that were sent before it.
-func (r *loadRun) earlierRenewalsTime(c *loadConn) Time {
-	return backlogMargin * r.renewalTime(c, r.sustainedTimePerEntry())
+// earlierRenewalsTime is how long a release in f, and all behind it, may wait for the renewals that were sent before it.
+func (r *loadRun) earlierRenewalsTime(f *flow) Time {
+	return backlogMargin * r.renewalTime(f, r.sustainedTimePerEntry())
 }
 
 // baseWait is how long a request may take if nothing is queued ahead of it.
@@ -171,9 +175,8 @@ func (r *loadRun) baseWait() Time { return waitCommits*r.commitTime() + r.window
 
 // checkWait fails the run if q, which is unanswered or has just been answered, has waited for too long.
 func (r *loadRun) checkWait(q *loadRequest) {
-	conn := q.caller.conn
 	waited := r.now - q.sent
-	if !q.hasDeadline() || waited <= r.baseWait() || conn.socket == nil {
+	if !q.hasDeadline() || waited <= r.baseWait() || q.caller.conn.socket == nil {
 		return
 	}
 	f := q.caller.flow
@@ -186,13 +189,13 @@ func (r *loadRun) checkWait(q *loadRequest) {
 
 	// The connection gets its part of what the name gets. The margin is for requestBytes, which is only an estimate.
 	// A connection with renewals is exempt: a release may wait for them, and the name is served meanwhile.
-	if conn.renewals.bytes == 0 && served > fair+fair/2+inFlightBytesMax {
+	if f.renewals.bytes == 0 && served > fair+fair/2+inFlightBytesMax {
 		check.failf("%v has waited for a request behind %d bytes of its own while its name was served %d bytes, of which %d were due first",
 			q.caller, q.position.bytesAhead, served, fair)
 	}
 
 	// The name gets its part of the log. Turns that its other connections have not used are no excuse.
-	allowed := r.baseWait() + r.earlierRenewalsTime(conn) + r.backlogTime(min(fair, served))
+	allowed := r.baseWait() + r.earlierRenewalsTime(f) + r.backlogTime(min(fair, served))
 	if waited > allowed {
 		check.failf("%v has waited %.3f s for a request while its name was served %d bytes, although commits take %.3f s",
 			q.caller, waited.Seconds(), served, r.commitTime().Seconds())

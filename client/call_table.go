@@ -53,6 +53,17 @@ func (t *callTable) take(f *serverFrame) *call {
 	return nil
 }
 
+// oldestIsProbe reports whether a server takes the call that was sent first for a probe.
+func (t *callTable) oldestIsProbe() bool {
+	var oldest *call
+	for cl := range t.all() {
+		if oldest == nil || cl.number < oldest.number {
+			oldest = cl
+		}
+	}
+	return oldest != nil && oldest.request.isProbeToServer()
+}
+
 // all yields each call once. The caller may complete it, or add it to another table.
 func (t *callTable) all() iter.Seq[*call] {
 	return func(yield func(*call) bool) {

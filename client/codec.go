@@ -45,6 +45,10 @@ type request struct {
 // hasEffect reports whether it matters that a try of r may have reached a server.
 func (r *request) hasEffect() bool { return !r.probe && !r.onlyAsks }
 
+// isProbeToServer reports whether a server takes r for a probe. Unlike the field probe, that includes
+// a ping and a caller's release of noToken.
+func (r *request) isProbeToServer() bool { return r.op == proto.OpRelease && r.id == noToken }
+
 // isForHeldLock reports whether r is a renewal or a release.
 func (r *request) isForHeldLock() bool {
 	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && r.hasEffect()

@@ -219,12 +219,16 @@ func (c *conn) end(cause error) {
 		c.pool.checkLocks()
 	}
 	// An unanswered call may have taken effect, unless the server refused the secret or
-	// redirected the client. One redirect stands for all unanswered requests: a server that cannot
-	// rule out their effect says "no leader" instead.
+	// redirected it. A server that cannot rule out an effect says "no leader" instead.
+	refused := errors.As(cause, new(doubtfulRefusal)) || cause == ErrAuth
 	_, moved := cause.(movedError)
-	unknown := !errors.As(cause, new(doubtfulRefusal)) && cause != ErrAuth && !moved
+	// One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
+	// connection when it redirects a probe, so it may have become the leader and carried out the others.
+	allRedirected := moved && !calls.oldestIsProbe()
 	for cl := range calls.all() {
-		cl.err = abortedError{cause: cause, unknown: unknown && cl.request.hasEffect(), repeatable: c.repeatable(&cl.request)}
+		redirected := allRedirected || (moved && cl.request.isProbeToServer())
+		unknown := cl.request.hasEffect() && !refused && !redirected
+		cl.err = abortedError{cause: cause, unknown: unknown, repeatable: c.repeatable(&cl.request)}
 		cl.complete()
 	}
 }

@@ -224,6 +224,54 @@ func TestARedirectedReleaseHasAKnownOutcome(t *testing.T) {
 	})
 }
 
+// A follower that has redirected a probe may become the leader, and carry out what was sent behind it.
+func TestARedirectSaysNothingAboutTheRequestsBehindAProbe(t *testing.T) {
+	type step struct {
+		token   uint64 // that is released; 0 stands for a ping
+		unknown bool
+	}
+	ping := step{}
+	for name, steps := range map[string][]step{
+		"a ping is the oldest":                         {ping, {token: 7, unknown: true}},
+		"a release of the probe's token is the oldest": {{token: noToken}, {token: 7, unknown: true}},
+		"another request is older than the ping":       {{token: 7}, ping, {token: 8}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+				env.serve("a:1", func(s *session) {
+					for range steps {
+						s.want(proto.OpRelease)
+					}
+					s.send(proto.AppendMoved(nil, "b:1"))
+					s.wantEnd()
+				})
+				env.serve("b:1", func(s *session) {
+					for range steps {
+						s.send(notHeld(s.want(proto.OpRelease)))
+					}
+					s.wantEnd()
+				})
+				var all sync.WaitGroup
+				for _, step := range steps {
+					all.Go(func() {
+						if step == ping {
+							wantErrors(t, env.client.Ping(t.Context()))
+							return
+						}
+						err := env.client.Release(t.Context(), "k", step.token)
+						wantErrors(t, err, ErrNotHeld)
+						if errors.Is(err, ErrUnknownOutcome) != step.unknown {
+							t.Errorf("token %d: %v; want an unknown outcome: %v", step.token, err, step.unknown)
+						}
+					})
+					synctest.Wait()
+				}
+				all.Wait()
+			})
+		})
+	}
+}
+
 func TestAnUnansweredRequestEnds(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		_, err := env.acquire(context.Background(), "k", 10*time.Second, time.Second)

@@ -316,11 +316,39 @@ var failsFast = []scenario{
 		s.expectAmong(a.answer(ping), "secret")
 		s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client asked for a key")
 	}},
+	{name: "the redirect of a ping does not turn the release behind it into a loss", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		a := s.start()
+		c := a.holdHandle(ask{lease: longLease})
+		released := make(chan struct{})
+		s.setRule(redirectOneProbe(s.proxy.Addrs()[0], released))
+		pinging := a.request(ping)
+		s.awaitFrame(proxy.Redirect)
+		c.tell(command{Do: "finish"})
+		s.take(c.key)
+		close(released)
+		s.expect(c.await("ended"))
+		s.expect(pinging.await("ended"))
+	}},
 	leavesADeadConnection("pings", func(*scene) command { return ping }),
 	leavesADeadConnection("inspects", func(s *scene) command { return inspect(s.key) }),
 	leavesADeadConnection("renewals by token", func(s *scene) command {
 		return renewToken(s.challenge(s.key, 0).awaitVerdict().token, longLease, s.key)
 	}),
+}
+
+// redirectOneProbe plays a follower that redirects the next probe, and then becomes the leader. The redirect
+// does not reach the client until arrives is closed.
+func redirectOneProbe(leader string, arrives <-chan struct{}) proxy.Rule {
+	turnAway := proxy.First(proxy.Probe, proxy.Action{Fate: proxy.TurnAway, Leader: leader})
+	return func(f proxy.Frame) proxy.Action {
+		switch {
+		case f.FromClient:
+			return turnAway(f)
+		case f.Kind == proxy.Redirect:
+			return proxy.Action{Until: arrives}
+		}
+		return proxy.Action{}
+	}
 }
 
 // leavesADeadConnection repeats a call that gives up before its answer is late. Unless the client doubts

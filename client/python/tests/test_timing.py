@@ -223,6 +223,45 @@ class ByToken(SimulatedCase):
         for call in calls:
             self.assertRaises(copy._errors.LockLost, call._outcome)
 
+    def test_a_redirect_says_nothing_about_the_requests_behind_a_probe(self):
+        """The follower may become the leader and carry them out, so "not held" for their next try is no loss."""
+        ping = None
+        for name, tokens, lost_tokens in (
+            ("a ping is the oldest", [ping, 7], []),
+            ("a release of the probe's token is the oldest", [1, 7], [1]),
+            ("another request is older than the ping", [7, ping, 8], [7, 8]),
+        ):
+            with self.subTest(name):
+                self.setUp()
+                self.world.leader = B
+                calls = {
+                    token: copy._calls.release_call(self.router, "k", token)
+                    if token
+                    else copy._calls.ping_call(self.router)
+                    for token in tokens
+                }
+                for call in calls.values():
+                    call._start()
+                self.wait(1)
+                self.assertEqual([frame.link.ip for frame in self.world.frames[: len(tokens)]], [A] * len(tokens))
+                for token, call in calls.items():
+                    if token in lost_tokens:
+                        self.assertRaises(copy._errors.LockLost, call._outcome)
+                    else:
+                        self.assertIsNone(call._outcome())
+
+    def test_a_probe_becomes_the_oldest_request_when_those_before_it_are_answered(self):
+        self.begin(copy._calls.ping_call(self.router))
+        self.world.members[A].answer_time = 0.1
+        self.begin(copy._calls.renew_call(self.router, "k", 7, 30))
+        self.world.stalled_until = self.world.time + 0.2
+        self.world.leader = B
+        self.begin(copy._calls.ping_call(self.router))
+        release = self.begin(copy._calls.release_call(self.router, "k", 7))  # its answer looks like the renewal's
+        self.wait(1)
+        self.assertEqual([frame.link.ip for frame in self.world.sent("R")], [A, B])
+        self.assertIsNone(release._outcome())
+
     def test_a_renewal_that_waits_for_a_server_is_not_sent_after_detach(self):
         hold = self.hold()
         self.world.kill(A, B, C)

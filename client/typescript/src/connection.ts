@@ -52,6 +52,8 @@ export interface Owner {
 export interface Call {
   readonly connection: Connection;
   readonly request: Sender;
+  /** Higher for each call that its connection sends. */
+  readonly serial: number;
   /** Nobody waits for the answer. */
   abandoned: boolean;
   /** It keeps its connection from being idle. */
@@ -107,6 +109,7 @@ export class Connection extends Alarm implements Receiver {
   private readonly byToken = new Map<bigint, Call>();
   private readonly inspections = new Map<bigint, Call>();
   private readonly tables = [this.byToken, this.withdrawals, this.inspections, this.acquires];
+  private nextSerial = 0;
   private unanswered = 0;
   /** The calls that are open. */
   private awaited = 0;
@@ -183,7 +186,8 @@ export class Connection extends Alarm implements Receiver {
   }
 
   send(request: Sender): Call {
-    const call: Call = { connection: this, request, abandoned: false, isOpen: !isProbe(request), next: undefined };
+    const serial = this.nextSerial++;
+    const call: Call = { connection: this, request, serial, abandoned: false, isOpen: !isProbe(request), next: undefined };
     const calls = this.callsFor(request.operation);
     let last = calls.get(request.id);
     if (last) {
@@ -215,6 +219,14 @@ export class Connection extends Alarm implements Receiver {
         }
       }
     }
+  }
+
+  private oldestIsProbe(): boolean {
+    const probe = this.byToken.get(PROBE_TOKEN);
+    if (!probe || !isProbe(probe.request)) {
+      return false;
+    }
+    return this.tables.every((calls) => [...calls.values()].every(({ serial }) => serial >= probe.serial));
   }
 
   private callsFor(operation: Operation): Map<bigint, Call> {
@@ -457,10 +469,13 @@ export class Connection extends Alarm implements Receiver {
     this.transport.close(this.unanswered > 0);
     const wasFull = this.awaitsAdmission || this.awaitsReserve;
     this.owner.ended(this, cause && wasFull ? new Error("the server rejected the connection: too_many_connections") : cause);
-    // One redirect stands for all unanswered requests. A server that cannot rule out their effect says "no leader" instead.
-    const hadNoEffect = cause instanceof AuthenticationError || cause instanceof Redirect;
+    // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
+    // connection when it redirects a probe, so it may have become the leader and carried out the others.
+    const allRedirected = cause instanceof Redirect && !this.oldestIsProbe();
     const final = cause instanceof AuthenticationError || cause instanceof ProtocolError ? cause : undefined;
     for (const request of this.requests()) {
+      const redirected = allRedirected || (cause instanceof Redirect && isProbe(request));
+      const hadNoEffect = redirected || cause instanceof AuthenticationError;
       request.interrupt(!hadNoEffect, final);
     }
     for (const calls of this.tables) {

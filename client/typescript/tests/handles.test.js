@@ -152,6 +152,25 @@ describe("By token", () => {
     await assert.rejects(client.renew(["b", "a b"], token, HOUR), { name: "LockLostError", reason: "not-held", key: keyFor("a b") });
   });
 
+  // The follower may become the leader and carry them out, so "not held" for their next try is no loss.
+  for (const [name, steps, outcomes] of [
+    ["a ping is the oldest", ["ping", 7n], ["ok", "ok"]],
+    ["a release of the probe's token is the oldest", [1n, 7n], ["LockLostError", "ok"]],
+    ["another request is older than the ping", [7n, "ping", 8n], ["LockLostError", "ok", "LockLostError"]],
+  ]) {
+    test(`a redirect says nothing about the requests behind a probe: ${name}`, async (t) => {
+      const world = new World(t, 2);
+      const client = world.client();
+      await world.within(100, client.ping());
+      world.leader = world.members[1];
+      world.forgotten.add("k");
+      const calls = steps.map((step) => (step === "ping" ? client.ping() : client.release("k", step)));
+      const ends = calls.map((call) => call.then(() => "ok", (error) => error.name));
+      assert.deepEqual(await world.within(1000, Promise.all(ends)), outcomes);
+      assert.equal(world.links[0].requests.length, 1 + steps.length);
+    });
+  }
+
   test("bad arguments and a closed client are refused", async (t) => {
     const client = new World(t, 1).client();
     for (const [token, type] of [["7", TypeError], [7, TypeError], [0n, RangeError], [2n ** 64n, RangeError]]) {

@@ -1,6 +1,7 @@
 """One connection to one server: its handshake, and the requests that it has yet to answer."""
 
 import dataclasses
+import itertools
 import math
 import os
 import sys
@@ -24,7 +25,7 @@ class Disconnected(Exception):
     """The connection has ended, and its requests can be repeated on another."""
 
     reason: str
-    redirect: str | None = None  # where to repeat them; they had no effect here
+    redirect: str | None = None  # where to repeat them; unless they were behind a probe, they had no effect here
     misconfigured: bool = False  # waiting will not help
     wrong_secret: bool = False
     broken: bool = False  # nothing speaks against the server
@@ -81,6 +82,7 @@ class Connection:
         self._awaits_admission = False  # a full server has the digest, and will send a keep-alive or close
         self._awaits_reserve = False  # a full server has rejected it, and may still send a challenge for its reserve
         self._batch: list[bytes] = []
+        self._serials = itertools.count()
         self._socket: Socket | None = None
         owner.connections.append(self)
         try:
@@ -122,6 +124,7 @@ class Connection:
 
     def expect(self, request: Request, tag: wire.Tag, wait: float) -> None:
         request.connection, request.max_lease = self, self.max_lease
+        request.serial = next(self._serials)
         request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
@@ -186,8 +189,18 @@ class Connection:
         self._owner.connections.remove(self)
         if self.probe:
             self.probe.over = True
+        # One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
+        # connection when it redirects a probe, so it may have become the leader and carried out the others.
+        if why.redirect and self._oldest_is_probe():
+            for tag, requests in self.pending.items():
+                for request in requests:
+                    request.repeated |= tag != wire.PROBE_TAG
         unanswered, self.pending = [each for each in self._requests() if each.is_open], {}
         self._owner.on_end(self, why, unanswered)
+
+    def _oldest_is_probe(self) -> bool:
+        oldest = min(self._requests(), key=lambda request: request.serial, default=None)
+        return oldest in self.pending.get(wire.PROBE_TAG, [])
 
     def _close_socket(self) -> None:
         self.ended = self.retired = True

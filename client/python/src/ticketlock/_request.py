@@ -55,6 +55,7 @@ class Request:
     # Of the latest try:
     connection: Carrier | None = None
     max_lease: float = math.inf  # that of its server, which is still known after the answer
+    serial: int = 0  # higher for each try that its connection sends
     sent_at: float = 0
     late_at: float = math.inf
 

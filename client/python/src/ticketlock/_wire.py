@@ -37,6 +37,9 @@ REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED, REASON_WAITING_PERIOD 
 # A response belongs to the oldest unanswered request with the same tag: a kind, and a request number or token.
 Tag = tuple[str, bytes]
 
+_PROBE_TOKEN = (1).to_bytes(8)
+PROBE_TAG: Tag = ("token", _PROBE_TOKEN)
+
 # For each response: the size of its header, the kind of its tag, and where in the header the tag's number begins.
 _LAYOUTS = {
     ACQUIRED: (16, "acquire", 8),
@@ -157,7 +160,7 @@ def inspect(key: bytes, number: bytes) -> Frame:
 
 def probe(key: bytes) -> Frame:
     """A request that only a leader answers. It has no effect, because tokens start far above 1."""
-    return release(key, (1).to_bytes(8))
+    return release(key, _PROBE_TOKEN)
 
 
 def parse(data: bytes, start: int) -> tuple[Response | None, int]:

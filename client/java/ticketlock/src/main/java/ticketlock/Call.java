@@ -13,6 +13,8 @@ final class Call {
     /** How many connections had broken before this one could. */
     final long breaks;
 
+    /** Is higher for each call that its connection sends. */
+    long serial;
     /** The next unanswered call whose answer will look the same. */
     Call next;
 

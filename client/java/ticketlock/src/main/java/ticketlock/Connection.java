@@ -102,6 +102,7 @@ final class Connection {
     private final Map<Long, Call> withdrawals = new HashMap<>();
     private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
+    private long nextSerial;
     private int unanswered;
     /** Whether it has had too many grants to remember, and so is never idle. */
     private boolean hasUncountedGrants;
@@ -224,6 +225,7 @@ final class Connection {
         unfinished++;
         Request request = call.request;
         makeRoom();
+        call.serial = nextSerial++;
         Call last = callsLike(request.kind).putIfAbsent(request.id, call);
         if (last != null) {
             while (last.next != null) {
@@ -319,8 +321,14 @@ final class Connection {
         writer.cancel();
         watchdog.cancel();
         closeSocket();
-        // One redirect stands for all unanswered requests. A server that cannot rule out their effect says "no leader" instead.
-        router.connectionEnded(this, cause, cause instanceof AuthenticationException || cause instanceof Redirect);
+        // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
+        // connection when it redirects a probe, so it may have become the leader and carried out the others.
+        router.connectionEnded(this, cause, cause instanceof Redirect && !oldestIsProbe());
+    }
+
+    private boolean oldestIsProbe() {
+        Call first = byToken.get(Request.NO_TOKEN);
+        return first != null && first.request.isProbeToServer() && !hasCall(call -> call.serial < first.serial);
     }
 
     /** If an error has cut a read or write short, bytes may have been lost. Otherwise the connection stays, with its waiters and locks. */

@@ -10,7 +10,7 @@ final class Request {
 
     static final long NO_NUMBER = 0;
     /** This never holds a lock: tokens start far above it. */
-    private static final long NO_TOKEN = 1;
+    static final long NO_TOKEN = 1;
 
     final Kind kind;
     final Keys keys;
@@ -75,6 +75,11 @@ final class Request {
 
     boolean isForHeldLock() {
         return kind == Kind.RENEW || kind == Kind.RELEASE || kind == Kind.RELEASE_LATER;
+    }
+
+    /** Reports whether a server takes it for a probe. Unlike the kind PROBE, that includes a ping and a caller's release of NO_TOKEN. */
+    boolean isProbeToServer() {
+        return kind == Kind.PROBE || kind == Kind.PING || (kind == Kind.RELEASE && id == NO_TOKEN);
     }
 
     /** Returns a request that has no effect, and that only a leader answers. */

@@ -367,8 +367,11 @@ final class Router implements Loop.Owner {
         }
     }
 
-    /** Takes back the requests of a connection that has ended. Cause is null if the client chose that. */
-    void connectionEnded(Connection connection, Exception cause, boolean noEffect) {
+    /**
+     * Takes back the requests of a connection that has ended. Cause is null if the client chose that. AllRedirected says that it is a
+     * redirect which stands for all of them.
+     */
+    void connectionEnded(Connection connection, Exception cause, boolean allRedirected) {
         long now = loop.clock.now();
         boolean stalled = cause instanceof AuthenticationException && !connection.hasAnswered()
                 && now - connection.dialledAt >= Timers.HANDSHAKE_STALL_MIN;
@@ -379,7 +382,9 @@ final class Router implements Loop.Owner {
         pool.remove(connection, failure, now);
         List<Request> stranded = requests().stream().filter(request -> request.isOn(connection)).toList();
         for (Request request : stranded) {
-            request.repeated |= !noEffect;
+            boolean redirected = allRedirected || (cause instanceof Connection.Redirect && request.isProbeToServer());
+            boolean hadNoEffect = redirected || cause instanceof AuthenticationException;
+            request.repeated |= !hadNoEffect;
             enqueue(request);
         }
         for (Request request : stranded) {

@@ -63,6 +63,53 @@ class TokenTest extends Scene {
         caller.get();
     }
 
+    /** The follower may become the leader and carry the release out, so "not held" for its next try is no loss. */
+    @Test
+    void aRedirectSaysNothingAboutAReleaseBehindAPing() throws Exception {
+        Caller<Void> ping = sentToA(client::ping);
+        Caller<Void> release = sentToA(() -> client.release("k", 7));
+        redirectAndAnswerNotHeld(2);
+        ping.get();
+        release.get();
+    }
+
+    @Test
+    void aReleaseOfTheProbesTokenCountsAsAProbe() throws Exception {
+        Caller<Void> probe = sentToA(() -> client.release("k", 1));
+        Caller<Void> release = sentToA(() -> client.release("k", 7));
+        redirectAndAnswerNotHeld(2);
+        probe.failsWith(LockLostException.class);
+        release.get();
+    }
+
+    @Test
+    void aRedirectCoversAllRequestsIfAnotherIsOlderThanThePing() throws Exception {
+        Caller<Void> before = sentToA(() -> client.release("k", 7));
+        Caller<Void> ping = sentToA(client::ping);
+        Caller<Void> behind = sentToA(() -> client.release("k", 8));
+        redirectAndAnswerNotHeld(3);
+        before.failsWith(LockLostException.class);
+        ping.get();
+        behind.failsWith(LockLostException.class);
+    }
+
+    /** Starts a release or a ping, and returns when it has arrived. */
+    private Caller<Void> sentToA(Caller.Action action) throws Exception {
+        Caller<Void> caller = Caller.running(action);
+        a.expect('R');
+        return caller;
+    }
+
+    /** The redirect names a itself, which has become the leader. */
+    private void redirectAndAnswerNotHeld(int requests) throws Exception {
+        a.send("M" + address(NAME) + "\n");
+        a.expectReset();
+        a.hangUp();
+        for (int i = 0; i < requests; i++) {
+            a.answer(a.expect('R'), 'N');
+        }
+    }
+
     @Test
     void aReleaseThatReachesNoServerFails() throws Exception {
         Caller<Void> caller = Caller.running(() -> client.release("k", 7));

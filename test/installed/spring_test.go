@@ -152,8 +152,8 @@ func (a *springApplication) testLeaseAboveTheLimit(t *testing.T) {
 func (a *springApplication) testFewerLibraries(t *testing.T) {
 	server := cluster.Serve(t, "--memory")
 	for want, without := range map[string][]string{
-		"locked and fenced; beans: [ticketlockFence]": slices.Concat(jpaJars, []string{"shedlock"}),
-		"locked; beans: []":                           databaseJars,
+		"with claim(): locked and fenced\nwith fence(): locked and fenced\nbeans: [ticketlockFence]": slices.Concat(jpaJars, []string{"shedlock"}),
+		"with claim(): locked\nwith fence(): locked\nbeans: []":                                      databaseJars,
 	} {
 		got := run(t, a.dir, "java", "-cp", a.classPath(without...), "minimal.Minimal", "--ticketlock.addresses="+server.Addr)
 		if !strings.Contains(got, want+"\n") {

@@ -15,6 +15,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** Sends the changes that JPA would send during the commit. It writes nothing else, and fails as the commit would. */
 final class JpaFlush {
+    private static final boolean HAS_HIBERNATE = Libraries.hasHibernate();
+
     private JpaFlush() {
     }
 
@@ -22,7 +24,7 @@ final class JpaFlush {
         if (manager instanceof JpaTransactionManager jpa && !status.isReadOnly()
                 && TransactionSynchronizationManager.getResource(jpa.getResourceFactory()) instanceof EntityManagerHolder holder) {
             EntityManager entities = holder.getEntityManager();
-            if (Libraries.HAS_HIBERNATE && entities.getDelegate() instanceof Session session) {
+            if (HAS_HIBERNATE && entities.getDelegate() instanceof Session session) {
                 flushInsteadOfTheCommit(status, entities, session);
             } else {
                 flush(status, entities);

@@ -6,11 +6,15 @@ import org.springframework.util.ClassUtils;
 final class Libraries {
     static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
             && isPresent("jakarta.persistence.EntityManager");
-    static final boolean HAS_HIBERNATE = isPresent("org.hibernate.Session");
     static final boolean HAS_SHEDLOCK = isPresent("net.javacrumbs.shedlock.core.LockProvider")
             && isPresent("ticketlock.shedlock.JobLock");
 
     private Libraries() {
+    }
+
+    /** Asking for a class loads it, and {@link TransactionFence#claim()} loads nothing of Hibernate. So this is no constant here. */
+    static boolean hasHibernate() {
+        return isPresent("org.hibernate.Session");
     }
 
     private static boolean isPresent(String type) {

@@ -19,7 +19,7 @@ final class LoadedEntities {
     static void refresh(Object... named) {
         List<EntityManager> managers = TransactionSynchronizationManager.getResourceMap().values().stream()
                 .filter(EntityManagerHolder.class::isInstance).map(holder -> ((EntityManagerHolder) holder).getEntityManager()).toList();
-        if (!managers.isEmpty() && !Libraries.HAS_HIBERNATE) {
+        if (!managers.isEmpty() && !Libraries.hasHibernate()) {
             throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
         }
         List<SessionRefresh> sessions = managers.stream().map(manager -> SessionRefresh.of(manager)).toList();

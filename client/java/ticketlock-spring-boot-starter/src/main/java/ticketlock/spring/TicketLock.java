@@ -13,8 +13,9 @@ import java.lang.annotation.Target;
  * &#64;TicketLock(key = "'account/' + #name")
  * &#64;Transactional
  * public void deposit(String name, long amount) {
- *     fence.fence();
- *     accounts.findById(name).orElseThrow().add(amount);
+ *     fence.claim();
+ *     long balance = jdbc.queryForObject("SELECT balance FROM account WHERE name = ?", Long.class, name);
+ *     jdbc.update("UPDATE account SET balance = ? WHERE name = ?", balance + amount, name);
  * }
  * </pre>
  *

@@ -24,17 +24,19 @@ import ticketlock.LockView;
 import ticketlock.shedlock.JobLock;
 
 /**
- * Makes the database refuse a Spring transaction whose lock has passed to somebody else. Call it first in each transaction. It works for
- * JDBC, and for JPA with Hibernate, on PostgreSQL, MySQL and MariaDB. The database needs {@code ticket_fence}, whose SQL is on the class
- * path in {@code ticketlock/fencing}. docs/FENCING.md has the rules.
+ * Makes the database refuse a Spring transaction whose lock has passed to somebody else. Call {@link #claim()} first in each transaction.
+ * It works with JPA, jOOQ, MyBatis and {@code JdbcTemplate}, on PostgreSQL, MySQL and MariaDB. The database needs {@code ticket_fence},
+ * whose SQL is on the class path in {@code ticketlock/fencing}. docs/FENCING.md has the rules.
  *
- * <p>Entities that were loaded before the lock may be out of date, as happens with {@code spring.jpa.open-in-view}. So the fence claims the
- * key without a flush, and then refreshes in place those whose rows have changed. It does that once for each lock and transaction. An
- * entity whose version has changed is refreshed only when the program looks it up again or names it in {@link #fenceAndRefresh}; otherwise
- * writing it fails as it does without the fence. Detached entities, and values that were copied out of an entity, are not refreshed.
+ * <p>Load what the lock protects for the first time after the claim. A JPA entity that was loaded earlier keeps its old values, even if
+ * the program looks it up again. If that can happen, as with {@code spring.jpa.open-in-view} or in a caller's transaction, then claim,
+ * flush, and refresh the entity.
  *
  * <p>The commit fails if the database has refused the claim or aborted the transaction, even if the program has caught that error.
  * A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.
+ *
+ * <p>The methods whose names begin with {@code fence} claim too, and then try to refresh the loaded entities by themselves. They stay for
+ * the programs that use them, and docs/SPRING.md lists what they cannot do. Use {@code claim} in new code.
  */
 public final class TransactionFence {
     private final DataSource dataSource;
@@ -47,19 +49,90 @@ public final class TransactionFence {
     }
 
     /**
-     * Is like {@link #fence(Held)}, for the locks of all {@link TicketLock} methods that this thread is in. Outside such methods, it is
+     * Is like {@link #claim(Held)}, for the locks of all {@link TicketLock} methods that this thread is in. Outside such methods, it is
      * for the locks of the thread's ShedLock jobs. Inside them it leaves a job's lock alone, because the method is correct under its own
-     * lock even if the job has overrun. To fence both, also pass {@code JobLock.current().held()}.
+     * lock even if the job has overrun. To claim both, also pass {@code JobLock.current().held()}.
      *
-     * <p>It skips an outer lock whose fence a suspended transaction of this thread has passed, as with {@code REQUIRES_NEW}. That
-     * transaction keeps the next holder out until after this one has ended.
+     * <p>It skips an outer lock that a suspended transaction of this thread has claimed, as with {@code REQUIRES_NEW}. That transaction
+     * keeps the next holder out until after this one has ended.
      *
      * @throws IllegalStateException if this thread is in neither a locked method nor a job
      */
-    public void fence() {
-        fence(locksOfThread());
+    public void claim() {
+        claimAll(locksOfThread());
     }
 
+    /** Is like {@link #claim(Held)}, for a lock from the registry or a {@link LockView}, which this thread holds. */
+    public void claim(Lock lock) {
+        claim(grantOf(lock));
+    }
+
+    /**
+     * Claims the lock's keys for the current transaction. No other holder gets past the fence until that ends. The call reads, changes and
+     * flushes no entity, and clears no cache.
+     *
+     * @throws ticketlock.FencedOffException if a newer holder has claimed the key
+     * @throws IllegalTransactionStateException if no transaction is open on this database, or a suspended one of this thread has claimed
+     *     the same lock
+     * @throws org.springframework.dao.ConcurrencyFailureException if the transaction reads from a snapshot that is older than the last
+     *     holder's commit
+     */
+    public void claim(Held held) {
+        claimAll(List.of(held));
+    }
+
+    /** Is like {@link #fence(Held)}, for the locks that {@link #claim()} takes. */
+    public void fence() {
+        claimAndRefresh(locksOfThread());
+    }
+
+    /** Is like {@link #fence(Held)}, for a lock that {@link #claim(Lock)} accepts. */
+    public void fence(Lock lock) {
+        fence(grantOf(lock));
+    }
+
+    /**
+     * Is like {@link #claim(Held)}, and then compares the entities that Hibernate has loaded with their rows. It does that once for each
+     * lock and transaction, with one query for each entity type and each collection property, and without a flush.
+     *
+     * <ul>
+     * <li>An entity whose row is unchanged is left alone, with any unflushed changes.
+     * <li>An entity whose version has changed keeps its old values, so writing it fails as it does without the fence. It is refreshed if
+     *     the program names it in {@link #fenceAndRefresh}, or looks it up again before the locked method returns or the program unlocks.
+     *     Following an association is not a lookup.
+     * <li>An entity whose row is deleted is left alone, so writing it fails. A lookup finds nothing, and {@code find} detaches it, with
+     *     the deleted entities that refer to it. If it has a version, that holds only for as long as a lookup would refresh it.
+     * <li>Any other changed entity is refreshed in place, with its collections. A changed embeddable, {@code Date}, array or converted
+     *     object is replaced. Get it from the entity again, because a change to the old one fails the commit.
+     * <li>The associations of an entity that this transaction has inserted are left alone. So are those of an entity that an earlier
+     *     transaction of the same persistence context has inserted, once this transaction has flushed a change to it.
+     * </ul>
+     *
+     * <p>Detached entities, values that were copied out of an entity, and the second-level cache are not refreshed.
+     *
+     * @throws IllegalStateException if an entity without a new version has changed in the database, and also has unflushed changes; or if
+     *     the application's JPA provider is not a version of Hibernate whose internals this call can use
+     */
+    public void fence(Held held) {
+        claimAndRefresh(List.of(held));
+    }
+
+    /**
+     * Is like {@link #fence()}, and also brings these entities up to date if their versions have changed. Name an entity only if nothing
+     * that the transaction does rests on its earlier values.
+     *
+     * @throws IllegalArgumentException if one of them is not a managed entity, such as a detached one
+     * @throws jakarta.persistence.OptimisticLockException if one of them has a new version, and also unflushed changes
+     * @throws jakarta.persistence.EntityNotFoundException if the row of one of them has been deleted
+     */
+    public void fenceAndRefresh(Object... entities) {
+        if (!Libraries.HAS_JPA && entities.length > 0) {
+            throw new IllegalArgumentException("only JPA entities can be refreshed, and this application has no JPA");
+        }
+        claimAndRefresh(locksOfThread(), entities);
+    }
+
+    /** Returns the outermost first. */
     private List<Held> locksOfThread() {
         List<Held> innermostFirst = CurrentLock.all();
         if (innermostFirst.isEmpty() && Libraries.HAS_SHEDLOCK) {
@@ -76,67 +149,41 @@ public final class TransactionFence {
                 outermostFirst.add(0, held);
             }
         }
-        return outermostFirst.stream().distinct().toList();
+        return outermostFirst;
     }
 
     private boolean isClaimedBySuspendedTransaction(Held held) {
         return TransactionSynchronizationManager.getResource(new Key(dataSource, held)) instanceof Claim claim && claim.suspended;
     }
 
-    /**
-     * Is like {@link #fence()}, and also brings these entities up to date if their versions have changed. Name an entity only if nothing
-     * that the transaction does rests on its earlier values.
-     *
-     * @throws IllegalArgumentException if one of them is not a managed entity, such as a detached one
-     * @throws jakarta.persistence.OptimisticLockException if one of them has a new version, and also unflushed changes
-     * @throws jakarta.persistence.EntityNotFoundException if the row of one of them has been deleted
-     */
-    public void fenceAndRefresh(Object... entities) {
-        if (!Libraries.HAS_JPA && entities.length > 0) {
-            throw new IllegalArgumentException("only JPA entities can be refreshed, and this application has no JPA");
-        }
-        fence(locksOfThread(), entities);
-    }
-
-    /** Is like {@link #fence(Held)}, for a lock from the registry or a {@link LockView}, which this thread holds. */
-    public void fence(Lock lock) {
+    private static Held grantOf(Lock lock) {
         if (lock instanceof TransactionalLock transactional) {
-            fence(transactional.held());
-        } else if (lock instanceof LockView view) {
-            fence(view.held());
-        } else {
-            throw new IllegalArgumentException("only a lock from ticketlock has a fencing token, and not " + lock);
+            return transactional.held();
         }
+        if (lock instanceof LockView view) {
+            return view.held();
+        }
+        throw new IllegalArgumentException("only a lock from ticketlock has a fencing token, and not " + lock);
     }
 
-    /**
-     * Fences the current transaction. No other holder gets past the fence until that ends.
-     *
-     * @throws ticketlock.FencedOffException if a newer holder has claimed the key
-     * @throws IllegalTransactionStateException if no transaction is open on this database, or a suspended one of this thread has passed
-     *     the same fence
-     * @throws org.springframework.dao.ConcurrencyFailureException if the transaction reads from a snapshot that is older than the last
-     *     holder's commit
-     * @throws IllegalStateException if an entity without a new version has changed in the database, and also has unflushed changes
-     */
-    public void fence(Held held) {
-        fence(List.of(held));
-    }
-
-    private void fence(List<Held> locks, Object... named) {
-        if (!TransactionSynchronizationManager.isActualTransactionActive() || !TransactionSynchronizationManager.isSynchronizationActive()
-                || !TransactionSynchronizationManager.hasResource(dataSource)) {
-            throw new IllegalTransactionStateException("the fence works only inside a transaction on its DataSource, such as that of a"
-                    + " @Transactional method");
-        }
-        List<Claim> claims = locks.stream().map(this::claim).toList();
+    private void claimAndRefresh(List<Held> locks, Object... named) {
+        List<Claim> claims = claimAll(locks);
         if (Libraries.HAS_JPA && (named.length > 0 || claims.stream().anyMatch(claim -> !claim.refreshed))) {
             LoadedEntities.refresh(named);
             claims.forEach(claim -> claim.refreshed = true);
         }
     }
 
-    private Claim claim(Held held) {
+    private List<Claim> claimAll(List<Held> locks) {
+        if (!TransactionSynchronizationManager.isActualTransactionActive() || !TransactionSynchronizationManager.isSynchronizationActive()
+                || !TransactionSynchronizationManager.hasResource(dataSource)) {
+            throw new IllegalTransactionStateException("the fence works only inside a transaction on its DataSource, such as that of a"
+                    + " @Transactional method");
+        }
+        return locks.stream().distinct().map(this::claimOne).toList();
+    }
+
+    private Claim claimOne(Held held) {
         Key key = new Key(dataSource, held);
         Claim claim = (Claim) TransactionSynchronizationManager.getResource(key);
         if (claim == null) {

@@ -27,7 +27,7 @@ public class Increments {
     @Transactional
     public void fenced(String name, Consumer<String> reached) {
         reached.accept("locked");
-        fence.fence();
+        fence.claim();
         increment(name, reached);
     }
 

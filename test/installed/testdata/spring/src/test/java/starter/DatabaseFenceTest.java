@@ -61,7 +61,7 @@ class DatabaseFenceTest extends WithServer {
     }
 
     private void fencedIncrement(Held held) {
-        fence.fence(held);
+        fence.claim(held);
         increment();
     }
 
@@ -136,7 +136,7 @@ class DatabaseFenceTest extends WithServer {
         holding(KEY, held -> transaction(() -> fencedIncrement(held)));
         transaction(() -> {
             total();
-            otherTransaction(() -> holding(KEY + "/other", fence::fence));
+            otherTransaction(() -> holding(KEY + "/other", fence::claim));
             holding(KEY, this::fencedIncrement);
             holding(KEY, this::fencedIncrement);
         });
@@ -148,7 +148,7 @@ class DatabaseFenceTest extends WithServer {
     @DisabledIf("starter.Database#isPostgreSQL")
     void aSnapshotMayMissTheHoldersOwnTransactionButThatHidesNoEarlierHolder() {
         Consumer<Held> fenceInTwoTransactions = held -> {
-            otherTransaction(() -> fence.fence(held));
+            otherTransaction(() -> fence.claim(held));
             fencedIncrement(held);
         };
         transaction(() -> {
@@ -168,12 +168,12 @@ class DatabaseFenceTest extends WithServer {
         Held stale = staleGrant();
         assertThatThrownBy(() -> transaction(() -> {
             increment();
-            assertThatThrownBy(() -> fence.fence(stale)).isInstanceOf(FencedOffException.class);
+            assertThatThrownBy(() -> fence.claim(stale)).isInstanceOf(FencedOffException.class);
         })).isInstanceOfAny(FencedOffException.class, DataAccessException.class);
         assertThatThrownBy(() -> transaction(() -> {
             jdbc.update("INSERT INTO counter VALUES ('never', ?)", total());
             otherTransaction(() -> holding(KEY, this::fencedIncrement));
-            holding(KEY, held -> assertThatThrownBy(() -> fence.fence(held)).isInstanceOf(ConcurrencyFailureException.class));
+            holding(KEY, held -> assertThatThrownBy(() -> fence.claim(held)).isInstanceOf(ConcurrencyFailureException.class));
         })).isInstanceOf(DataAccessException.class);
         assertThat(total()).isEqualTo(2);
         assertThat(jdbc.queryForList("SELECT name FROM counter WHERE name = 'never'")).isEmpty();
@@ -204,7 +204,7 @@ class DatabaseFenceTest extends WithServer {
             increment();
             var rivalHasClaimed = new CompletableFuture<Void>();
             var rival = CompletableFuture.runAsync(() -> transaction(() -> {
-                fence.fence(held);
+                fence.claim(held);
                 for (int i = 0; i < 20; i++) {
                     jdbc.update("INSERT INTO counter VALUES (?, 0)", UUID.randomUUID().toString());
                 }
@@ -212,7 +212,7 @@ class DatabaseFenceTest extends WithServer {
                 jdbc.queryForList("SELECT total FROM counter WHERE name = 'd' FOR UPDATE");
             }), task -> new Thread(task).start());
             CompletableFuture.anyOf(rivalHasClaimed, rival).join();
-            assertThatThrownBy(() -> fence.fence(held)).hasMessageContaining("Deadlock");
+            assertThatThrownBy(() -> fence.claim(held)).hasMessageContaining("Deadlock");
             rival.join();
             goOn.accept(held);
         }))).isInstanceOf(IllegalTransactionStateException.class));
@@ -239,19 +239,19 @@ class DatabaseFenceTest extends WithServer {
     void readersSemaphoresAndSetsAreFenced() {
         Held first = acquire(SERVER.client().lock(KEY).shared());
         try (Held second = acquire(SERVER.client().lock(KEY).shared())) {
-            transaction(() -> fence.fence(second));
-            transaction(() -> fence.fence(first));
+            transaction(() -> fence.claim(second));
+            transaction(() -> fence.claim(first));
         }
         first.close();
         try (Held set = acquire(SERVER.client().lock(List.of(KEY, KEY + "/other")))) {
-            transaction(() -> fence.fence(set));
+            transaction(() -> fence.claim(set));
         }
-        assertThatThrownBy(() -> transaction(() -> fence.fence(first))).isInstanceOf(FencedOffException.class);
+        assertThatThrownBy(() -> transaction(() -> fence.claim(first))).isInstanceOf(FencedOffException.class);
 
         LockRequest semaphore = SERVER.client().lock(KEY + "/semaphore").limit(2);
         try (Held older = acquire(semaphore); Held newer = acquire(semaphore)) {
-            transaction(() -> fence.fence(newer));
-            transaction(() -> fence.fence(older));
+            transaction(() -> fence.claim(newer));
+            transaction(() -> fence.claim(older));
         }
     }
 
@@ -264,7 +264,7 @@ class DatabaseFenceTest extends WithServer {
         scripts.execute(jdbc.getDataSource());
         assertThatThrownBy(() -> {
             Held stale = staleGrant();
-            transaction(() -> fence.fence(stale));
+            transaction(() -> fence.claim(stale));
         }).isInstanceOf(FencedOffException.class);
     }
 
@@ -323,8 +323,8 @@ class DatabaseFenceTest extends WithServer {
             Map<String, Object> before = timeouts(ownJdbc);
             for (boolean rollBack : List.of(false, true)) {
                 transactions.executeWithoutResult(status -> {
-                    holding(KEY, ownFence::fence);
-                    holding(KEY + "/other", ownFence::fence);
+                    holding(KEY, ownFence::claim);
+                    holding(KEY + "/other", ownFence::claim);
                     assertThat(timeouts(ownJdbc).values()).map(String::valueOf).containsExactly("10", "7", "10");
                     if (rollBack) {
                         status.setRollbackOnly();

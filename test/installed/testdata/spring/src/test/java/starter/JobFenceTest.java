@@ -3,30 +3,16 @@ package starter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
-import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
-import net.javacrumbs.shedlock.core.LockConfiguration;
-import net.javacrumbs.shedlock.core.LockProvider;
 import org.junit.jupiter.api.Test;
-import org.springframework.beans.factory.annotation.Autowired;
 import ticketlock.FencedOffException;
 import ticketlock.shedlock.JobLock;
 
 /** The fence in a ShedLock job. */
 class JobFenceTest extends WithDatabase {
-    @Autowired
-    LockProvider provider;
-
-    private void job(String name, Runnable work) {
-        new DefaultLockingTaskExecutor(provider).executeWithLock(work,
-                new LockConfiguration(Instant.now(), name, Duration.ofHours(1), Duration.ZERO));
-    }
-
     private void fencedWrite() {
         in.transaction(() -> {
-            fence.fence();
+            fence.claim();
             counter().increment();
         });
     }
@@ -44,7 +30,7 @@ class JobFenceTest extends WithDatabase {
     void aLateJobIsFencedOff() {
         List<Runnable> writes = List.of(this::fencedWrite, () -> job("inner", this::fencedWrite),
                 () -> in.transaction(() -> fence.fenceAndRefresh(counter())),
-                () -> in.lockedTransaction(() -> fence.fence(JobLock.current().held())));
+                () -> in.lockedTransaction(() -> fence.claim(JobLock.current().held())));
         for (Runnable write : writes) {
             assertThatThrownBy(() -> lateJob(write)).isInstanceOf(FencedOffException.class);
         }
@@ -60,7 +46,7 @@ class JobFenceTest extends WithDatabase {
     @Test
     void aFencedJobMayCallOthersThatHaveNewTransactions() {
         job("report", () -> in.transaction(() -> {
-            fence.fence();
+            fence.claim();
             in.lockedNewTransaction(this::fencedWrite);
             job("refreshing", () -> in.newTransaction(fence::fenceAndRefresh));
             job("inner", () -> in.newTransaction(this::fencedWrite));

@@ -312,7 +312,7 @@ class LoadedEntitiesTest extends WithDatabase {
             Cart cart = wholeCart();
             for (String item : cart.items) {
                 rival("INSERT INTO cart_item VALUES (1, '" + item + item + "')");
-                fencedIncrement();
+                fenced(() -> counter().increment());
             }
             assertThat(cart.items).containsExactlyInAnyOrder("a", "b", "aa", "bb");
         });

@@ -110,7 +110,7 @@ class LossTest extends WithDatabase {
     void aFencedTransactionCommitsWithoutAnError(Shape shape) {
         for (Consumer<Held> loss : List.<Consumer<Held>>of(WithServer::takeAway, LossTest::takeAwayUnnoticed)) {
             run(shape, held -> {
-                fence.fence(held);
+                fence.claim(held);
                 counter().increment();
                 loss.accept(held);
             });
@@ -163,11 +163,11 @@ class LossTest extends WithDatabase {
     @Test
     void onlyTheFenceOfTheSameLockAndTransactionExcusesALoss() {
         assertThatThrownBy(() -> in.transaction(() -> {
-            in.lock("fenced", fence::fence);
+            in.lock("fenced", fence::claim);
             in.lock(KEY, () -> takeAway(CurrentLock.held()));
         })).isExactlyInstanceOf(LockLostException.class);
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
-            in.newTransactionUnderAnotherLock(fence::fence);
+            in.newTransactionUnderAnotherLock(fence::claim);
             takeAwayUnnoticed(CurrentLock.held());
         })).isInstanceOf(CommittedLockLostException.class);
     }

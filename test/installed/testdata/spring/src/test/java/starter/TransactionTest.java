@@ -4,9 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import example.Counter;
-import java.util.Collections;
-import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -95,7 +92,7 @@ class TransactionTest extends WithDatabase {
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
             takeAway(CurrentLock.held());
             elsewhere(this::fencedIncrement);
-            fence.fence();
+            fence.claim();
         })).isInstanceOf(FencedOffException.class);
         assertThat(TransactionSynchronizationManager.getResourceMap()).isEmpty();
     }
@@ -105,18 +102,18 @@ class TransactionTest extends WithDatabase {
         assertThatThrownBy(() -> in.lock(KEY, () -> {
             takeAway(CurrentLock.held());
             elsewhere(this::fencedIncrement);
-            in.lock("inner", () -> in.transaction(fence::fence));
+            in.lock("inner", () -> in.transaction(fence::claim));
         })).isInstanceOf(FencedOffException.class);
     }
 
     @Test
     void aNewTransactionUnderAnotherLockPassesTheFence() {
         Runnable inner = () -> in.newTransactionUnderAnotherLock(() -> {
-            fence.fence();
+            fence.claim();
             counter().increment();
         });
         in.lockedTransaction(() -> {
-            fence.fence();
+            fence.claim();
             inner.run();
             in.newTransactionUnderAnotherLock(() -> fence.fenceAndRefresh(counter()));
         });
@@ -127,11 +124,11 @@ class TransactionTest extends WithDatabase {
             inner.run();
         })).isInstanceOf(FencedOffException.class);
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
-            fence.fence();
+            fence.claim();
             in.newTransactionUnderAnotherLock(() -> {
                 takeAway(CurrentLock.held());
-                elsewhere(() -> in.newTransactionUnderAnotherLock(fence::fence));
-                fence.fence();
+                elsewhere(() -> in.newTransactionUnderAnotherLock(fence::claim));
+                fence.claim();
             });
         })).isInstanceOf(FencedOffException.class);
     }
@@ -139,8 +136,8 @@ class TransactionTest extends WithDatabase {
     @Test
     void readersDoNotFenceEachOtherOff() {
         in.readLock(() -> {
-            elsewhere(() -> in.readLock(() -> in.transaction(fence::fence)));
-            in.transaction(fence::fence);
+            elsewhere(() -> in.readLock(() -> in.transaction(fence::claim)));
+            in.transaction(fence::claim);
         });
     }
 
@@ -149,7 +146,7 @@ class TransactionTest extends WithDatabase {
     @EnabledIf("starter.Database#isPostgreSQL")
     void aCaughtFailureDoesNotLookLikeACommit() {
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
-            fence.fence();
+            fence.claim();
             jdbc.update("UPDATE counter SET total = 1 WHERE name = 'c'");
             assertThatThrownBy(() -> jdbc.execute("SELECT 1 / 0")).isInstanceOf(DataAccessException.class);
         })).isInstanceOf(DataAccessException.class);
@@ -159,7 +156,7 @@ class TransactionTest extends WithDatabase {
     @Test
     void aRollbackByTheWorkDoesNotLookLikeACommit() {
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
-            fence.fence();
+            fence.claim();
             jdbc.execute("ROLLBACK");
         })).isInstanceOf(IllegalTransactionStateException.class);
         assertThat(total()).isZero();
@@ -169,7 +166,7 @@ class TransactionTest extends WithDatabase {
     @Test
     void workThatGoesOnAfterARollbackInACallbackCommitsNothing() {
         Runnable work = () -> {
-            fence.fence();
+            fence.claim();
             beforeCommit(() -> {
                 jdbc.execute("ROLLBACK");
                 jdbc.update("UPDATE counter SET total = 100 WHERE name = 'c'");
@@ -190,7 +187,7 @@ class TransactionTest extends WithDatabase {
     @EnabledIf("starter.Database#isPostgreSQL")
     void aFailureThatACallbackHasCaughtDoesNotLookLikeACommit() {
         Runnable update = () -> {
-            fence.fence();
+            fence.claim();
             jdbc.update("UPDATE counter SET total = 1 WHERE name = 'c'");
         };
         Runnable fail = () -> assertThatThrownBy(() -> jdbc.execute("SELECT 1 / 0")).isInstanceOf(DataAccessException.class);
@@ -213,7 +210,7 @@ class TransactionTest extends WithDatabase {
         var transactions = new TransactionTemplate(new JdbcTransactionManager(jdbc.getDataSource()));
         Consumer<Runnable> write = meanwhile -> in.lock(KEY, () -> transactions.executeWithoutResult(status -> {
             Object savepoint = status.createSavepoint();
-            fence.fence();
+            fence.claim();
             status.rollbackToSavepoint(savepoint);
             meanwhile.run();
             jdbc.update("UPDATE counter SET total = 100 WHERE name = 'c'");
@@ -228,12 +225,12 @@ class TransactionTest extends WithDatabase {
 
     @Test
     void theFenceNeedsALockAndOneTransaction() {
-        assertThatThrownBy(() -> in.transaction(fence::fence)).hasMessageContaining("no @TicketLock method");
+        assertThatThrownBy(() -> in.transaction(fence::claim)).hasMessageContaining("no @TicketLock method");
         assertThatThrownBy(() -> in.transaction(() -> fence.fenceAndRefresh(counter()))).hasMessageContaining("no @TicketLock method");
-        assertThatThrownBy(() -> in.lock(KEY, fence::fence)).isInstanceOf(IllegalTransactionStateException.class);
+        assertThatThrownBy(() -> in.lock(KEY, fence::claim)).isInstanceOf(IllegalTransactionStateException.class);
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
-            fence.fence();
-            in.newTransaction(fence::fence);
+            fence.claim();
+            in.newTransaction(fence::claim);
         })).isInstanceOf(IllegalTransactionStateException.class);
     }
 
@@ -258,15 +255,13 @@ class TransactionTest extends WithDatabase {
 
     @Test
     void requestsThatLookBeforeTheyLockLoseNothing() throws Exception {
-        Callable<Object> request = Executors.callable(() -> inRequest(() -> {
+        concurrently(200, () -> inRequest(() -> {
             counter();
-            fencedIncrement();
+            in.lockedTransaction(() -> {
+                fence.fence();
+                counter().increment();
+            });
         }));
-        var threads = Executors.newFixedThreadPool(4);
-        for (var result : threads.invokeAll(Collections.nCopies(200, request))) {
-            result.get();
-        }
-        threads.shutdown();
         assertThat(total()).isEqualTo(200);
     }
 }

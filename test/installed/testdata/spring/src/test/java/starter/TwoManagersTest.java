@@ -144,7 +144,7 @@ class TwoManagersTest extends WithServer {
                 takeAway(held.get(0));
             });
             assertThatThrownBy(() -> lose.accept(WithDatabase::nothing)).isExactlyInstanceOf(LockLostException.class);
-            lose.accept(new TransactionFence(context.getBean("orders", JdbcTransactionManager.class).getDataSource())::fence);
+            lose.accept(new TransactionFence(context.getBean("orders", JdbcTransactionManager.class).getDataSource())::claim);
         });
     }
 }

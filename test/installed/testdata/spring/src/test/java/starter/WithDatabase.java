@@ -7,7 +7,15 @@ import example.Increments;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.PersistenceContext;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.junit.jupiter.api.BeforeEach;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
@@ -15,6 +23,7 @@ import org.springframework.context.annotation.Import;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -39,6 +48,8 @@ abstract class WithDatabase extends WithServer {
     @Autowired
     LockRegistry registry;
     @Autowired
+    LockProvider provider;
+    @Autowired
     JdbcTemplate jdbc;
     @Autowired
     EntityManagerFactory factory;
@@ -48,6 +59,11 @@ abstract class WithDatabase extends WithServer {
     static class Scopes {
         @Transactional
         public void transaction(Runnable work) {
+            work.run();
+        }
+
+        @Transactional(isolation = Isolation.READ_COMMITTED)
+        public void readCommittedTransaction(Runnable work) {
             work.run();
         }
 
@@ -102,11 +118,28 @@ abstract class WithDatabase extends WithServer {
         increments.fenced("c", point -> { });
     }
 
+    void job(String name, Runnable work) {
+        new DefaultLockingTaskExecutor(provider).executeWithLock(work,
+                new LockConfiguration(Instant.now(), name, Duration.ofHours(1), Duration.ZERO));
+    }
+
     static void nothing() {
     }
 
     static void elsewhere(Runnable work) {
         CompletableFuture.runAsync(work).join();
+    }
+
+    /** Runs the work so many times, on four threads. */
+    static void concurrently(int times, Runnable work) throws InterruptedException, ExecutionException {
+        var threads = Executors.newFixedThreadPool(4);
+        try {
+            for (var result : threads.invokeAll(Collections.nCopies(times, Executors.callable(work)))) {
+                result.get();
+            }
+        } finally {
+            threads.shutdown();
+        }
     }
 
     /** Does what spring.jpa.open-in-view does for a request. */

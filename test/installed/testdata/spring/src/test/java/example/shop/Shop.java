@@ -200,6 +200,43 @@ public final class Shop {
     public record Weight(Long grams) {
     }
 
+    /** It is immutable, although Hibernate cannot tell. */
+    @Embeddable
+    public static final class Money {
+        private final long cents;
+
+        Money() {
+            this(0);
+        }
+
+        public Money(long cents) {
+            this.cents = cents;
+        }
+
+        public long cents() {
+            return cents;
+        }
+    }
+
+    @Embeddable
+    public static class Origin {
+        public String country;
+        @Embedded
+        public Stop stop;
+    }
+
+    @Entity(name = "Product")
+    public static class Product {
+        @Id
+        public long id;
+        @Version
+        public long version;
+        @Embedded
+        public Money price;
+        @Embedded
+        public Origin origin;
+    }
+
     @Embeddable
     public record Shelf(long aisle, String board) implements Serializable {
     }

@@ -1,0 +1,200 @@
+package starter;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import example.shop.Shop.Cart;
+import example.shop.Shop.Line;
+import example.shop.Shop.Money;
+import example.shop.Shop.Payment;
+import example.shop.Shop.Product;
+import example.shop.Shop.Refund;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import org.hibernate.stat.Statistics;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.dao.OptimisticLockingFailureException;
+import ticketlock.FencedOffException;
+import ticketlock.spring.CurrentLock;
+
+/** The claim leaves JPA alone. Most tests are programs that a refresh of the loaded entities can get wrong. */
+class ClaimTest extends WithShop {
+    private static final Money FREE = new Money(0);
+
+    enum Call { CLAIM, CLAIM_A_LOCK, CLAIM_A_GRANT, FENCE, FENCE_A_LOCK, FENCE_A_GRANT, FENCE_AND_REFRESH }
+
+    /** How a caller comes back to a refund that it has read. */
+    enum Access { BY_ID, AS_A_REFERENCE, IN_A_LIST }
+
+    private void call(Call call) {
+        switch (call) {
+            case CLAIM -> fence.claim();
+            case CLAIM_A_LOCK -> fence.claim(registry.obtain(KEY));
+            case CLAIM_A_GRANT -> fence.claim(CurrentLock.held());
+            case FENCE -> fence.fence();
+            case FENCE_A_LOCK -> fence.fence(registry.obtain(KEY));
+            case FENCE_A_GRANT -> fence.fence(CurrentLock.held());
+            case FENCE_AND_REFRESH -> fence.fenceAndRefresh(counter());
+            default -> throw new AssertionError(call);
+        }
+    }
+
+    /** Stands for the deposit of the guide. */
+    private void pay(long amount) {
+        in.lockedTransaction(() -> {
+            fence.claim();
+            entities.flush();
+            jdbc.update("UPDATE counter SET total = ? WHERE name = 'c'", total() + amount);
+        });
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void everyCallAdmitsTheNewHolderAndRefusesTheFormer(Call call) {
+        assertThatThrownBy(() -> in.lockedTransaction(() -> {
+            takeAway(CurrentLock.held());
+            elsewhere(() -> in.lockedTransaction(() -> {
+                call(call);
+                counter().increment();
+            }));
+            call(call);
+            counter().increment();
+        })).isInstanceOf(FencedOffException.class);
+        assertThat(total()).isOne();
+    }
+
+    @Test
+    void aLockOfAnotherLibraryIsRefused() {
+        assertThatThrownBy(() -> in.transaction(() -> fence.claim(new ReentrantLock())))
+                .isInstanceOf(IllegalArgumentException.class).hasMessageContaining("only a lock from ticketlock");
+    }
+
+    @Test
+    void theClaimReadsChangesAndFlushesNoEntity() {
+        inRequest(() -> {
+            Cart cart = wholeCart();
+            Refund refund = refund();
+            rival("UPDATE cart SET total = 20", "INSERT INTO cart_item VALUES (1, 'rival')", "UPDATE refund SET version = 1, amount = 20");
+            in.lockedTransaction(() -> {
+                cart.address.city = "mine";
+                entities.persist(newLine(3, cart));
+                entities.remove(entities.find(Payment.class, 1L));
+                Statistics statistics = statistics();
+                fence.claim();
+                assertThat(statistics.getFlushCount()).isZero();
+                assertThat(statistics.getPrepareStatementCount()).isZero();
+                assertThat(statistics.getSessionOpenCount()).isZero();
+                assertThat(texts("SELECT city FROM cart")).containsExactly("old");
+                assertThat(texts("SELECT id FROM line")).containsExactly("1", "2");
+                assertThat(texts("SELECT id FROM payment")).containsExactly("1");
+
+                assertThat(cart.total).isEqualTo(10);
+                assertThat(cart.items).containsExactlyInAnyOrder("a", "b");
+                assertThat(refund()).isSameAs(refund);
+                assertThat(refund.amount).isEqualTo(10);
+            });
+        });
+        assertThat(texts("SELECT city FROM cart")).containsExactly("mine");
+        assertThat(texts("SELECT id FROM line")).containsExactly("1", "2", "3");
+        assertThat(texts("SELECT id FROM payment")).isEmpty();
+    }
+
+    /** Applications move to the claim one method at a time. */
+    @Test
+    void aClaimDoesNotKeepALaterFenceFromRefreshing() {
+        inRequest(() -> {
+            Cart cart = wholeCart();
+            rival("UPDATE cart SET total = 20");
+            in.lockedTransaction(() -> {
+                fence.claim();
+                fence.fence();
+                assertThat(cart.total).isEqualTo(20);
+            });
+        });
+    }
+
+    private List<Cart> cartsWithTheirLargeLines() {
+        return entities.createQuery("FROM Cart c JOIN FETCH c.lines l WHERE l.amount >= 20 ORDER BY c.id", Cart.class).getResultList();
+    }
+
+    @Test
+    void aPayoutPaysOnlyTheLinesThatItsQueryHasFetched() {
+        rival("INSERT INTO cart (id, total, settings) VALUES (2, 0, 'red')", "INSERT INTO line VALUES (3, 5, 2, NULL), (4, 40, 2, NULL)");
+        in.transaction(() -> {
+            for (Cart cart : cartsWithTheirLargeLines()) {
+                for (Line line : cart.lines) {
+                    pay(line.amount);
+                }
+            }
+        });
+        assertThat(total()).isEqualTo(20 + 40);
+    }
+
+    @Test
+    void aCheckoutRemovesOnlyTheLinesThatItsQueryHasFetched() {
+        in.transaction(() -> {
+            Cart cart = cartsWithTheirLargeLines().get(0);
+            pay(20);
+            cart.lines.clear();
+        });
+        assertThat(texts("SELECT id FROM line")).containsExactly("1");
+    }
+
+    private void persistProduct(long id, Money price) {
+        Product product = new Product();
+        product.id = id;
+        product.price = price;
+        entities.persist(product);
+    }
+
+    @Test
+    void thePriceThatIsChargedIsTheOneThatIsRecorded() {
+        in.transaction(() -> {
+            Money price = entities.find(Product.class, 1L).price;
+            rival("UPDATE product SET cents = 99");
+            pay(price.cents());
+            persistProduct(2, price);
+        });
+        assertThat(total()).isEqualTo(10);
+        assertThat(number("SELECT cents FROM product WHERE id = 2")).isEqualTo(10);
+    }
+
+    @Test
+    void aConstantThatAnEntityUsesKeepsItsValue() {
+        inRequest(() -> {
+            in.transaction(() -> persistProduct(2, FREE));
+            rival("UPDATE product SET cents = 99");
+            pay(1);
+        });
+        assertThat(FREE.cents()).isZero();
+    }
+
+    /** Only its version protects the refund, since the lock is that of the counter. */
+    private void payRefund(Access access, Runnable afterTheRead) {
+        in.transaction(() -> {
+            Refund refund = refunds.findById(1L).orElseThrow();
+            long open = refund.amount;
+            afterTheRead.run();
+            pay(open);
+            switch (access) {
+                case BY_ID -> refunds.findById(1L);
+                case AS_A_REFERENCE -> refunds.getReferenceById(1L);
+                case IN_A_LIST -> refunds.findAll();
+                default -> throw new AssertionError(access);
+            }
+            refund.amount -= open;
+        });
+    }
+
+    /** Under repeatable read, the claim would refuse the second request before the version could. */
+    @ParameterizedTest
+    @EnumSource
+    void aRefundThatTwoRequestsPayIsPaidOnce(Access access) {
+        Runnable otherRequest = () -> elsewhere(() -> payRefund(access, WithDatabase::nothing));
+        assertThatThrownBy(() -> in.readCommittedTransaction(() -> payRefund(access, otherRequest)))
+                .isInstanceOf(OptimisticLockingFailureException.class);
+        assertThat(total()).isEqualTo(10);
+    }
+}

@@ -2,6 +2,7 @@ package ticketlock.spring;
 
 import java.util.Collections;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -35,6 +36,10 @@ record FencedSession(Lookups lookups, ForbiddenChanges changes) {
             OPEN.put(session, fenced);
         }
         return fenced;
+    }
+
+    static Optional<FencedSession> ifAny(SessionImplementor session) {
+        return Optional.ofNullable(OPEN.get(session));
     }
 
     /** Ends the special treatment of an entity that has been brought up to date. */

@@ -84,6 +84,10 @@ final class LoadedCollection {
         return role;
     }
 
+    Type elementType() {
+        return elementType;
+    }
+
     boolean isLoaded() {
         return wrapper != null && wrapper.wasInitialized();
     }

@@ -2,6 +2,7 @@ package ticketlock.spring;
 
 import jakarta.persistence.EntityManager;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -17,12 +18,7 @@ final class LoadedEntities {
 
     /** Refreshes the entities of each EntityManager of this thread, and the named ones even if their versions have changed. */
     static void refresh(Object... named) {
-        List<EntityManager> managers = TransactionSynchronizationManager.getResourceMap().values().stream()
-                .filter(EntityManagerHolder.class::isInstance).map(holder -> ((EntityManagerHolder) holder).getEntityManager()).toList();
-        if (!managers.isEmpty() && !Libraries.hasHibernate()) {
-            throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
-        }
-        List<SessionRefresh> sessions = managers.stream().map(manager -> SessionRefresh.of(manager)).toList();
+        List<SessionRefresh> sessions = sessionsOfThread();
         for (Object entity : named) {
             if (sessions.stream().noneMatch(session -> session.manages(entity))) {
                 throw new IllegalArgumentException("the fence can refresh only a managed entity, and not "
@@ -31,5 +27,19 @@ final class LoadedEntities {
             }
         }
         sessions.forEach(session -> session.atFence(named));
+    }
+
+    /** Lets a lookup refresh the versioned entities that are outdated now, for as long as the period reports that it lasts. */
+    static void refreshAtLookupsDuring(BooleanSupplier period) {
+        sessionsOfThread().forEach(session -> session.refreshAtLookupsDuring(period));
+    }
+
+    private static List<SessionRefresh> sessionsOfThread() {
+        List<EntityManager> managers = TransactionSynchronizationManager.getResourceMap().values().stream()
+                .filter(EntityManagerHolder.class::isInstance).map(holder -> ((EntityManagerHolder) holder).getEntityManager()).toList();
+        if (!managers.isEmpty() && !Libraries.hasHibernate()) {
+            throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
+        }
+        return managers.stream().map(manager -> SessionRefresh.of(manager)).toList();
     }
 }

@@ -1,5 +1,6 @@
 package ticketlock.spring;
 
+import java.lang.reflect.Method;
 import java.sql.Blob;
 import java.sql.Clob;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.CollectionType;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * An entity during one refresh. Each property has three values: the <i>loaded</i> one, which the session last read or wrote, the
@@ -37,6 +39,7 @@ final class LoadedEntity {
     private final Object[] current;
     private final Object[] loaded;
     private final List<LoadedCollection> collections = new ArrayList<>();
+    private final boolean isInsertedByThisTransaction;
     private final BitSet changedProperties = new BitSet();
     /** Is null if the row is gone. */
     private Object[] fresh;
@@ -51,7 +54,21 @@ final class LoadedEntity {
         types = persister.getPropertyTypes();
         current = persister.getValues(instance);
         loaded = entry.getLoadedState() != null ? entry.getLoadedState() : current; // a read-only entity has no loaded state
+        isInsertedByThisTransaction = isWrittenByThisTransaction() && wasInserted();
         findCollections(types, current);
+    }
+
+    /**
+     * Hibernate records a transaction's insertions only for cached types. Otherwise an entry shows just that it was never LOADING, and not
+     * which of the session's transactions has inserted it. So the insertion of an earlier one counts too, after an update in this one.
+     */
+    private boolean wasInserted() {
+        if (persister.canWriteToCache()) {
+            return context().wasInsertedDuringTransaction(persister, entry.getId());
+        }
+        Method previousStatus = ReflectionUtils.findMethod(entry.getClass(), "getPreviousStatus");
+        ReflectionUtils.makeAccessible(previousStatus);
+        return ReflectionUtils.invokeMethod(previousStatus, entry) == null;
     }
 
     private void findCollections(Type[] propertyTypes, Object[] propertyValues) {
@@ -76,7 +93,22 @@ final class LoadedEntity {
     }
 
     List<CollectionPersister> loadedCollectionRoles() {
-        return collections.stream().filter(LoadedCollection::isLoaded).map(LoadedCollection::role).toList();
+        return comparedCollections().filter(LoadedCollection::isLoaded).map(LoadedCollection::role).toList();
+    }
+
+    private Stream<LoadedCollection> comparedCollections() {
+        return collections.stream().filter(collection -> !isLeftAlone(collection.elementType()));
+    }
+
+    private boolean isLeftAlone(Type type) {
+        return isInsertedByThisTransaction && leadsToEntity(type);
+    }
+
+    private static boolean leadsToEntity(Type type) {
+        if (type instanceof ComponentType embeddable) {
+            return Stream.of(embeddable.getSubtypes()).anyMatch(LoadedEntity::leadsToEntity);
+        }
+        return type.isAssociationType() && !(type instanceof CollectionType);
     }
 
     /** @param copy is null if there is no row */
@@ -89,7 +121,7 @@ final class LoadedEntity {
         fresh = ofCopy.getLoadedState() != null ? ofCopy.getLoadedState().clone() : persister.getValues(copy);
         freshVersion = ofCopy.getVersion();
         for (int i = 0; i < types.length; i++) {
-            if (loaded[i] == UNFETCHED || types[i] instanceof CollectionType) {
+            if (loaded[i] == UNFETCHED || types[i] instanceof CollectionType || isLeftAlone(types[i])) {
                 continue;
             }
             if (fresh[i] == UNFETCHED) {
@@ -97,7 +129,7 @@ final class LoadedEntity {
             }
             changedProperties.set(i, !values.same(types[i], loaded[i], fresh[i]));
         }
-        collections.forEach(collection -> collection.compareWith(copy, reader));
+        comparedCollections().forEach(collection -> collection.compareWith(copy, reader));
     }
 
     boolean isGone() {

@@ -2,9 +2,11 @@ package ticketlock.spring;
 
 import java.lang.StackWalker.StackFrame;
 import java.lang.reflect.Field;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
@@ -15,6 +17,7 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * Updates an outdated entity when the program looks it up again, by its ID or with a query. Following an association is no lookup.
+ * If the entity has a version, the lookup must come in the period of a fence that has found it outdated, or of a later one.
  *
  * <p>Evicting the entity would be simpler. But the lookup would then return a second instance, and changes to the first would be lost.
  */
@@ -25,7 +28,12 @@ final class Lookups {
     private final PersistenceContext context;
     private final Map<EntityKey, Outdated> awaited = new HashMap<>();
 
-    private record Outdated(Object entity, EntityEntry entry) {
+    private record Outdated(Object entity, EntityEntry entry, List<BooleanSupplier> periods) {
+        boolean mayBeUpdated() {
+            EntityPersister persister = entry.getPersister();
+            boolean hasVersion = persister.isVersioned() || persister.optimisticLockStyle().isAllOrDirty();
+            return !hasVersion || periods.stream().anyMatch(BooleanSupplier::getAsBoolean);
+        }
     }
 
     Lookups(SessionImplementor session) {
@@ -34,8 +42,18 @@ final class Lookups {
     }
 
     void await(Object entity, EntityEntry entry) {
-        awaited.put(entry.getEntityKey(), new Outdated(entity, entry));
+        Outdated known = awaited.get(entry.getEntityKey());
+        if (known == null || known.entry() != entry) { // otherwise it keeps the periods of outer methods
+            awaited.put(entry.getEntityKey(), new Outdated(entity, entry, new ArrayList<>()));
+        }
         observeQueries();
+    }
+
+    void allowDuring(BooleanSupplier period) {
+        for (Outdated outdated : awaited.values()) {
+            outdated.periods().removeIf(earlier -> !earlier.getAsBoolean());
+            outdated.periods().add(period);
+        }
     }
 
     void forget(EntityEntry entry) {
@@ -54,9 +72,13 @@ final class Lookups {
     }
 
     private void lookUp(EntityKey key, boolean mayDetach) {
-        Outdated outdated = awaited.remove(key);
+        Outdated outdated = awaited.get(key);
+        if (outdated == null || !outdated.mayBeUpdated()) {
+            return;
+        }
+        awaited.remove(key);
         // The entity has another entry, or none, if the program has refreshed or detached it since the fence.
-        if (outdated != null && context.getEntry(outdated.entity()) == outdated.entry()
+        if (context.getEntry(outdated.entity()) == outdated.entry()
                 && !new SessionRefresh(session).atLookup(outdated.entity(), outdated.entry(), mayDetach)) {
             awaited.put(key, outdated);
         }

@@ -1,20 +1,15 @@
 package ticketlock.spring;
 
-import java.lang.reflect.Modifier;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.time.temporal.Temporal;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import org.hibernate.Hibernate;
-import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
@@ -27,7 +22,6 @@ import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
 import org.hibernate.type.descriptor.java.JavaType;
 import org.hibernate.type.descriptor.java.spi.FormatMapperBasedJavaType;
-import org.springframework.util.ReflectionUtils;
 
 /**
  * Compares and updates the values of properties during one refresh. Two values are the same if their columns are, so a class needs no
@@ -38,8 +32,6 @@ final class PropertyValues {
     private static final Duration TIME_PRECISION = Duration.of(1, ChronoUnit.MICROS);
 
     private final SessionImplementor session;
-    /** How many properties refer to each embeddable. It is null until an embeddable has to be updated. */
-    private Map<Object, Integer> embeddableUses;
 
     PropertyValues(SessionImplementor session) {
         this.session = session;
@@ -96,18 +88,13 @@ final class PropertyValues {
     }
 
     /**
-     * Returns the fresh value as one of this session. An embeddable is updated in place where that is safe. An object that is replaced
-     * instead is watched.
+     * Returns the fresh value as one of this session. It never writes into the current value, which others may share, as they do a
+     * constant such as {@code Money.ZERO}. It watches that value instead.
      *
      * @param current the value that the owner has now, or null
      */
     Object update(Type type, Object current, Object fresh, Object owner) {
         if (type instanceof CollectionType || current != null && same(type, current, fresh)) {
-            return current;
-        }
-        if (type instanceof ComponentType embeddable && current != null && fresh != null && current.getClass() == fresh.getClass()
-                && embeddable.isMutable() && !isShared(current, owner)) {
-            embeddable.setPropertyValues(current, updateParts(embeddable, embeddable.getPropertyValues(current), fresh, owner));
             return current;
         }
         watch(type, current, owner);
@@ -126,25 +113,17 @@ final class PropertyValues {
     /** Makes a new embeddable refer to the entities of this session, and to the collections of the embeddable that it replaces. */
     private Object adopt(ComponentType type, Object replaced, Object copy, Object owner) {
         Type[] types = type.getSubtypes();
-        Object[] kept = type.getPropertyValues(replaced).clone();
+        Object[] replacedParts = type.getPropertyValues(replaced);
+        Object[] parts = type.getPropertyValues(copy).clone();
         for (int i = 0; i < types.length; i++) {
-            kept[i] = types[i].deepCopy(kept[i], session.getFactory());
+            parts[i] = update(types[i], types[i].deepCopy(replacedParts[i], session.getFactory()), parts[i], owner);
         }
-        Object adopted = type.replacePropertyValues(copy, updateParts(type, kept, copy, owner), session);
+        Object adopted = type.replacePropertyValues(copy, parts, session);
         PropertyAccess parent = type.getMappingModelPart().getParentInjectionAttributePropertyAccess();
         if (parent != null) {
             parent.getSetter().set(adopted, owner);
         }
         return adopted;
-    }
-
-    private Object[] updateParts(ComponentType type, Object[] current, Object fresh, Object owner) {
-        Type[] types = type.getSubtypes();
-        Object[] parts = type.getPropertyValues(fresh).clone();
-        for (int i = 0; i < types.length; i++) {
-            parts[i] = update(types[i], current[i], parts[i], owner);
-        }
-        return parts;
     }
 
     /** Makes the flush fail if the program changes a value that its owner no longer has. */
@@ -154,34 +133,6 @@ final class PropertyValues {
             String description = "a " + value.getClass().getName() + " of a " + owner.getClass().getName();
             FencedSession.of(session).changes().watchReplaced(owner, description, () -> !Objects.equals(before, comparable(type, value)));
         }
-    }
-
-    /** Returns whether updating the embeddable would also change another property, or a constant such as {@code Money.ZERO}. */
-    private boolean isShared(Object embeddable, Object owner) {
-        if (embeddableUses == null) {
-            embeddableUses = new IdentityHashMap<>();
-            for (Map.Entry<Object, EntityEntry> loaded : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
-                EntityPersister persister = loaded.getValue().getPersister();
-                countEmbeddables(persister.getPropertyTypes(), persister.getValues(loaded.getKey()));
-            }
-        }
-        return embeddableUses.getOrDefault(embeddable, 0) > 1 || isConstantOf(embeddable.getClass(), embeddable)
-                || isConstantOf(owner.getClass(), embeddable);
-    }
-
-    private void countEmbeddables(Type[] types, Object[] values) {
-        for (int i = 0; i < types.length; i++) {
-            if (types[i] instanceof ComponentType type && type.getReturnedClass().isInstance(values[i])) {
-                embeddableUses.merge(values[i], 1, Integer::sum);
-                countEmbeddables(type.getSubtypes(), type.getPropertyValues(values[i]));
-            }
-        }
-    }
-
-    private static boolean isConstantOf(Class<?> type, Object value) {
-        return type != null && (isConstantOf(type.getSuperclass(), value) || Arrays.stream(type.getDeclaredFields())
-                .anyMatch(field -> Modifier.isStatic(field.getModifiers()) && field.getType().isInstance(value) && field.trySetAccessible()
-                        && ReflectionUtils.getField(field, null) == value));
     }
 
     private final class BasicValue {

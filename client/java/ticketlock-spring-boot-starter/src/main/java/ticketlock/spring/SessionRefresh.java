@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.hibernate.Hibernate;
 import org.hibernate.engine.spi.EntityEntry;
@@ -27,8 +28,11 @@ import org.hibernate.proxy.HibernateProxy;
  * <li>Any other changed entity is updated in place. If it has unflushed changes, the fence throws.
  * </ol>
  *
- * <p>Hibernate's own refresh does not serve: it takes a query for each entity, cascades to others, and replaces the collections and
- * embeddables that the program may have kept.
+ * <p>The associations of an entity that this transaction has inserted are not compared. No rival can have changed them, so a difference
+ * is the program's own, as when it sets only one side.
+ *
+ * <p>Hibernate's own refresh does not serve: it takes a query for each entity, cascades to others, and replaces the collections that
+ * the program may have kept.
  */
 final class SessionRefresh {
     private final SessionImplementor session;
@@ -59,6 +63,10 @@ final class SessionRefresh {
         PropertyValues values = new PropertyValues(session);
         List<LoadedEntity> entities = loadedEntities(values);
         FreshRows.read(session, entities, () -> refresh(entities, entity -> wanted.contains(entity.instance())));
+    }
+
+    void refreshAtLookupsDuring(BooleanSupplier period) {
+        FencedSession.ifAny(session).ifPresent(fenced -> fenced.lookups().allowDuring(period));
     }
 
     /**

@@ -168,10 +168,16 @@ public final class TransactionFence {
 
     private void claimAndRefresh(List<Held> locks, Object... named) {
         List<Claim> claims = claimAll(locks);
-        if (Libraries.HAS_JPA && (named.length > 0 || claims.stream().anyMatch(claim -> !claim.refreshed))) {
+        if (!Libraries.HAS_JPA) {
+            return;
+        }
+        if (named.length > 0 || claims.stream().anyMatch(claim -> !claim.refreshed)) {
             LoadedEntities.refresh(named);
             claims.forEach(claim -> claim.refreshed = true);
         }
+        Held innermost = locks.get(locks.size() - 1);
+        Claim anyClaim = claims.get(0);
+        LoadedEntities.refreshAtLookupsDuring(LookupPeriod.under(innermost, () -> !anyClaim.ended));
     }
 
     private List<Claim> claimAll(List<Held> locks) {

@@ -3,15 +3,18 @@ package starter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import example.shop.Refunds;
+import example.shop.Shop.Address;
 import example.shop.Shop.Card;
 import example.shop.Shop.Cart;
 import example.shop.Shop.Delivery;
 import example.shop.Shop.Invoice;
 import example.shop.Shop.Line;
 import example.shop.Shop.Member;
+import example.shop.Shop.Money;
+import example.shop.Shop.Origin;
 import example.shop.Shop.Parcel;
 import example.shop.Shop.Payment;
+import example.shop.Shop.Product;
 import example.shop.Shop.Rate;
 import example.shop.Shop.Refund;
 import example.shop.Shop.Settings;
@@ -25,48 +28,38 @@ import jakarta.persistence.EntityNotFoundException;
 import jakarta.persistence.LockModeType;
 import jakarta.persistence.OptimisticLockException;
 import java.time.LocalDateTime;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.hibernate.Hibernate;
 import org.hibernate.Session;
-import org.hibernate.SessionFactory;
 import org.hibernate.stat.Statistics;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.condition.EnabledIf;
-import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.core.io.ClassPathResource;
 import org.springframework.dao.OptimisticLockingFailureException;
-import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import ticketlock.Held;
+import ticketlock.spring.CurrentLock;
+import ticketlock.spring.TransactionalLock;
 
-/** What the fence does with entities that were loaded before it. Most tests are a request that reads, and locks after a rival's write. */
-class LoadedEntitiesTest extends WithDatabase {
+/** What fence() does with entities that were loaded before it. Most tests are a request that reads, and locks after a rival's write. */
+class LoadedEntitiesTest extends WithShop {
     private static final String NEW_VERSION = "UPDATE refund SET version = version + 1, amount = amount + 10 WHERE id = 1";
     private static final String NEW_TOTAL = "UPDATE cart SET total = 20";
-
-    @Autowired
-    Refunds refunds;
-
-    @BeforeEach
-    void resetShop() {
-        new ResourceDatabasePopulator(new ClassPathResource("shop.sql")).execute(jdbc.getDataSource());
-    }
-
-    private void rival(String... statements) {
-        elsewhere(() -> jdbc.batchUpdate(statements));
-    }
 
     private void fenced(Runnable work) {
         in.lockedTransaction(() -> {
@@ -75,40 +68,8 @@ class LoadedEntitiesTest extends WithDatabase {
         });
     }
 
-    private long number(String query) {
-        return jdbc.queryForObject(query, Long.class);
-    }
-
-    private List<String> texts(String query) {
-        return jdbc.queryForList(query + " ORDER BY 1", String.class);
-    }
-
     private Session session() {
         return entities.unwrap(Session.class);
-    }
-
-    private Refund refund() {
-        return entities.find(Refund.class, 1L);
-    }
-
-    private Cart wholeCart() {
-        Cart cart = entities.find(Cart.class, 1L);
-        Stream.of(cart.items, cart.stops, cart.prices, cart.refunds, cart.lines, cart.address.phones).forEach(Hibernate::initialize);
-        return cart;
-    }
-
-    private Line newLine(long id, Cart cart) {
-        Line line = new Line();
-        line.id = id;
-        line.cart = cart;
-        return line;
-    }
-
-    private Statistics statistics() {
-        Statistics statistics = factory.unwrap(SessionFactory.class).getStatistics();
-        statistics.setStatisticsEnabled(true);
-        statistics.clear();
-        return statistics;
     }
 
     /** Makes a test of each case, as a request of its own on fresh rows. */
@@ -209,8 +170,7 @@ class LoadedEntitiesTest extends WithDatabase {
     void aCleanEntityIsUpdatedInPlace() {
         inRequest(() -> {
             Cart cart = wholeCart();
-            var address = cart.address;
-            var phones = address.phones;
+            var phones = cart.address.phones;
             var items = cart.items;
             var stops = cart.stops;
             var prices = cart.prices;
@@ -222,7 +182,7 @@ class LoadedEntitiesTest extends WithDatabase {
                     "INSERT INTO cart_price VALUES (1, 'rival', 2)", "INSERT INTO cart_size VALUES (1, 1, 2000)",
                     "UPDATE cart_refund SET refund_id = 2", "DELETE FROM line WHERE id = 2", "INSERT INTO line VALUES (3, 5, 1, 2)");
             fenced(() -> {
-                assertThat(List.of(cart.total, cart.doubleTotal, address.city, cart.settings.colour))
+                assertThat(List.of(cart.total, cart.doubleTotal, cart.address.city, cart.settings.colour))
                         .isEqualTo(List.of(20L, 40L, "rival", "green"));
                 assertThat(phones).containsExactlyInAnyOrder("a", "rival");
                 assertThat(items).containsExactlyInAnyOrder("rival", "b");
@@ -231,7 +191,7 @@ class LoadedEntitiesTest extends WithDatabase {
                 assertThat(cart.sizes).containsExactly(1000, 2000);
                 assertThat(refundsOfCart).containsExactly(entities.find(Refund.class, 2L));
                 assertThat(lines).containsExactly(entities.find(Line.class, 3L), entities.find(Line.class, 1L));
-                address.city += "!";
+                cart.address.city += "!";
                 phones.remove("a");
                 items.add("c");
                 secondStop.town = "mine";
@@ -362,6 +322,46 @@ class LoadedEntitiesTest extends WithDatabase {
         assertThat(Parcel.DEPOT.town).isNull();
     }
 
+    /** The program may have handed any of these objects on, to a constant, a response or a new entity. */
+    @TestFactory
+    Stream<DynamicTest> aRefreshWritesIntoNoValueThatTheEntityHad() {
+        Map<String, Consumer<Product>> refreshes = Map.of(
+                "by the fence", product -> fenced(WithDatabase::nothing),
+                "by a lookup", product -> {
+                    rival("UPDATE product SET version = 1");
+                    fenced(() -> entities.find(Product.class, 1L));
+                },
+                "by name", product -> {
+                    rival("UPDATE product SET version = 1");
+                    in.lockedTransaction(() -> fence.fenceAndRefresh(product));
+                });
+        return eachInRequest(refreshes, refresh -> {
+            Product product = entities.find(Product.class, 1L);
+            Cart cart = wholeCart();
+            Money immutable = product.price;
+            Origin mutable = product.origin;
+            Stop nested = product.origin.stop;
+            Address withCollection = cart.address;
+            Stop element = cart.stops.get(0);
+            Settings converted = cart.settings;
+            int[] array = cart.sizes;
+            rival("UPDATE product SET cents = 99, country = 'rival', town = 'rival'", "UPDATE cart SET city = 'rival', settings = 'rival'",
+                    "UPDATE cart_stop SET town = 'rival'", "UPDATE cart_size SET size = 99");
+            refresh.accept(product);
+
+            assertThat(List.of(product.origin.country, product.origin.stop.town, cart.address.city, cart.stops.get(0).town,
+                    cart.settings.colour)).containsOnly("rival");
+            assertThat(product.price.cents()).isEqualTo(99);
+            assertThat(cart.sizes).containsExactly(99);
+
+            assertThat(immutable.cents()).isEqualTo(10);
+            assertThat(List.of(mutable.country, mutable.stop.town, nested.town, withCollection.city)).containsOnly("old");
+            assertThat(element.town).isEqualTo("a");
+            assertThat(converted.colour).isEqualTo("red");
+            assertThat(array).containsExactly(1000);
+        });
+    }
+
     @Test
     void theEntitiesOfEveryEntityManagerAreUpdated() {
         try (EntityManager other = factory.createEntityManager()) {
@@ -408,6 +408,8 @@ class LoadedEntitiesTest extends WithDatabase {
                 "a converted value", cart -> later(cart.settings, settings -> settings.colour = "mine"),
                 "an element", cart -> later(cart.stops.get(0), stop -> stop.town = "mine"),
                 "an embeddable", cart -> later(entities.find(Parcel.class, 1L).stop, stop -> stop.town = "mine"),
+                "an embeddable with a collection", cart -> later(cart.address, address -> address.city = "mine"),
+                "a nested embeddable", cart -> later(entities.find(Product.class, 1L).origin.stop, stop -> stop.town = "mine"),
                 "an array", cart -> later(cart.sizes, sizes -> sizes[0]++),
                 "a view", cart -> later(cart.prices.keySet(), keys -> keys.remove("a")),
                 "an iterator", cart -> {
@@ -417,8 +419,9 @@ class LoadedEntitiesTest extends WithDatabase {
                 });
         return eachInRequest(keepAndChange, keep -> {
             Runnable change = keep.apply(wholeCart());
-            rival("UPDATE cart SET settings = 'rival'", "UPDATE cart_stop SET town = 'rival'", "UPDATE parcel SET town = NULL",
-                    "UPDATE cart_size SET size = 2000", "UPDATE cart_price SET price = 2");
+            rival("UPDATE cart SET settings = 'rival', city = 'rival'", "UPDATE cart_stop SET town = 'rival'",
+                    "UPDATE parcel SET town = NULL", "UPDATE product SET country = 'rival'", "UPDATE cart_size SET size = 2000",
+                    "UPDATE cart_price SET price = 2");
             fenced(WithDatabase::nothing);
             assertThatThrownBy(() -> in.transaction(change)).hasStackTraceContaining("a change cannot be stored");
         });
@@ -552,11 +555,130 @@ class LoadedEntitiesTest extends WithDatabase {
         inRequest(() -> {
             refund();
             rival(NEW_VERSION);
-            fenced(WithDatabase::nothing);
-            assertThat(refund().amount).isEqualTo(20);
-            rival(NEW_VERSION);
-            assertThat(refund().amount).isEqualTo(20);
+            fenced(() -> {
+                assertThat(refund().amount).isEqualTo(20);
+                rival(NEW_VERSION);
+                assertThat(refund().amount).isEqualTo(20);
+            });
             fenced(() -> assertThat(refund().amount).isEqualTo(30));
+        });
+    }
+
+    /** Reads the refund, whose version a rival then changes. */
+    private Refund outdatedRefund() {
+        Refund kept = refund();
+        rival(NEW_VERSION);
+        return kept;
+    }
+
+    @TestFactory
+    Stream<DynamicTest> noLookupUpdatesOnceTheLockedMethodHasReturned() {
+        return eachInRequest(lookups(), lookup -> {
+            Refund kept = outdatedRefund();
+            assertThatThrownBy(() -> in.transaction(() -> {
+                fenced(WithDatabase::nothing);
+                lookup.get();
+                kept.amount++;
+            })).isInstanceOfAny(OptimisticLockingFailureException.class, OptimisticLockException.class);
+            assertThat(number("SELECT amount FROM refund WHERE id = 1")).isEqualTo(20);
+        });
+    }
+
+    /** Each locks, calls the fence, runs the work and unlocks, in the transaction of its caller. */
+    private Map<String, Consumer<Runnable>> waysToLock() {
+        return Map.of(
+                "the annotation", this::fenced,
+                "the annotation's grant", work -> in.lock(KEY, () -> fenceAndRun(CurrentLock.held(), work)),
+                "the registry", work -> lockFenceAndRun(registry.obtain(KEY), work),
+                "the client's Lock", work -> lockFenceAndRun(SERVER.client().lock(KEY).asLock(), work),
+                "a grant", work -> {
+                    try (Held held = SERVER.client().lock(KEY).acquire()) {
+                        fenceAndRun(held, work);
+                    } catch (InterruptedException e) {
+                        throw new AssertionError(e);
+                    }
+                },
+                "a job", work -> job("report", () -> {
+                    fence.fence();
+                    work.run();
+                }),
+                "a lock that is lost after the fence", work -> lockFenceAndRun(registry.obtain(KEY), () -> {
+                    takeAway(((TransactionalLock) registry.obtain(KEY)).held());
+                    work.run();
+                }),
+                "a method inside another with the same lock", work -> in.lock(KEY, () -> fenced(work)));
+    }
+
+    private void fenceAndRun(Held held, Runnable work) {
+        fence.fence(held);
+        work.run();
+    }
+
+    private void lockFenceAndRun(Lock lock, Runnable work) {
+        lock.lock();
+        try {
+            fence.fence(lock);
+            work.run();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    @TestFactory
+    Stream<DynamicTest> aLookupUpdatesBeforeTheUnlock() {
+        return eachInRequest(waysToLock(), locked -> {
+            outdatedRefund();
+            in.transaction(() -> locked.accept(() -> assertThat(refund().amount).isEqualTo(20)));
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> aLookupDoesNotUpdateAfterTheUnlock() {
+        return eachInRequest(waysToLock(), locked -> {
+            outdatedRefund();
+            in.transaction(() -> {
+                locked.accept(WithDatabase::nothing);
+                assertThat(refund().amount).as("in the same transaction").isEqualTo(10);
+            });
+            in.transaction(() -> assertThat(refund().amount).as("in the next transaction").isEqualTo(10));
+        });
+    }
+
+    @Test
+    void eachCallOfTheFenceLetsItsOwnMethodLookUp() {
+        inRequest(() -> {
+            outdatedRefund();
+            in.transaction(() -> {
+                fenced(WithDatabase::nothing);
+                fenced(() -> assertThat(refund().amount).as("in a second method with the same lock").isEqualTo(20));
+            });
+            outdatedRefund();
+            fenced(() -> {
+                in.lock("inner", fence::fence);
+                assertThat(refund().amount).as("after an inner method has returned").isEqualTo(30);
+            });
+        });
+    }
+
+    /** The outer fence has found nothing wrong with the refund, so it gives no reason to refresh it. */
+    @Test
+    void anOuterMethodDoesNotLookUpWhatOnlyAnInnerFenceFoundOutdated() {
+        in.readCommittedTransaction(() -> fenced(() -> {
+            outdatedRefund();
+            in.lock("inner", fence::fence);
+            assertThat(refund().amount).isEqualTo(10);
+        }));
+    }
+
+    @Test
+    void afterTheLockedMethodALookupNoticesADeletedRowOnlyWithoutAVersion() {
+        inRequest(() -> {
+            Refund versioned = refund();
+            entities.find(Rate.class, 1L);
+            rival("DELETE FROM refund", "DELETE FROM rate");
+            fenced(WithDatabase::nothing);
+            assertThat(refund()).isSameAs(versioned);
+            assertThat(entities.find(Rate.class, 1L)).isNull();
         });
     }
 
@@ -634,6 +756,86 @@ class LoadedEntitiesTest extends WithDatabase {
             Refund deleted = refund();
             rival("DELETE FROM refund");
             assertThatThrownBy(() -> name.accept(deleted)).isInstanceOf(EntityNotFoundException.class);
+        });
+    }
+
+    // Inserted entities
+
+    private Cart newCart() {
+        Cart cart = new Cart();
+        cart.id = 2;
+        cart.lines = new ArrayList<>();
+        cart.refunds = new HashSet<>();
+        cart.items = new ArrayList<>();
+        return cart;
+    }
+
+    /** The program sets only one side of each association, so the rows say something else than the entities. */
+    @TestFactory
+    Stream<DynamicTest> theAssociationsOfAnEntityThatThisTransactionHasInsertedAreLeftAlone() {
+        Map<String, UnaryOperator<Cart>> insertions = Map.of(
+                "persist", cart -> {
+                    entities.persist(cart);
+                    return cart;
+                },
+                "merge", entities::merge,
+                "an insertion and an update", cart -> {
+                    entities.persist(cart);
+                    entities.flush();
+                    cart.total++;
+                    return cart;
+                });
+        return eachInRequest(insertions, insert -> in.transaction(() -> {
+            Cart cart = insert.apply(newCart());
+            Line knownOnlyToTheCart = newLine(3, null);
+            cart.lines.add(knownOnlyToTheCart);
+            Line knowingTheCart = newLine(4, cart);
+            entities.persist(knowingTheCart);
+            Parcel parcel = new Parcel();
+            parcel.id = 3;
+            parcel.line = knowingTheCart;
+            entities.persist(parcel);
+            entities.flush();
+            jdbc.update("INSERT INTO cart_refund VALUES (2, 1)");
+            jdbc.update("UPDATE line SET refund_id = 1 WHERE id = 4");
+            fenced(() -> {
+                assertThat(cart.lines).as("one to many").containsExactly(knownOnlyToTheCart);
+                assertThat(cart.refunds).as("many to many").isEmpty();
+                assertThat(knowingTheCart.parcel).as("one to one").isNull();
+                assertThat(knowingTheCart.refund).as("many to one").isNull();
+            });
+        }));
+    }
+
+    @Test
+    void theValuesOfAnInsertedEntityAreStillUpdated() {
+        in.transaction(() -> {
+            Cart cart = newCart();
+            entities.persist(cart);
+            entities.flush();
+            jdbc.batchUpdate(NEW_TOTAL, "INSERT INTO cart_item VALUES (2, 'trigger')");
+            fenced(() -> {
+                assertThat(cart.total).isEqualTo(20);
+                assertThat(cart.items).containsExactly("trigger");
+            });
+        });
+    }
+
+    @Test
+    void theAssociationsOfOtherWrittenEntitiesAreUpdated() {
+        inRequest(() -> {
+            Cart updatedNow = wholeCart();
+            Cart insertedEarlier = newCart();
+            in.transaction(() -> entities.persist(insertedEarlier));
+            rival("INSERT INTO line VALUES (3, 30, 1, NULL), (4, 40, 2, NULL)");
+            in.transaction(() -> {
+                updatedNow.total++;
+                entities.flush();
+                fenced(() -> {
+                    assertThat(updatedNow.lines).extracting(line -> line.id).containsExactly(1L, 2L, 3L);
+                    assertThat(insertedEarlier.lines).extracting(line -> line.id).containsExactly(4L);
+                });
+            });
         });
     }
 

@@ -41,7 +41,7 @@ func TestTheFenceKeepsItsPromises(t *testing.T) {
 			for _, server := range database.SpringServers {
 				t.Run(server.Name, func(t *testing.T) {
 					t.Parallel()
-					output, err := runPrograms(t, classPath, server, *firstSeed, *programs)
+					output, err := runPrograms(t, classPath, server, *firstSeed, *programs, "claim", "fence")
 					t.Log("\n" + output)
 					if err != nil {
 						t.Errorf("%v; to run one program again: %smake jpa SEED=N JPA_PROGRAMS=1", err, need.Size("", "NIGHTLY=1 "))
@@ -56,7 +56,7 @@ func TestTheFenceKeepsItsPromises(t *testing.T) {
 func TestRelease130Fails(t *testing.T) {
 	need.Nightly(t)
 	classPath := compile(t, buildJars(t, cluster.Release130.Source(t)), boot4)
-	output, err := runPrograms(t, classPath, database.PostgreSQLForSpring, 1, 60)
+	output, err := runPrograms(t, classPath, database.PostgreSQLForSpring, 1, 60, "fence")
 	if err == nil {
 		t.Error("the test has passed")
 	}
@@ -99,7 +99,7 @@ func compile(t *testing.T, jars, boot string) string {
 }
 
 // runPrograms returns the output of jpa.Main, and an error if that has found a fault.
-func runPrograms(t *testing.T, classPath string, kind database.SpringServer, seed int64, count int) (string, error) {
+func runPrograms(t *testing.T, classPath string, kind database.SpringServer, seed int64, count int, calls ...string) (string, error) {
 	server, err := kind.Start()
 	require.NoError(t, err)
 	defer func() { require.NoError(t, server.Stop()) }()
@@ -107,7 +107,8 @@ func runPrograms(t *testing.T, classPath string, kind database.SpringServer, see
 	require.NoError(t, err)
 	// The application must not find the user's own lock server in its environment.
 	inherited := slices.DeleteFunc(os.Environ(), func(setting string) bool { return strings.HasPrefix(setting, "TICKET") })
-	cmd := exec.CommandContext(t.Context(), "java", "-cp", classPath, "jpa.Main", fmt.Sprint(seed), fmt.Sprint(count))
+	args := append([]string{"-cp", classPath, "jpa.Main", fmt.Sprint(seed), fmt.Sprint(count)}, calls...)
+	cmd := exec.CommandContext(t.Context(), "java", args...)
 	cmd.Env = slices.Concat(inherited, settings, []string{
 		"JAVA_TOOL_OPTIONS=" + quickJVM, "TICKETLOCK_TICKETD=" + cluster.Build(t, "ticketing/cmd/ticketd"),
 	})

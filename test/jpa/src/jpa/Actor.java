@@ -69,7 +69,9 @@ final class Actor {
 
     void inLockedMethod(Key key, List<Step> body) {
         locks.add(key);
+        referee.entersLockedMethod();
         call(work -> application.methods.locked(key.toString(), work), body);
+        referee.leftLockedMethod();
         locks.remove(locks.size() - 1);
     }
 
@@ -146,6 +148,9 @@ final class Actor {
         if (moment == Moment.NOW) {
             lose.run();
             perform(successor);
+            if (run.hasRivals && !successor.isEmpty()) {
+                run.overtakenHolders++;
+            }
             return;
         }
         if (moment == Moment.AT_THE_NEXT_WRITE) {

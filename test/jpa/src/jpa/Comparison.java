@@ -33,16 +33,37 @@ final class Comparison {
         if (fenced.excuse.isPresent()) { // it has lost a lock
             return new Verdict(faults, fenced.failure);
         }
-        Run plain = Run.alone(application, program, Fencing.NONE);
-        if (!fenced.outcome().equals(plain.outcome())) {
-            faults.add("the program " + fenced.outcome() + ", but without the fence it " + plain.outcome());
-        } else {
-            fenced.rows.differencesFrom(plain.rows).forEach(difference -> faults.add("only with the fence, " + difference));
-            if (!fenced.reads.equals(plain.reads)) {
-                faults.add("the program reads " + fenced.reads + ", but without the fence " + plain.reads);
-            }
-        }
+        faults.addAll(differences(fenced, Run.alone(application, program, Fencing.NONE)));
         return new Verdict(faults, fenced.failure);
+    }
+
+    /**
+     * A fence that only claims promises no fresh entities, and the programs do not refresh theirs. So beside rivals too, a program does
+     * what it does without the fence, unless its lock has been lost or its claim is refused. A stale holder must never commit.
+     */
+    Verdict besideRivalsWithoutRefresh(Program program) {
+        Run fenced = Run.besideRivals(application, program, fencing);
+        List<String> faults = new ArrayList<>(fenced.ledger.faultsOfTheClaim);
+        if (fenced.excuseOfTheClaim.isPresent()) {
+            count("beside rivals, stopped by a lost lock or an old snapshot");
+        } else {
+            count("beside rivals, compared with no fence");
+            faults.addAll(differences(fenced, Run.besideRivals(application, program, Fencing.onlyReading(application.jdbc))));
+        }
+        countRivals(fenced);
+        return new Verdict(faults, fenced.failure);
+    }
+
+    private static List<String> differences(Run fenced, Run plain) {
+        if (!fenced.outcome().equals(plain.outcome())) {
+            return List.of("the program " + fenced.outcome() + ", but without the fence it " + plain.outcome());
+        }
+        List<String> differences = new ArrayList<>();
+        fenced.rows.differencesFrom(plain.rows).forEach(difference -> differences.add("only with the fence, " + difference));
+        if (!fenced.reads.equals(plain.reads)) {
+            differences.add("the program reads " + fenced.reads + ", but without the fence " + plain.reads);
+        }
+        return differences;
     }
 
     /**
@@ -73,9 +94,18 @@ final class Comparison {
         return objections;
     }
 
+    private void count(String kindOfRun) {
+        tally.merge(kindOfRun, 1, Integer::sum);
+    }
+
     private void count(String how, Run run) {
         String end = run.failure == null ? "ended normally" : run.excuse.isPresent() ? "failed with an excuse" : "failed otherwise";
-        tally.merge(how + ", " + end, 1, Integer::sum);
+        count(how + ", " + end);
+        countRivals(run);
+    }
+
+    private void countRivals(Run run) {
+        tally.merge("holders that a successor has overtaken", run.overtakenHolders, Integer::sum);
         tally.merge("commits of rivals", run.ledger.now(), Integer::sum);
         tally.merge("runs in which a rival gave up", run.rivalGaveUp ? 1 : 0, Integer::sum);
     }

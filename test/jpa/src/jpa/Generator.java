@@ -25,6 +25,8 @@ final class Generator {
 
     private final SplittableRandom random;
     private final boolean openInView;
+    /** Whether many holders lose their locks to a successor before they reach the fence, which is rare otherwise. */
+    private final boolean favoursStaleHolders;
     private final List<Part> parts = new ArrayList<>();
     private final List<Key> initialWallets = new ArrayList<>();
     /** The wallets that the program has not deleted. */
@@ -49,7 +51,8 @@ final class Generator {
         final Set<Key> flushed = new HashSet<>();
     }
 
-    private Generator(long seed) {
+    private Generator(long seed, boolean favoursStaleHolders) {
+        this.favoursStaleHolders = favoursStaleHolders;
         random = new SplittableRandom(seed);
         openInView = chance(60);
         repeat(1, 2, () -> parts.add(pick(List.of(Part.values()))));
@@ -67,9 +70,16 @@ final class Generator {
     }
 
     static Program program(long seed) {
-        Generator generator = new Generator(seed);
-        List<Step> steps = generator.request();
-        return new Program(seed, generator.openInView, generator.initialWallets, steps);
+        return new Generator(seed, false).draw(seed);
+    }
+
+    static Program programWithStaleHolders(long seed) {
+        return new Generator(seed, true).draw(seed);
+    }
+
+    private Program draw(long seed) {
+        List<Step> steps = request();
+        return new Program(seed, openInView, initialWallets, steps);
     }
 
     private List<Step> request() {
@@ -147,15 +157,16 @@ final class Generator {
         if (outermost) {
             transaction = new Transaction();
         }
-        boolean loses = !transaction.locked.contains(key) && chance(fences ? 7 : 60);
-        boolean losesFirst = loses && chance(40);
+        boolean loses = !transaction.locked.contains(key) && chance(fences && !favoursStaleHolders ? 7 : 60);
+        boolean losesFirst = loses && (favoursStaleHolders || chance(40));
         transaction.locked.add(key);
         calls.add(key);
 
         List<Step> body = new ArrayList<>();
         if (losesFirst) {
             transaction.lost.add(key);
-            boolean hasSuccessor = contested.contains(key) && !transaction.flushed.contains(key) && chance(50);
+            boolean rivalCanWrite = contested.contains(key) && !transaction.flushed.contains(key);
+            boolean hasSuccessor = rivalCanWrite && (favoursStaleHolders || chance(50));
             body.add(Step.loseLock(key, Moment.NOW, hasSuccessor ? List.of(Step.rival(rivalsCall(key))) : List.of()));
         }
         if (fences) {

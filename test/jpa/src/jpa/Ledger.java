@@ -15,11 +15,15 @@ final class Ledger {
 
     /** The promises that the run has broken. */
     final List<String> faults = new ArrayList<>();
+    /** Those of the faults that no outdated entity can explain. Even a fence that refreshes nothing must have none. */
+    final List<String> faultsOfTheClaim = new ArrayList<>();
     private final Map<Cell, Long> sums = new HashMap<>();
     private final Map<Key, Integer> lastRivalCommit = new HashMap<>();
     private final Map<Key, Long> rivalsVersion = new HashMap<>();
     private final Set<Cell> changedByRivals = new HashSet<>();
     private int rivalCommits;
+    /** The sum of all amounts that the wallets began with, or that a reported commit has added. */
+    private long everCommitted = INITIAL_SUM;
 
     Ledger(List<Key> wallets) {
         wallets.forEach(key -> create(sums, key));
@@ -31,6 +35,11 @@ final class Ledger {
         }
     }
 
+    void addFaultOfTheClaim(String fault) {
+        faults.add(fault);
+        faultsOfTheClaim.add(fault);
+    }
+
     /** Returns a copy. A deleted wallet has no cells. */
     Map<Cell, Long> sums() {
         return new HashMap<>(sums);
@@ -39,6 +48,14 @@ final class Ledger {
     void commit(Map<Cell, Long> newSums) {
         sums.clear();
         sums.putAll(newSums);
+    }
+
+    void committedAmounts(long sum) {
+        everCommitted |= sum;
+    }
+
+    boolean wasEverCommitted(long amount) {
+        return (everCommitted & amount) != 0;
     }
 
     boolean exists(Key key) {

@@ -9,13 +9,16 @@ import jpa.Comparison.Verdict;
 /**
  * Runs the checks, prints what they find, and exits with 1 after a fault. The database is that of SPRING_DATASOURCE_URL.
  *
- * <pre>java jpa.Main FIRST_SEED PROGRAMS</pre>
+ * <pre>java jpa.Main FIRST_SEED PROGRAMS CALL...</pre>
+ *
+ * <p>A call is {@code claim} or {@code fence}.
  */
 public final class Main {
     private static final int PRINTED_PROGRAMS = 5;
     private static final int PRINTED_FRAMES = 8;
     /** A wrong fence must be caught by one of so many programs. Their seeds are always the same. */
     private static final int PROGRAMS_FOR_A_WRONG_FENCE = 100;
+    private static final boolean IS_NIGHTLY = "1".equals(System.getenv("NIGHTLY"));
 
     private final Application application;
     private int faults;
@@ -28,23 +31,55 @@ public final class Main {
         int faults;
         try (Application application = new Application()) {
             Main main = new Main(application);
-            Fencing fencing = Fencing.ofStarter(application.fence);
-            main.checkPrograms(fencing, Long.parseLong(arguments[0]), Integer.parseInt(arguments[1]));
-            main.checkPayments(fencing);
-            main.checkThatWrongFencesAreCaught();
+            long firstSeed = Long.parseLong(arguments[0]);
+            int count = Integer.parseInt(arguments[1]);
+            for (String call : List.of(arguments).subList(2, arguments.length)) {
+                switch (call) {
+                    case "claim" -> main.checkClaim(firstSeed, count);
+                    case "fence" -> main.checkFence(firstSeed, count);
+                    default -> throw new IllegalArgumentException("the starter has no call " + call);
+                }
+            }
             faults = main.faults;
         }
+        System.out.println(faults + " faults");
         System.exit(faults == 0 ? 0 : 1);
     }
 
-    private void checkPrograms(Fencing fencing, long firstSeed, int count) {
+    private void checkClaim(long firstSeed, int count) {
+        Fencing claim = Fencing.claiming(application.fence);
+        checkPrograms(claim, firstSeed, count, comparison -> comparison::besideRivalsWithoutRefresh);
+        if (IS_NIGHTLY) {
+            checkStaleHolders(claim, firstSeed, count);
+            checkPayments(claim);
+            checkThatWrongClaimsAreCaught();
+        }
+    }
+
+    private void checkFence(long firstSeed, int count) {
+        Fencing fence = Fencing.refreshing(application.fence);
+        checkPrograms(fence, firstSeed, count, comparison -> comparison::besideRivals);
+        checkPayments(fence);
+        checkThatWrongFencesAreCaught();
+    }
+
+    private void checkPrograms(Fencing fencing, long firstSeed, int count, Function<Comparison, Function<Program, Verdict>> besideRivals) {
         Comparison comparison = new Comparison(application, fencing);
         for (long seed = firstSeed; seed < firstSeed + count; seed++) {
             Program program = Generator.program(seed);
-            report(program, "alone, without the steps of rivals", comparison.alone(program));
-            report(program, "beside rivals", comparison.besideRivals(program));
+            report(program, "with " + fencing + ", alone, without the steps of rivals", comparison.alone(program));
+            report(program, "with " + fencing + ", beside rivals", besideRivals.apply(comparison).apply(program));
         }
-        System.out.println(count + " programs from seed " + firstSeed + ": " + faults + " wrong runs; " + comparison.tally);
+        System.out.println(count + " programs from seed " + firstSeed + ", with " + fencing + ": " + comparison.tally);
+    }
+
+    private void checkStaleHolders(Fencing fencing, long firstSeed, int count) {
+        Comparison comparison = new Comparison(application, fencing);
+        for (long seed = firstSeed; seed < firstSeed + count; seed++) {
+            Program program = Generator.programWithStaleHolders(seed);
+            report(program, "with " + fencing + ", and many stale holders", comparison.besideRivalsWithoutRefresh(program));
+        }
+        System.out.println(count + " programs with many stale holders, with " + fencing + ": " + comparison.tally);
     }
 
     private void report(Program program, String how, Verdict verdict) {
@@ -79,7 +114,7 @@ public final class Main {
         System.out.println("Wrong fences, which must be caught:");
         wantCaught(Fencing.ALWAYS_THROWS, "but without the fence it ends normally", comparison -> comparison::alone);
         wantCaught(Fencing.ALWAYS_THROWS, "but that step is right with no fence", comparison -> comparison::besideRivals);
-        if ("1".equals(System.getenv("NIGHTLY"))) {
+        if (IS_NIGHTLY) {
             checkThatSubtlerFencesAreCaught();
         }
     }
@@ -91,6 +126,12 @@ public final class Main {
         wantCaught(Fencing.NONE, "but that step is right with " + refreshing, comparison -> comparison::besideRivals);
         wantCaught(refreshing, "the database differs from the reported commits", comparison -> comparison::alone);
         wantCaught(refreshing, "it rests on version", comparison -> comparison::besideRivals);
+    }
+
+    private void checkThatWrongClaimsAreCaught() {
+        System.out.println("Wrong claims, which must be caught:");
+        wantCaught(Fencing.CLAIMS_NOTHING, "although a newer holder had claimed", comparison -> comparison::besideRivalsWithoutRefresh);
+        wantCaught(Fencing.refreshing(application.fence), "only with the fence", comparison -> comparison::besideRivalsWithoutRefresh);
     }
 
     private void wantCaught(Fencing wrong, String fault, Function<Comparison, Function<Program, Verdict>> check) {

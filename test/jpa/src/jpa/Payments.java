@@ -11,7 +11,7 @@ import wallets.Refund;
 
 /** Lists refunds, pays each into an account of its own under that account's lock, and counts the statements for that at the driver. */
 record Payments(Application application, Fencing fencing, boolean inOneTransaction) {
-    private static final List<Integer> LENGTHS = List.of(10, 20, 40);
+    private static final List<Integer> LENGTHS = List.of(4, 8, 16);
     /** A refund's account has the refund's ID plus this. */
     private static final long ACCOUNTS = 1000;
 

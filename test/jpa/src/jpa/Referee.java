@@ -1,6 +1,8 @@
 package jpa;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -13,10 +15,11 @@ import wallets.Part;
 
 /**
  * Watches what one {@link Actor} does and sees, and says when its transaction must not commit, and when it may fail. It knows
- * the promises of docs/SPRING.md, and nothing of how the fence keeps them.
+ * the promises of TransactionFence, and nothing of how the fence keeps them.
  */
 final class Referee {
     private static final int NEVER = Integer.MAX_VALUE;
+    private static final String COMMITTED_ALTHOUGH = "a transaction has committed, although ";
 
     private final Ledger ledger;
     /** Is true for repeatable read, where a transaction sees the database as it was at its first read. */
@@ -26,10 +29,20 @@ final class Referee {
     private final Map<Key, Integer> knownSince = new HashMap<>();
     /** When a lock last passed the fence for the first time in its transaction. */
     private int lastFence;
+    private Refresh refresh = new Refresh(0, Set.of());
+    /** What {@link #refresh} was when each of the running locked methods began, the innermost first. */
+    private final Deque<Refresh> refreshesOfCallers = new ArrayDeque<>();
     /** Between transactions, this is the next one, which will write what has been changed in the meantime. */
     private Transaction transaction = new Transaction();
 
-    /** The version that the program got when it looked a wallet up or named it, and the time of the last fence before that. */
+    /**
+     * What a lookup may expect of the latest fence whose locked method has not returned: when that compared the wallets with their rows,
+     * and which keys were fenced then.
+     */
+    private record Refresh(int time, Set<Key> fenced) {
+    }
+
+    /** The version that the program got when it looked a wallet up or named it, and the time of the {@link Refresh} in force then. */
     private record Sighting(long version, int lastFence) {
     }
 
@@ -62,6 +75,8 @@ final class Referee {
         /** These are faults only if the transaction commits. */
         final List<String> staleReads = new ArrayList<>();
         final List<String> excuses = new ArrayList<>();
+        /** Why the claim itself may have been refused. */
+        final List<String> refusals = new ArrayList<>();
     }
 
     Referee(Ledger ledger, boolean hasSnapshots) {
@@ -87,12 +102,21 @@ final class Referee {
         transaction.used.add(key);
     }
 
+    void entersLockedMethod() {
+        refreshesOfCallers.push(refresh);
+    }
+
+    void leftLockedMethod() {
+        refresh = refreshesOfCallers.pop();
+    }
+
     /** The program has looked the wallet up, or has named it in a call of the fence. */
     void sawVersion(Key key, long version) {
-        lastSightings.put(key, new Sighting(version, lastFence));
+        lastSightings.put(key, new Sighting(version, refresh.time));
         knownSince.putIfAbsent(key, ledger.now());
         boolean isDeleted = !expectedSums().containsKey(key.cell(Part.BALANCE));
-        if (transaction.fenced.contains(key) && (isDeleted || ledger.isOutdated(key, version))) {
+        Set<Key> promisedFresh = key.isVersioned() ? refresh.fenced : transaction.fenced;
+        if (promisedFresh.contains(key) && (isDeleted || ledger.isOutdated(key, version))) {
             transaction.staleReads.add("after its fence, the program got an outdated " + key);
         }
     }
@@ -116,10 +140,11 @@ final class Referee {
         noteBasis(cell.key(), cell.part().changesVersion());
     }
 
-    /** Any refresh replaces a converted object. Release 1.3.0 dropped the change to the old one, which is right only by chance. */
+    /** A refresh replaces embeddables and converted objects. Release 1.3.0 dropped a change to an old one, which was right by chance. */
     void changesKeptObject(Cell cell) {
-        if (cell.part() == Part.SETTINGS && ledger.wasChangedByRival(cell)) {
-            transaction.excuses.add("the program changed a kept converted object, " + cell + ", after a rival had changed that value");
+        boolean isReplaced = cell.part() == Part.ADDRESS || cell.part() == Part.SETTINGS;
+        if (isReplaced && ledger.wasChangedByRival(cell)) {
+            transaction.excuses.add("the program changed a kept object, " + cell + ", after a rival had changed that value");
         }
     }
 
@@ -158,18 +183,24 @@ final class Referee {
                 transaction.excuses.add("the program and a rival had both changed " + key + " before the fence");
             }
         }
-        locks.forEach(key -> reasonToRefuse(key).ifPresent(transaction.excuses::add));
+        for (Key key : locks) {
+            reasonToRefuse(key).ifPresent(transaction.refusals::add);
+            if (hasSnapshots && ledger.rivalCommittedSince(key, transaction.began)) {
+                transaction.refusals.add("the snapshot may have been older than the commit of the last holder of " + key);
+            }
+        }
         transaction.used.addAll(locks);
     }
 
     void passedFence(List<Key> locks) {
         for (Key key : locks) {
-            reasonToRefuse(key).ifPresent(reason -> ledger.faults.add("the fence did not throw, although " + reason));
+            reasonToRefuse(key).ifPresent(reason -> ledger.addFaultOfTheClaim("the fence did not throw, although " + reason));
             if (transaction.fenced.add(key)) {
                 lastFence = ledger.now();
             }
             knownSince.replace(key, ledger.now());
         }
+        refresh = new Refresh(lastFence, Set.copyOf(transaction.fenced));
     }
 
     private Optional<String> reasonToRefuse(Key key) {
@@ -196,11 +227,16 @@ final class Referee {
                 objections.add("it added to " + cell + ", which a rival had deleted");
             }
         });
-        unfenced(transaction.lost.keySet()).forEach(key -> objections.add("the lock " + key + " had been lost, and was not fenced"));
-        if (!lossWasReported) {
-            unfenced(transaction.lostDuringCommit).forEach(key -> objections.add("the loss of the lock " + key + " was not reported"));
+        objections.forEach(objection -> ledger.faults.add(COMMITTED_ALTHOUGH + objection));
+        for (Key key : unfenced(transaction.lost.keySet())) {
+            ledger.addFaultOfTheClaim(COMMITTED_ALTHOUGH + "the lock " + key + " had been lost, and was not fenced");
         }
-        objections.forEach(objection -> ledger.faults.add("a transaction has committed, although " + objection));
+        if (!lossWasReported) {
+            for (Key key : unfenced(transaction.lostDuringCommit)) {
+                ledger.addFaultOfTheClaim(COMMITTED_ALTHOUGH + "the loss of the lock " + key + " was not reported");
+            }
+        }
+        transaction.changes.values().forEach(change -> ledger.committedAmounts(change.added));
         ledger.commit(sums);
         if (!lossWasReported) { // otherwise the program ends here, and the exception needs an excuse
             transaction = new Transaction();
@@ -217,12 +253,18 @@ final class Referee {
         return keys.stream().filter(key -> !transaction.fenced.contains(key)).toList();
     }
 
+    /** Returns why the current transaction may fail because of its locks, whatever its entities hold, if there is a reason. */
+    Optional<String> excuseOfTheClaim() {
+        if (!unfenced(transaction.lost.keySet()).isEmpty() || !unfenced(transaction.lostDuringCommit).isEmpty()) {
+            return Optional.of("a lock was lost, and not fenced");
+        }
+        return transaction.refusals.stream().findFirst();
+    }
+
     /** Returns why the current transaction may fail even with a perfect fence, if there is a reason. */
     Optional<String> excuse() {
         List<String> excuses = new ArrayList<>(transaction.excuses);
-        if (!unfenced(transaction.lost.keySet()).isEmpty() || !unfenced(transaction.lostDuringCommit).isEmpty()) {
-            excuses.add("a lock was lost, and not fenced");
-        }
+        excuseOfTheClaim().ifPresent(excuses::add);
         transaction.basis.forEach((key, seen) -> {
             if (ledger.isOutdated(key, seen.version) && ledger.rivalCommittedSince(key, seen.lastFence)) {
                 excuses.add("after a rival had changed " + key + ", the program changed it without a fence and a new lookup");

@@ -23,7 +23,11 @@ final class Run {
     RuntimeException failure;
     /** Why a perfect fence might have let that happen. */
     Optional<String> excuse = Optional.empty();
+    /** Why even a fence that refreshes nothing might have let it happen. */
+    Optional<String> excuseOfTheClaim = Optional.empty();
     boolean rivalGaveUp;
+    /** How often a lock of the program has been taken away, and granted to a rival. */
+    int overtakenHolders;
     Rows rows;
 
     private Run(Application application, Program program, Fencing fencing, boolean hasRivals) {
@@ -53,13 +57,19 @@ final class Run {
             if (!(e instanceof Step.Declined)) {
                 failure = e;
                 excuse = actor.referee.excuse();
+                excuseOfTheClaim = actor.referee.excuseOfTheClaim();
             }
         }
         rows = Rows.read(application.jdbc);
         for (String difference : rows.withoutVersions().differencesFrom(Rows.of(ledger.sums()))) {
             ledger.faults.add("the database differs from the reported commits: " + difference);
         }
-        application.changedSettings().forEach(change -> ledger.faults.add("a connection's setting was not restored: " + change));
+        rows.withoutVersions().contents().forEach((name, amounts) -> {
+            if (!amounts.stream().allMatch(ledger::wasEverCommitted)) {
+                ledger.addFaultOfTheClaim(name + " is " + amounts + ", with an amount from a transaction that has not reported a commit");
+            }
+        });
+        application.changedSettings().forEach(change -> ledger.addFaultOfTheClaim("a connection's setting was not restored: " + change));
         return this;
     }
 

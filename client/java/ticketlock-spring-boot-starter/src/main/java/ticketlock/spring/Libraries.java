@@ -12,11 +12,6 @@ final class Libraries {
     private Libraries() {
     }
 
-    /** Asking for a class loads it, and {@link TransactionFence#claim()} loads nothing of Hibernate. So this is no constant here. */
-    static boolean hasHibernate() {
-        return isPresent("org.hibernate.Session");
-    }
-
     private static boolean isPresent(String type) {
         return ClassUtils.isPresent(type, Libraries.class.getClassLoader());
     }

@@ -22,6 +22,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import ticketlock.Held;
 import ticketlock.LockView;
 import ticketlock.shedlock.JobLock;
+import ticketlock.spring.frozen.LoadedEntities;
 
 /**
  * Makes the database refuse a Spring transaction whose lock has passed to somebody else. Call {@link #claim()} first in each transaction.

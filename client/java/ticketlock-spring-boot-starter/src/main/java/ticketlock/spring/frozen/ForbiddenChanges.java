@@ -1,4 +1,4 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import jakarta.persistence.OptimisticLockException;
 import java.util.ArrayList;

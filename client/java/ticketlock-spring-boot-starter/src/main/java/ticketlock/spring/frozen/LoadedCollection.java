@@ -1,4 +1,4 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import java.lang.reflect.Array;
 import java.lang.reflect.Field;

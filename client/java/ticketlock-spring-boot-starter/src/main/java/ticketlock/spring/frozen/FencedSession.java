@@ -1,4 +1,4 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import java.util.Collections;
 import java.util.Map;
@@ -66,7 +66,7 @@ record FencedSession(Lookups lookups, ForbiddenChanges changes) {
         @Override
         public void onLoad(LoadEvent event, LoadType type) {
             FencedSession fenced = OPEN.get(event.getSession());
-            if (fenced != null && (type == GET || type == LOAD)) {
+            if (fenced != null && (type == LoadEventListener.GET || type == LoadEventListener.LOAD)) {
                 fenced.lookups.byId(event.getEntityClassName(), event.getEntityId());
             }
         }

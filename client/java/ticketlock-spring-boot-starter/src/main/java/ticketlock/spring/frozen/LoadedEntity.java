@@ -1,4 +1,4 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import java.lang.reflect.Method;
 import java.sql.Blob;
@@ -28,6 +28,9 @@ import org.springframework.util.ReflectionUtils;
  * the loaded one, and <i>changed</i> if a fresh one does.
  */
 final class LoadedEntity {
+    /** A private method of Hibernate's entry for an entity. */
+    static final String PREVIOUS_STATUS = "getPreviousStatus";
+
     private static final Object UNFETCHED = LazyPropertyInitializer.UNFETCHED_PROPERTY;
 
     private final SessionImplementor session;
@@ -66,7 +69,7 @@ final class LoadedEntity {
         if (persister.canWriteToCache()) {
             return context().wasInsertedDuringTransaction(persister, entry.getId());
         }
-        Method previousStatus = ReflectionUtils.findMethod(entry.getClass(), "getPreviousStatus");
+        Method previousStatus = ReflectionUtils.findMethod(entry.getClass(), PREVIOUS_STATUS);
         ReflectionUtils.makeAccessible(previousStatus);
         return ReflectionUtils.invokeMethod(previousStatus, entry) == null;
     }

@@ -1,23 +1,27 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import jakarta.persistence.EntityManager;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
 
 /**
  * Brings the entities that this thread has loaded up to date. A flush would write stale values under a valid token, and clearing the
  * persistence context would detach the caller's entities, whose later changes would then be dropped.
  *
- * <p>{@link SessionRefresh} has the rules. This class names no type of Hibernate, so that it can report when that is missing.
+ * <p>{@code SessionRefresh} has the rules. This class names no type of Hibernate, so that it can report when that is missing. It is
+ * public only because the fence is in another package, and applications must not call it.
  */
-final class LoadedEntities {
+public final class LoadedEntities {
+    private static final boolean HAS_HIBERNATE = ClassUtils.isPresent("org.hibernate.Session", LoadedEntities.class.getClassLoader());
+
     private LoadedEntities() {
     }
 
     /** Refreshes the entities of each EntityManager of this thread, and the named ones even if their versions have changed. */
-    static void refresh(Object... named) {
+    public static void refresh(Object... named) {
         List<SessionRefresh> sessions = sessionsOfThread();
         for (Object entity : named) {
             if (sessions.stream().noneMatch(session -> session.manages(entity))) {
@@ -30,16 +34,21 @@ final class LoadedEntities {
     }
 
     /** Lets a lookup refresh the versioned entities that are outdated now, for as long as the period reports that it lasts. */
-    static void refreshAtLookupsDuring(BooleanSupplier period) {
+    public static void refreshAtLookupsDuring(BooleanSupplier period) {
         sessionsOfThread().forEach(session -> session.refreshAtLookupsDuring(period));
     }
 
     private static List<SessionRefresh> sessionsOfThread() {
         List<EntityManager> managers = TransactionSynchronizationManager.getResourceMap().values().stream()
                 .filter(EntityManagerHolder.class::isInstance).map(holder -> ((EntityManagerHolder) holder).getEntityManager()).toList();
-        if (!managers.isEmpty() && !Libraries.hasHibernate()) {
-            throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
+        if (managers.isEmpty()) {
+            return List.of();
         }
+        if (!HAS_HIBERNATE) {
+            throw new IllegalStateException("fence() needs Hibernate, because JPA has no way to list the loaded entities; call claim()"
+                    + " instead, as docs/SPRING.md describes");
+        }
+        HibernateCheck.requireUsable();
         return managers.stream().map(manager -> SessionRefresh.of(manager)).toList();
     }
 }

@@ -1,4 +1,4 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;

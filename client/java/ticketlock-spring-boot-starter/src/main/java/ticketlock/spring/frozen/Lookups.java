@@ -1,4 +1,4 @@
-package ticketlock.spring;
+package ticketlock.spring.frozen;
 
 import java.lang.StackWalker.StackFrame;
 import java.lang.reflect.Field;
@@ -22,6 +22,10 @@ import org.springframework.util.ReflectionUtils;
  * <p>Evicting the entity would be simpler. But the lookup would then return a second instance, and changes to the first would be lost.
  */
 final class Lookups {
+    // A field and a method of Hibernate's persistence context.
+    static final String ENTITY_MAP = "entitiesByKey";
+    static final String ROW_READER = "claimEntityHolderIfPossible";
+
     private static final Pattern QUERY_CLASS = Pattern.compile("^org\\.hibernate\\.(query\\.|procedure\\.|.*Scrollable)");
 
     private final SessionImplementor session;
@@ -90,10 +94,7 @@ final class Lookups {
      * query returns the outdated entity, and writing that fails as it does without the fence.
      */
     private void observeQueries() {
-        Field field = ReflectionUtils.findField(context.getClass(), "entitiesByKey", HashMap.class);
-        if (field == null) {
-            throw new IllegalStateException("the fence does not support this version of Hibernate");
-        }
+        Field field = ReflectionUtils.findField(context.getClass(), ENTITY_MAP, HashMap.class);
         ReflectionUtils.makeAccessible(field);
         Map<?, ?> entities = (Map<?, ?>) ReflectionUtils.getField(field, context);
         if (!(entities instanceof ObservedMap)) {
@@ -135,7 +136,7 @@ final class Lookups {
         List<StackFrame> callers = StackWalker.getInstance().walk(frames -> frames
                 .dropWhile(frame -> isIn(frame, Lookups.class.getName()))
                 .takeWhile(frame -> isIn(frame, "org.hibernate.") || isIn(frame, "java.")).toList());
-        if (callers.stream().limit(1).anyMatch(frame -> frame.getMethodName().equals("claimEntityHolderIfPossible"))) {
+        if (callers.stream().limit(1).anyMatch(frame -> frame.getMethodName().equals(ROW_READER))) {
             return callers.stream().anyMatch(frame -> QUERY_CLASS.matcher(frame.getClassName()).find())
                     && callers.stream().noneMatch(frame -> isIn(frame, "org.hibernate.loader."));
         }

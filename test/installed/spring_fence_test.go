@@ -1,0 +1,113 @@
+//go:build installed
+
+package installed
+
+import (
+	"archive/zip"
+	"bytes"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/test/cluster"
+	"ticketing/test/require"
+)
+
+const (
+	// What Minimal.java prints after each of its two transactions.
+	claimHasCommitted = "with claim(): locked and fenced\n"
+	fenceHasCommitted = "with fence(): locked and fenced\n"
+
+	// logClasses makes a JVM print a line for each class that it loads.
+	logClasses    = "-Xlog:class+load"
+	frozenPackage = "ticketlock.spring.frozen."
+)
+
+// loadedClasses returns the lines of the JVM's log that name a class with this prefix.
+func loadedClasses(log, prefix string) []string {
+	return slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool {
+		return !strings.Contains(line, "] "+prefix)
+	})
+}
+
+// Hibernate is on the class path, but the application does not start it. So only the starter could load it.
+func (a *springApplication) testClaimLoadsNoFrozenCodeAndNoHibernate(t *testing.T) {
+	server := cluster.Serve(t, "--memory")
+	log := run(t, a.dir, "java", logClasses, "-cp", a.classPath("spring-data", "boot-data", "boot-hibernate", "boot-jpa"), "minimal.Minimal",
+		"--ticketlock.addresses="+server.Addr,
+		"--spring.autoconfigure.exclude=org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration") // Boot 3
+	untilClaim, afterClaim, found := strings.Cut(log, claimHasCommitted)
+	if !found {
+		t.Fatalf("the application has not printed %q", claimHasCommitted)
+	}
+	for _, unwanted := range []string{frozenPackage, "org.hibernate."} {
+		if loaded := loadedClasses(untilClaim, unwanted); len(loaded) > 0 {
+			t.Errorf("with claim(), the application has loaded:\n%s", strings.Join(loaded, "\n"))
+		}
+	}
+	if len(loadedClasses(afterClaim, frozenPackage)) == 0 {
+		t.Error("the log does not show that fence() loads the frozen code, so it proves nothing")
+	}
+}
+
+// Nobody has loaded an entity, and there is no rival. So fence() would not need these internals yet.
+func (a *springApplication) testUnusableHibernate(t *testing.T) {
+	internals := []string{"entitiesByKey", "claimEntityHolderIfPossible", "getPreviousStatus", "removeCollectionByKey"}
+	server := cluster.Serve(t, "--memory")
+	cmd := exec.CommandContext(t.Context(), "java", logClasses, "-cp", a.renameInHibernate(t, internals)+":"+a.classPath(),
+		"minimal.Minimal", "--ticketlock.addresses="+server.Addr)
+	cmd.Dir = a.dir
+	var complaint strings.Builder
+	cmd.Stderr = &complaint
+	log, err := cmd.Output()
+
+	untilClaim, afterClaim, found := strings.Cut(string(log), claimHasCommitted)
+	if !found {
+		t.Fatalf("claim() must work with any Hibernate, but got %v:\n%s", err, &complaint)
+	}
+	if loaded := loadedClasses(untilClaim, frozenPackage); len(loaded) > 0 {
+		t.Errorf("with claim() and JPA, the application has loaded:\n%s", strings.Join(loaded, "\n"))
+	}
+	if err == nil || strings.Contains(afterClaim, fenceHasCommitted) {
+		t.Fatal("the first call of fence() has passed")
+	}
+	for _, want := range append(internals, "IllegalStateException: fence() cannot refresh entities with Hibernate", "call claim() instead") {
+		if !strings.Contains(complaint.String(), want) {
+			t.Errorf("the error does not say %q:\n%s", want, &complaint)
+		}
+	}
+}
+
+// renameInHibernate returns a folder of classes that turn the application's Hibernate into one that
+// works as before, but has other names for these members. A class file stays valid if a name keeps its length.
+func (a *springApplication) renameInHibernate(t *testing.T, members []string) string {
+	core := slices.IndexFunc(a.libraries, func(jar string) bool { return strings.HasPrefix(filepath.Base(jar), "hibernate-core-") })
+	if core < 0 {
+		t.Fatal("the application has no Hibernate")
+	}
+	jar, err := zip.OpenReader(a.libraries[core])
+	require.NoError(t, err)
+	defer jar.Close()
+	dir := t.TempDir()
+	for _, file := range jar.File {
+		if !strings.HasSuffix(file.Name, ".class") {
+			continue
+		}
+		original, err := fs.ReadFile(jar, file.Name)
+		require.NoError(t, err)
+		renamed := original
+		for _, member := range members {
+			renamed = bytes.ReplaceAll(renamed, []byte(member), []byte(strings.ToUpper(member)))
+		}
+		if !bytes.Equal(renamed, original) {
+			path := filepath.Join(dir, file.Name)
+			require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+			require.NoError(t, os.WriteFile(path, renamed, 0o600))
+		}
+	}
+	return dir
+}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,20 @@ const (
 	logClasses    = "-Xlog:class+load"
 	frozenPackage = "ticketlock.spring.frozen."
 )
+
+// GuideTest.java runs the classes in example/bank, which must therefore be those that users read.
+func TestSpringGuideShowsTheTestedExample(t *testing.T) {
+	guide, err := os.ReadFile("../../docs/SPRING.md")
+	require.NoError(t, err)
+	for _, class := range []string{"Account", "Bank"} {
+		source, err := os.ReadFile("testdata/spring/src/test/java/example/bank/" + class + ".java")
+		require.NoError(t, err)
+		declaration := regexp.MustCompile(`(?ms)^@.*^}$`).Find(source)
+		if declaration == nil || !bytes.Contains(guide, declaration) {
+			t.Errorf("the guide does not show the class %s as it is tested:\n%s", class, declaration)
+		}
+	}
+}
 
 // loadedClasses returns the lines of the JVM's log that name a class with this prefix.
 func loadedClasses(log, prefix string) []string {

@@ -3,5 +3,6 @@
 // over TLS with a secret while the leader is killed. The npm package also runs beside
 // third-party tools. "make installed" runs it.
 //
-// "make spring" runs the tests of the Spring Boot starter, in the application in testdata/spring.
+// "make spring" runs the tests of the Spring Boot starter, in the applications in testdata/spring
+// and testdata/spring-boot-3.1.
 package installed

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/database"
 	"ticketing/test/require"
 )
 
@@ -39,6 +40,33 @@ func TestSpringGuideShowsTheTestedExample(t *testing.T) {
 		if declaration == nil || !bytes.Contains(guide, declaration) {
 			t.Errorf("the guide does not show the class %s as it is tested:\n%s", class, declaration)
 		}
+	}
+}
+
+// Hibernate 6.2 lacks some of what fence() uses elsewhere. Released starters serve it, so the check must not refuse it.
+func TestSpringBoot31KeepsItsFence(t *testing.T) {
+	t.Setenv("JAVA_TOOL_OPTIONS", quickJVM)
+	dir := t.TempDir()
+	run(t, clone(t), "deploy/packaging/jars", "0", dir)
+	listing := exec.CommandContext(t.Context(), "../../client/java/classpath",
+		"org.springframework.boot:spring-boot-starter-data-jpa:3.1.12", "org.postgresql:postgresql:42.7.8")
+	listing.Stderr = os.Stderr
+	libraries, err := listing.Output()
+	require.NoError(t, err)
+	classPath := dir + ":" + dir + "/*:" + strings.TrimSpace(string(libraries))
+	run(t, ".", "javac", "-proc:none", "-cp", classPath, "-d", dir, "testdata/spring-boot-3.1/Shop.java")
+
+	app := &springApplication{dir: dir}
+	app.useDatabase(t, database.PostgreSQLForSpring)
+	_, err = app.database.Query(t.Context(), springDatabase, `
+		CREATE TABLE cart AS SELECT 1::bigint AS id, 'old' AS city;
+		CREATE TABLE refund AS SELECT 1::bigint AS id, 0::bigint AS version, 10::bigint AS amount`)
+	require.NoError(t, err)
+	server := cluster.Serve(t, "--memory")
+	got := run(t, dir, "java", "-cp", classPath, "older.Shop", "--ticketlock.addresses="+server.Addr, "--logging.level.root=warn")
+	const want = "at first: old, 10\nafter claim(): old, 10\nafter fence(): new, 20\nthe kept address: old\n"
+	if !strings.Contains(got, want) {
+		t.Errorf("want:\n%sgot:\n%s", want, got)
 	}
 }
 

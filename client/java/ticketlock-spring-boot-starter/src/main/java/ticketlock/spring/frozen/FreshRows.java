@@ -13,6 +13,7 @@ import org.hibernate.CacheMode;
 import org.hibernate.Filter;
 import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
+import org.hibernate.Session;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
 import org.hibernate.engine.spi.EntityKey;
@@ -22,6 +23,7 @@ import org.hibernate.persister.collection.CollectionPersister;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.EntityType;
 import org.hibernate.type.Type;
+import org.springframework.util.ClassUtils;
 
 /**
  * Reads copies of loaded entities and of their loaded collections, with one query for each entity type and one for each collection
@@ -30,6 +32,8 @@ import org.hibernate.type.Type;
 final class FreshRows {
     /** Far below every driver's limit on parameters, even for composite IDs, whose long lists would overflow PostgreSQL's stack. */
     private static final int IDS_PER_QUERY = 1000;
+    /** Hibernate has it since 6.3. */
+    private static final boolean HAS_FETCH_BATCH_SIZE = ClassUtils.hasMethod(Session.class, "setFetchBatchSize", int.class);
 
     private final SessionImplementor reader;
     private final Map<LoadedEntity, Object> copies = new HashMap<>();
@@ -66,7 +70,9 @@ final class FreshRows {
         }
         SessionImplementor reader = (SessionImplementor) builder.openSession();
         reader.setCacheMode(CacheMode.IGNORE);
-        reader.setFetchBatchSize(IDS_PER_QUERY); // for associations to classes that can have no proxy
+        if (HAS_FETCH_BATCH_SIZE) {
+            reader.setFetchBatchSize(IDS_PER_QUERY); // for associations to classes that can have no proxy
+        }
         return reader;
     }
 

@@ -35,6 +35,13 @@ final class HibernateCheck {
     private static final ClassLoader LOADER = HibernateCheck.class.getClassLoader();
     private static final String OWN_PACKAGE = HibernateCheck.class.getPackageName() + ".";
     private static final String HIBERNATE = "org.hibernate.";
+    /** Applications with Boot 3.1 call fence() without these, and must keep working. docs/SPRING.md says what they cannot do. */
+    private static final Set<String> MISSING_IN_HIBERNATE_6_2 = Set.of(
+            "ComponentType.replacePropertyValues",
+            "SessionBuilder.tenantIdentifier",
+            "SessionImplementor.getTenantIdentifierValue",
+            "SessionImplementor.setFetchBatchSize",
+            "StatefulPersistenceContext." + Lookups.ROW_READER);
     private static final Set<String> MISSING = new HibernateCheck().findMissing();
 
     private final Set<String> followed = new HashSet<>();
@@ -45,7 +52,8 @@ final class HibernateCheck {
     }
 
     static void requireUsable() {
-        if (!MISSING.isEmpty()) {
+        boolean isUsable = MISSING.isEmpty() || MISSING.equals(MISSING_IN_HIBERNATE_6_2);
+        if (!isUsable) {
             throw new IllegalStateException("fence() cannot refresh entities with Hibernate " + Version.getVersionString()
                     + ", which lacks " + String.join(", ", MISSING) + "; call claim() instead, as docs/SPRING.md describes");
         }

@@ -22,6 +22,7 @@ import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
 import org.hibernate.type.descriptor.java.JavaType;
 import org.hibernate.type.descriptor.java.spi.FormatMapperBasedJavaType;
+import org.springframework.util.ClassUtils;
 
 /**
  * Compares and updates the values of properties during one refresh. Two values are the same if their columns are, so a class needs no
@@ -30,6 +31,8 @@ import org.hibernate.type.descriptor.java.spi.FormatMapperBasedJavaType;
 final class PropertyValues {
     /** PostgreSQL and MariaDB store no finer times. */
     private static final Duration TIME_PRECISION = Duration.of(1, ChronoUnit.MICROS);
+    /** Hibernate has it since 6.3. Unlike setPropertyValues, it also serves records. */
+    private static final boolean HAS_REPLACE_VALUES = ClassUtils.hasAtLeastOneMethodWithName(ComponentType.class, "replacePropertyValues");
 
     private final SessionImplementor session;
 
@@ -118,7 +121,12 @@ final class PropertyValues {
         for (int i = 0; i < types.length; i++) {
             parts[i] = update(types[i], types[i].deepCopy(replacedParts[i], session.getFactory()), parts[i], owner);
         }
-        Object adopted = type.replacePropertyValues(copy, parts, session);
+        Object adopted = copy;
+        if (HAS_REPLACE_VALUES) {
+            adopted = type.replacePropertyValues(copy, parts, session);
+        } else {
+            type.setPropertyValues(copy, parts);
+        }
         PropertyAccess parent = type.getMappingModelPart().getParentInjectionAttributePropertyAccess();
         if (parent != null) {
             parent.getSetter().set(adopted, owner);

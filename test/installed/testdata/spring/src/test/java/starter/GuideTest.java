@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import example.bank.Account;
 import example.bank.AccountRepository;
 import example.bank.Bank;
+import jakarta.persistence.OptimisticLockException;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -116,6 +117,41 @@ class GuideTest extends WithDatabase {
     void theVersionDoesNotCatchAStaleRead() {
         withStaleAccount(account -> assertThat(account.balance()).isZero());
         assertThat(balance()).isEqualTo(100);
+    }
+
+    @Test
+    void theVersionCatchesAChangeThatWasMadeBeforeTheRefresh() {
+        assertThatThrownBy(() -> in.transaction(() -> {
+            alice().add(1);
+            rivalDeposits100();
+            bank.deposit("alice", 2);
+        })).isInstanceOfAny(OptimisticLockingFailureException.class, OptimisticLockException.class);
+        assertThat(balance()).isEqualTo(100);
+    }
+
+    @Test
+    void theVersionDoesNotCatchADecisionThatWasMadeBeforeTheRefresh() {
+        bank.deposit("alice", 100);
+        in.transaction(() -> {
+            long available = alice().balance();
+            elsewhere(() -> bank.deposit("alice", -100));
+            bank.deposit("alice", -available);
+        });
+        assertThat(balance()).isEqualTo(-100);
+    }
+
+    @Test
+    void withoutAVersionTheFlushOfAnEarlierChangeLosesAnUpdate() {
+        in.transaction(() -> {
+            counter().increment();
+            elsewhere(this::fencedIncrement);
+            in.lock(KEY, () -> {
+                fence.claim();
+                entities.flush();
+                entities.refresh(counter());
+            });
+        });
+        assertThat(total()).isOne();
     }
 
     @Test

@@ -36,7 +36,8 @@ func TestSpringGuideShowsTheTestedExample(t *testing.T) {
 	for _, class := range []string{"Account", "Bank"} {
 		source, err := os.ReadFile("testdata/spring/src/test/java/example/bank/" + class + ".java")
 		require.NoError(t, err)
-		declaration := regexp.MustCompile(`(?ms)^@.*^}$`).Find(source)
+		// The guide shows a class from its first annotation to its end, or to this comment.
+		declaration := regexp.MustCompile(`(?ms)^@.*?(^}|// The constructors and getters follow\.)$`).Find(source)
 		if declaration == nil || !bytes.Contains(guide, declaration) {
 			t.Errorf("the guide does not show the class %s as it is tested:\n%s", class, declaration)
 		}

@@ -11,16 +11,18 @@ public class Account {
     @Version private Long version;    // a safety net
     private long balance;
 
+    public void add(long amount) {
+        balance += amount;
+    }
+
+    // The constructors and getters follow.
+
     protected Account() {
     }
 
     public Account(String name, long balance) {
         this.name = name;
         this.balance = balance;
-    }
-
-    public void add(long amount) {
-        balance += amount;
     }
 
     public long balance() {

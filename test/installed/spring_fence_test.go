@@ -44,32 +44,56 @@ func TestSpringGuideShowsTheTestedExample(t *testing.T) {
 	}
 }
 
-// Hibernate 6.2 lacks some of what fence() uses elsewhere. Released starters serve it, so the check must not refuse it.
+// Released starters serve Hibernate 6.2, although it lacks some of what fence() uses elsewhere. They serve 6.3
+// only for programs that load nothing before their fence. The check must refuse neither.
 func TestSpringBoot31KeepsItsFence(t *testing.T) {
 	t.Setenv("JAVA_TOOL_OPTIONS", quickJVM)
 	dir := t.TempDir()
 	run(t, clone(t), "deploy/packaging/jars", "0", dir)
-	listing := exec.CommandContext(t.Context(), "../../client/java/classpath",
-		"org.springframework.boot:spring-boot-starter-data-jpa:3.1.12", "org.postgresql:postgresql:42.7.8")
-	listing.Stderr = os.Stderr
-	libraries, err := listing.Output()
-	require.NoError(t, err)
-	classPath := dir + ":" + dir + "/*:" + strings.TrimSpace(string(libraries))
-	run(t, ".", "javac", "-proc:none", "-cp", classPath, "-d", dir, "testdata/spring-boot-3.1/Shop.java")
-
 	app := &springApplication{dir: dir}
 	app.useDatabase(t, database.PostgreSQLForSpring)
-	_, err = app.database.Query(t.Context(), springDatabase, `
-		CREATE TABLE cart AS SELECT 1::bigint AS id, 'old' AS city;
-		CREATE TABLE refund AS SELECT 1::bigint AS id, 0::bigint AS version, 10::bigint AS amount`)
-	require.NoError(t, err)
 	server := cluster.Serve(t, "--memory")
-	got := run(t, dir, "java", "-cp", classPath, "older.Shop", "--ticketlock.addresses="+server.Addr, "--logging.level.root=warn")
-	const want = "at first: old, 10\nafter claim(): old, 10\nafter fence(): new, 20\nthe kept address: old\n"
-	if !strings.Contains(got, want) {
-		t.Errorf("want:\n%sgot:\n%s", want, got)
+
+	const untilRefresh = "with nothing loaded: old, 10\nat first: old, 10\nafter claim(): old, 10\n"
+	for _, test := range []struct {
+		hibernate string
+		fails     bool
+		want      []string
+	}{
+		{hibernate: "6.2.25.Final", want: []string{untilRefresh + "after fence(): new, 20\nthe kept address: old\n"}},
+		{hibernate: "6.3.1.Final", fails: true, want: []string{untilRefresh, "IllegalStateException: " + cannotRefresh}},
+	} {
+		t.Run(test.hibernate, func(t *testing.T) {
+			listing := exec.CommandContext(t.Context(), "../../client/java/classpath", "org.hibernate.orm:hibernate-core:"+test.hibernate,
+				"org.springframework.boot:spring-boot-starter-data-jpa:3.1.12", "org.postgresql:postgresql:42.7.8")
+			listing.Stderr = os.Stderr
+			libraries, err := listing.Output()
+			require.NoError(t, err)
+			classPath := dir + ":" + dir + "/*:" + strings.TrimSpace(string(libraries))
+			run(t, ".", "javac", "-proc:none", "-cp", classPath, "-d", dir, "testdata/spring-boot-3.1/Shop.java")
+			_, err = app.database.Query(t.Context(), springDatabase, `
+				DROP TABLE IF EXISTS cart, refund;
+				CREATE TABLE cart AS SELECT 1::bigint AS id, 'old' AS city;
+				CREATE TABLE refund AS SELECT 1::bigint AS id, 0::bigint AS version, 10::bigint AS amount`)
+			require.NoError(t, err)
+
+			shop := exec.CommandContext(t.Context(), "java", "-cp", classPath, "older.Shop",
+				"--ticketlock.addresses="+server.Addr, "--logging.level.root=warn")
+			shop.Dir = dir
+			got, err := shop.CombinedOutput()
+			if failed := err != nil; failed != test.fails {
+				t.Errorf("the program has ended with %v:\n%s", err, got)
+			}
+			for _, want := range test.want {
+				if !strings.Contains(string(got), want) {
+					t.Errorf("want:\n%s\ngot:\n%s", want, got)
+				}
+			}
+		})
 	}
 }
+
+const cannotRefresh = "fence() cannot refresh entities with Hibernate"
 
 // loadedClasses returns the lines of the JVM's log that name a class with this prefix.
 func loadedClasses(log, prefix string) []string {
@@ -98,7 +122,7 @@ func (a *springApplication) testClaimLoadsNoFrozenCodeAndNoHibernate(t *testing.
 	}
 }
 
-// Nobody has loaded an entity, and there is no rival. So fence() would not need these internals yet.
+// Nobody has loaded an entity, and there is no rival. So fence() works, and can only warn that it lacks these internals.
 func (a *springApplication) testUnusableHibernate(t *testing.T) {
 	internals := []string{"entitiesByKey", "claimEntityHolderIfPossible", "getPreviousStatus", "removeCollectionByKey"}
 	server := cluster.Serve(t, "--memory")
@@ -116,12 +140,14 @@ func (a *springApplication) testUnusableHibernate(t *testing.T) {
 	if loaded := loadedClasses(untilClaim, frozenPackage); len(loaded) > 0 {
 		t.Errorf("with claim() and JPA, the application has loaded:\n%s", strings.Join(loaded, "\n"))
 	}
-	if err == nil || strings.Contains(afterClaim, fenceHasCommitted) {
-		t.Fatal("the first call of fence() has passed")
+	if err != nil || !strings.Contains(afterClaim, fenceHasCommitted) {
+		t.Fatalf("with nothing loaded, fence() has failed with %v:\n%s", err, &complaint)
 	}
-	for _, want := range append(internals, "IllegalStateException: fence() cannot refresh entities with Hibernate", "call claim() instead") {
-		if !strings.Contains(complaint.String(), want) {
-			t.Errorf("the error does not say %q:\n%s", want, &complaint)
+	_, warning, _ := strings.Cut(afterClaim, cannotRefresh)
+	warning, _, _ = strings.Cut(warning, "\n")
+	for _, want := range append(internals, "call claim() instead") {
+		if !strings.Contains(warning, want) {
+			t.Errorf("the first call of fence() does not warn of %q: %q", want, warning)
 		}
 	}
 }

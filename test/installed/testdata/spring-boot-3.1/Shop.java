@@ -50,6 +50,11 @@ public class Shop {
     @TicketLock(key = "'shop'")
     public void work() {
         transactions.executeWithoutResult(status -> {
+            fence.fence();
+            print("with nothing loaded");
+            fence.fence();
+        });
+        transactions.executeWithoutResult(status -> {
             Address kept = entities.find(Cart.class, 1L).address;
             print("at first");
             jdbc.batchUpdate("UPDATE cart SET city = 'new'", "UPDATE refund SET version = 1, amount = 20");

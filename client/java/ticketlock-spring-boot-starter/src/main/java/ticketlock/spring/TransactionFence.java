@@ -112,7 +112,7 @@ public final class TransactionFence {
      * <p>Detached entities, values that were copied out of an entity, and the second-level cache are not refreshed.
      *
      * @throws IllegalStateException if an entity without a new version has changed in the database, and also has unflushed changes; or if
-     *     the application's JPA provider is not a version of Hibernate whose internals this call can use
+     *     the JPA provider is not Hibernate, or entities are loaded and Hibernate lacks internals that this call needs
      */
     public void fence(Held held) {
         claimAndRefresh(List.of(held));

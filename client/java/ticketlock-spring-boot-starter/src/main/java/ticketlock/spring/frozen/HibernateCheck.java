@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.commons.logging.LogFactory;
 import org.hibernate.Version;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.Type;
@@ -43,6 +45,8 @@ final class HibernateCheck {
             "SessionImplementor.setFetchBatchSize",
             "StatefulPersistenceContext." + Lookups.ROW_READER);
     private static final Set<String> MISSING = new HibernateCheck().findMissing();
+    private static final boolean IS_USABLE = MISSING.isEmpty() || MISSING.equals(MISSING_IN_HIBERNATE_6_2);
+    private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
     private final Set<String> followed = new HashSet<>();
     private final Map<Class<?>, Set<String>> signatures = new HashMap<>();
@@ -52,11 +56,21 @@ final class HibernateCheck {
     }
 
     static void requireUsable() {
-        boolean isUsable = MISSING.isEmpty() || MISSING.equals(MISSING_IN_HIBERNATE_6_2);
-        if (!isUsable) {
-            throw new IllegalStateException("fence() cannot refresh entities with Hibernate " + Version.getVersionString()
-                    + ", which lacks " + String.join(", ", MISSING) + "; call claim() instead, as docs/SPRING.md describes");
+        if (!IS_USABLE) {
+            throw new IllegalStateException(complaint());
         }
+    }
+
+    /** A program that loads nothing before its fence needs no refresh. It works with any Hibernate, so it must not be refused. */
+    static void warnOnceIfUnusable() {
+        if (!IS_USABLE && !HAS_WARNED.getAndSet(true)) {
+            LogFactory.getLog(HibernateCheck.class).warn(complaint());
+        }
+    }
+
+    private static String complaint() {
+        return "fence() cannot refresh entities with Hibernate " + Version.getVersionString() + ", which lacks "
+                + String.join(", ", MISSING) + "; call claim() instead, as docs/SPRING.md describes";
     }
 
     private Set<String> findMissing() {

@@ -22,6 +22,15 @@ public final class LoadedEntities {
 
     /** Refreshes the entities of each EntityManager of this thread, and the named ones even if their versions have changed. */
     public static void refresh(Object... named) {
+        try {
+            refreshSessions(named);
+        } catch (LinkageError e) {
+            HibernateCheck.requireUsable(); // its message says what to do
+            throw e;
+        }
+    }
+
+    private static void refreshSessions(Object[] named) {
         List<SessionRefresh> sessions = sessionsOfThread();
         for (Object entity : named) {
             if (sessions.stream().noneMatch(session -> session.manages(entity))) {
@@ -48,7 +57,7 @@ public final class LoadedEntities {
             throw new IllegalStateException("fence() needs Hibernate, because JPA has no way to list the loaded entities; call claim()"
                     + " instead, as docs/SPRING.md describes");
         }
-        HibernateCheck.requireUsable();
+        HibernateCheck.warnOnceIfUnusable();
         return managers.stream().map(manager -> SessionRefresh.of(manager)).toList();
     }
 }

@@ -119,6 +119,7 @@ final class SessionRefresh {
             Status status = entry.getStatus();
             if ((status == Status.MANAGED || status == Status.READ_ONLY || status == Status.DELETED) && entry.isExistsInDatabase()
                     && Hibernate.isInitialized(loaded.getKey())) {
+                HibernateCheck.requireUsable();
                 entities.add(new LoadedEntity(session, values, loaded.getKey(), entry));
             }
         }

@@ -49,6 +49,9 @@ type applicant struct {
 // only the peer port and the HTTP ports are open, and nothing is granted. clientAddresses returns
 // those in the secrets directory, and is called before each attempt to found.
 func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, clientAddresses func() []string, waiting func(reason string)) error {
+	if err := cfg.complete(); err != nil {
+		return err
+	}
 	probes, err := ServeProbes(cfg)
 	if err != nil {
 		return err
@@ -59,6 +62,7 @@ func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, clientAddresse
 		return err
 	}
 	defer a.port.Close()
+	a.lookUpNeighbours()
 
 	for cfg.LacksStore() { // a disk that is mounted late brings its store along
 		reason, err := a.attempt(ctx)
@@ -144,7 +148,7 @@ func (c *Config) applicantTransport(cluster string, hash [32]byte) *transport.Co
 	self := func() peer.Identity {
 		return peer.Identity{Cluster: cluster, Config: hash, Secrets: c.Credentials.ClusterSecrets.Get()}
 	}
-	return &transport.Config{Self: self, TLS: configOf(c.Credentials.PeerTLS), Listen: c.Addresses.Peer, ElectionTimeout: c.ElectionTimeout}
+	return &transport.Config{Self: self, TLS: configOf(c.Credentials.PeerTLS), Listen: c.Names.ForListener(c.Addresses.Peer), ElectionTimeout: c.ElectionTimeout}
 }
 
 // attempt creates the store, or says what it waits for. An error is one that waiting cannot mend.
@@ -179,7 +183,7 @@ func (a *applicant) survey(ctx context.Context) []bootstrap.Report {
 }
 
 func (a *applicant) ask(ctx context.Context, m bootstrap.Machine) bootstrap.Report {
-	member, err := transport.Describe(ctx, a.cfg.Credentials.JoinConfig(m.Peer))
+	member, err := transport.Describe(ctx, a.cfg.Credentials.JoinConfig(m.Peer, a.cfg.Names))
 	if other, ok := errors.AsType[*peer.ApplicantError](err); ok {
 		return bootstrap.Report{Machine: m, Cluster: other.Cluster, Hash: other.Config}
 	}
@@ -196,6 +200,13 @@ func reportOf(m bootstrap.Machine, member transport.Joined) bootstrap.Report {
 	return bootstrap.Report{Machine: m, Cluster: member.Cluster, Hash: member.Config, List: member.List, Store: member.Store, Forming: member.Forming}
 }
 
+// lookUpNeighbours does not wait. A lookup can take longer than neighboursTimeout, and a running cluster would then be overlooked.
+func (a *applicant) lookUpNeighbours() {
+	for _, address := range a.plan.Neighbours(a.clientAddresses()) {
+		a.cfg.Names.Prepare(address)
+	}
+}
+
 // askNeighbours returns the reports of those that have a store, and answer in time. The others may be gone for good.
 func (a *applicant) askNeighbours(ctx context.Context) []bootstrap.Report {
 	ctx, cancel := context.WithTimeout(ctx, neighboursTimeout)
@@ -205,7 +216,7 @@ func (a *applicant) askNeighbours(ctx context.Context) []bootstrap.Report {
 	var asking sync.WaitGroup
 	for i, address := range neighbours {
 		asking.Go(func() {
-			for _, member := range transport.DescribeAll(ctx, a.cfg.Credentials.JoinConfig(address)) {
+			for _, member := range transport.DescribeAll(ctx, a.cfg.Credentials.JoinConfig(address, a.cfg.Names)) {
 				own, _ := member.List.Member(member.Self)
 				reports[i] = append(reports[i], reportOf(bootstrap.Machine{Name: cmp.Or(own.Peer, address)}, member))
 			}
@@ -246,7 +257,7 @@ func (a *applicant) join(ctx context.Context, d bootstrap.Decision) (reason stri
 	defer cancel()
 	a.joins++
 	waitingFor := "the leader"
-	joined, err := transport.Join(ctx, a.cfg.Credentials.JoinConfig(d.Via[a.joins%len(d.Via)]), *d.Join, func(what string) { waitingFor = what })
+	joined, err := transport.Join(ctx, a.cfg.Credentials.JoinConfig(d.Via[a.joins%len(d.Via)], a.cfg.Names), *d.Join, func(what string) { waitingFor = what })
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("the join waits for %s. Start the members that are down. Only if a majority of the stores is lost for good, %s",

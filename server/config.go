@@ -12,6 +12,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/credentials"
+	"ticketing/internal/dial"
 	"ticketing/internal/handshakes"
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberlist"
@@ -84,6 +85,8 @@ type Config struct {
 	Log     *logqueue.Logger
 	FS      vfs.FS                         // the store's file system
 	Clock   func() consensus.MonotonicTime // measures leases
+	// Names looks up the addresses of this server and of the other members. If it is nil, the server makes its own.
+	Names *dial.Names
 	// Reload makes the server read its secrets and certificates again at once. It may be nil,
 	// since changed files are noticed anyway.
 	Reload <-chan os.Signal
@@ -144,6 +147,9 @@ func (c *Config) complete() (err error) {
 	}
 	if c.Credentials.Clients == nil {
 		c.Credentials.Clients = new(credentials.Clients)
+	}
+	if c.Names == nil {
+		c.Names = dial.NewNames(c.Log.Logger)
 	}
 	if c.MaxConns == 0 {
 		c.MaxConns, err = loop.ClientDescriptors()

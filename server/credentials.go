@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"ticketing/internal/credentials"
+	"ticketing/internal/dial"
 	"ticketing/loop"
 	"ticketing/loop/transport"
 	"ticketing/node/edge"
@@ -66,8 +67,8 @@ func configOf(c *credentials.Reloadable[*credentials.Certificate]) func() *tls.C
 }
 
 // JoinConfig says how to visit the member at a peer address with the current secrets and certificate.
-func (k *Credentials) JoinConfig(address string) transport.JoinConfig {
-	via := transport.JoinConfig{Address: address, Secrets: k.ClusterSecrets.Get()}
+func (k *Credentials) JoinConfig(address string, names *dial.Names) transport.JoinConfig {
+	via := transport.JoinConfig{Address: address, Secrets: k.ClusterSecrets.Get(), Names: names}
 	if k.PeerTLS != nil {
 		via.TLS = k.PeerTLS.Get().Config
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -179,10 +180,11 @@ func (m *MemoryMember) tick(ctx context.Context) (memorycluster.Step, error) {
 func (m *MemoryMember) ask(ctx context.Context, q *memorycluster.Question) {
 	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
 	defer cancel()
-	via := m.cfg.Credentials.JoinConfig(q.To)
+	via := m.cfg.Credentials.JoinConfig(q.To, m.cfg.Names)
 	via.Self = m.plan.Node()
 	theirs, err := transport.Meet(ctx, via, &q.Presence)
-	if err != nil && ctx.Err() != nil {
+	lookupFailed := errors.As(err, new(*net.DNSError))
+	if err != nil && ctx.Err() != nil && !lookupFailed {
 		err = fmt.Errorf("silent for %v", q.Timeout)
 	}
 	m.update(func(p *memorycluster.Process, now consensus.MonotonicTime) { p.Answered(now, q, theirs, err) })

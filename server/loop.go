@@ -18,8 +18,8 @@ func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queu
 	cfg := loop.Config{
 		Sequencer:   r.node,
 		WriteOnLoop: c.Member == nil,
-		Listen:      c.Addresses.Listen,
-		ListenTLS:   c.Addresses.TLS,
+		Listen:      c.Names.ForListener(c.Addresses.Listen),
+		ListenTLS:   c.Names.ForListener(c.Addresses.TLS),
 		Handshakes:  queue,
 		Wire3:       c.wire3Config(),
 		Transport:   members,
@@ -50,8 +50,8 @@ func (c *Config) wire3Config() *loop.Wire3 {
 		return nil
 	}
 	w := &loop.Wire3{
-		Listen:      c.Addresses.Wire3,
-		ListenTLS:   c.Addresses.Wire3TLS,
+		Listen:      c.Names.ForListener(c.Addresses.Wire3),
+		ListenTLS:   c.Names.ForListener(c.Addresses.Wire3TLS),
 		Mode:        wire3.Single,
 		Slot:        wire3.NoSlot,
 		Fingerprint: memberlist.Fingerprint(c.Member),
@@ -82,7 +82,8 @@ func (s *Server) transportConfig() *transport.Config {
 			}
 		},
 		TLS:    configOf(c.Credentials.PeerTLS),
-		Listen: c.Addresses.Peer,
+		Listen: c.Names.ForListener(c.Addresses.Peer),
+		Names:  c.Names,
 		Peers:  c.Peers,
 
 		ElectionTimeout: c.ElectionTimeout,

@@ -121,7 +121,7 @@ func (s *Server) SilentMembers(ctx context.Context) ([]string, error) {
 func (c *Config) LaterList(ctx context.Context, addresses []string, peerTLS *tls.Config) (list consensus.MemberList, found bool) {
 	ask := func(ctx context.Context, address string) (consensus.MemberList, error) {
 		cluster, err := transport.Describe(ctx, transport.JoinConfig{
-			Address: address, Secrets: c.Credentials.ClusterSecrets.Get(), TLS: peerTLS, Self: c.Member.Self,
+			Address: address, Secrets: c.Credentials.ClusterSecrets.Get(), TLS: peerTLS, Names: c.Names, Self: c.Member.Self,
 		})
 		if own, _ := cluster.List.Member(c.Member.Self); err == nil && (own.Store != c.Member.Store || cluster.List.Slot <= c.Listed.Slot) {
 			err = errors.New("no later list")

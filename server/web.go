@@ -56,7 +56,7 @@ func (w *web) listen() error {
 	c, log := w.cfg, w.cfg.Log.Logger
 	secure := configOf(c.Credentials.TLS) // it offers no HTTP/2, so the limit on connections also bounds the calls
 	if c.Addresses.HTTP != "" {
-		ln, err := net.Listen("tcp", c.Addresses.HTTP)
+		ln, err := net.Listen("tcp", c.Names.ForListener(c.Addresses.HTTP))
 		if err != nil {
 			return portError(fmt.Errorf("the HTTP port: %w", err))
 		}
@@ -77,7 +77,7 @@ func (w *web) listen() error {
 		}
 	}
 	if c.Addresses.HTTPS != "" {
-		ln, err := net.Listen("tcp", c.Addresses.HTTPS)
+		ln, err := net.Listen("tcp", c.Names.ForListener(c.Addresses.HTTPS))
 		if err != nil {
 			return portError(fmt.Errorf("the HTTPS port: %w", err))
 		}

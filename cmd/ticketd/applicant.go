@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"os"
 	"os/signal"
 	"strings"
@@ -84,7 +85,7 @@ func newLoopbackCheck(cfg *server.Config, plan *bootstrap.Plan, ready func() boo
 	for _, m := range plan.Others() {
 		others = append(others, m.Peer)
 	}
-	return loopbackCheck{realNetwork(), cfg.Own, others, cfg.Addresses, ready, cfg.Log.Logger}
+	return loopbackCheck{realNetwork(cfg.Names), cfg.Own, others, cfg.Addresses, ready, cfg.Log.Logger}
 }
 
 // clientAddresses returns those in --secrets-dir. A server needs no such file, so a faulty one does not stop it.
@@ -102,7 +103,7 @@ func (f *serveFlags) awaitPlan(ctx context.Context, cfg *server.Config, status *
 	var probes *server.Probes
 	var bound server.Addresses
 	for {
-		own, err := f.findSelf(ctx, realNetwork())
+		own, err := f.findSelf(ctx, realNetwork(cfg.Names))
 		if err == nil {
 			cfg.Own = own.Addresses
 			err = f.checkMove(ctx, cfg, bound)
@@ -135,7 +136,7 @@ func (f *serveFlags) earlyProbes(ctx context.Context, cfg server.Config) (*serve
 		return nil, server.Addresses{}
 	}
 	cfg.Addresses = server.Addresses{HTTP: *f.HTTP}
-	if f.readCertificates(&cfg.Credentials, consensus.Addresses{}) == nil && f.checkNetwork(ctx, &cfg, realNetwork()) == nil {
+	if f.readCertificates(&cfg.Credentials, consensus.Addresses{}) == nil && f.checkNetwork(ctx, &cfg, realNetwork(cfg.Names)) == nil {
 		if probes, err := server.ServeProbes(cfg); err == nil {
 			return probes, cfg.Addresses
 		}
@@ -154,10 +155,17 @@ func (f *serveFlags) findSelf(ctx context.Context, n network) (bootstrap.Machine
 	}
 	var local bootstrap.Machines
 	reasons := []string{"no entry of --members has an address of this machine: add it to the list, or name its entry with --address"}
-	for _, m := range f.machines {
-		if ip, err := n.resolve(ctx, m.Peer); err != nil {
-			reasons = append(reasons, err.Error())
-		} else if n.has(ip) {
+	ips := make([]net.IPAddr, len(f.machines))
+	failures := make([]error, len(f.machines))
+	var resolving sync.WaitGroup // all at once, because a name server that is down costs five seconds for each
+	for i, m := range f.machines {
+		resolving.Go(func() { ips[i], failures[i] = n.resolve(ctx, m.Peer) })
+	}
+	resolving.Wait()
+	for i, m := range f.machines {
+		if failures[i] != nil {
+			reasons = append(reasons, failures[i].Error())
+		} else if n.has(ips[i]) {
 			local = append(local, m)
 		}
 	}

@@ -61,7 +61,7 @@ func (c *checkFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) 
 func (f *serveFlags) checkStart(ctx context.Context, cfg *server.Config) error {
 	switch {
 	case f.isApplicant(cfg):
-		own, err := f.findSelf(ctx, realNetwork())
+		own, err := f.findSelf(ctx, realNetwork(cfg.Names))
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/consensus"
+	"ticketing/internal/dial"
 	"ticketing/internal/memberaddr"
 	"ticketing/internal/memberlist"
 	"ticketing/loop/transport"
@@ -88,7 +89,7 @@ func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, e
 	if err != nil {
 		return via, err
 	}
-	return k.JoinConfig(via.Address), nil
+	return k.JoinConfig(via.Address, dial.NewNames(slog.New(slog.DiscardHandler))), nil
 }
 
 // join creates the store only once the cluster has added it, since the leader chooses its number. If it

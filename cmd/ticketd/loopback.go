@@ -98,5 +98,5 @@ func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, re
 // checkLoopback runs a loopbackCheck for a member.
 func checkLoopback(ctx context.Context, s *server.Server, cfg *server.Config) {
 	ready := func() bool { return s.Ready(ctx) == nil }
-	loopbackCheck{realNetwork(), cfg.Own, cfg.OtherPeers(), cfg.Addresses, ready, cfg.Log.Logger}.run(ctx)
+	loopbackCheck{realNetwork(cfg.Names), cfg.Own, cfg.OtherPeers(), cfg.Addresses, ready, cfg.Log.Logger}.run(ctx)
 }

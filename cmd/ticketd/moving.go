@@ -165,7 +165,7 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 	}
 	updateOverrides()
 	bound := s.Addresses()
-	if ip, err := realNetwork().resolve(ctx, bound.Peer); err == nil { // the name may be gone by the time of a move
+	if ip, err := realNetwork(running.Names).resolve(ctx, bound.Peer); err == nil { // the name may be gone by the time of a move
 		bound.Peer = net.JoinHostPort(ip.String(), portOf(bound.Peer))
 	}
 	for wasSilent, wasMoved := false, false; sleep.For(ctx, moveCheckInterval); {
@@ -200,7 +200,7 @@ func (f *serveFlags) checkOwn(ctx context.Context, cfg *server.Config) error {
 	if err := f.placeAtOwn(cfg); err != nil {
 		return err
 	}
-	return f.checkNetwork(ctx, cfg, realNetwork())
+	return f.checkNetwork(ctx, cfg, realNetwork(cfg.Names))
 }
 
 // checkMove completes next, and returns why a server could not start with it. The server that
@@ -209,12 +209,13 @@ func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old ser
 	if err := f.checkOwn(ctx, next); err != nil {
 		return err
 	}
+	n := realNetwork(next.Names)
 	for _, a := range addressFlags(next.Addresses) {
 		// An address that the server has now is free by then.
-		if a.value == "" || slices.ContainsFunc(addressFlags(old), func(o flagged) bool { return realNetwork().overlap(ctx, o.value, a.value) }) {
+		if a.value == "" || slices.ContainsFunc(addressFlags(old), func(o flagged) bool { return n.overlap(ctx, o.value, a.value) }) {
 			continue
 		}
-		ln, err := net.Listen("tcp", a.value)
+		ln, err := net.Listen("tcp", next.Names.ForListener(a.value))
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.flag, err)
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"syscall"
@@ -10,6 +11,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/credentials"
+	"ticketing/internal/dial"
 	"ticketing/internal/memberlist"
 	"ticketing/server"
 )
@@ -76,8 +78,9 @@ func TestAMemberThatLacksItsAddressesStartsOnItsSecondChoice(t *testing.T) {
 	cfg := memberTwo(t)
 	cfg.Credentials.Clients = new(credentials.Clients)
 	cfg.Listed = consensus.MemberList{Slot: 5, Members: []consensus.Member{{Node: 2, Store: cfg.Member.Store, Addresses: here}}}
+	cfg.Names = dial.NewNames(slog.New(slog.DiscardHandler))
 	f := startedWith(t, cfg, "2=no..where:2")
-	if err := f.orSecondChoice(t.Context(), cfg, f.checkNetwork(t.Context(), cfg, realNetwork())); err != nil || cfg.Addresses.Peer != peer {
+	if err := f.orSecondChoice(t.Context(), cfg, f.checkNetwork(t.Context(), cfg, realNetwork(cfg.Names))); err != nil || cfg.Addresses.Peer != peer {
 		t.Errorf("it listens at %+v, %v", cfg.Addresses, err)
 	}
 }

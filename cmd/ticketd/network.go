@@ -9,9 +9,11 @@ import (
 	"net"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
 	"ticketing/server"
 )
@@ -29,7 +31,17 @@ type network struct {
 	has    func(net.IPAddr) bool // whether the address is one of this machine's
 }
 
-func realNetwork() network { return network{net.DefaultResolver.LookupIPAddr, canBind} }
+func realNetwork(names *dial.Names) network {
+	lookup := func(ctx context.Context, host string) (addresses []net.IPAddr, err error) {
+		ips, err := names.Lookup(ctx, host)
+		for _, text := range ips {
+			ip, zone, _ := strings.Cut(text, "%")
+			addresses = append(addresses, net.IPAddr{IP: net.ParseIP(ip), Zone: zone})
+		}
+		return addresses, err
+	}
+	return network{lookup, canBind}
+}
 
 // canBind tries it, because an interface lists an IPv6 address before it may be used.
 // Other errors are left to the real listener, which reports them with its port.

@@ -81,7 +81,7 @@ func (f *serveFlags) awaitAndServe(cfg *server.Config) error {
 	if err := f.configureAddresses(cfg); err != nil {
 		return err
 	}
-	if err := f.awaitAddresses(cfg, realNetwork(), cfg.Log.Logger); err != nil {
+	if err := f.awaitAddresses(cfg, realNetwork(cfg.Names), cfg.Log.Logger); err != nil {
 		return err
 	}
 	return f.serve(cfg)

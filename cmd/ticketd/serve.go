@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/cmd/internal/build"
+	"ticketing/internal/dial"
 	"ticketing/internal/memberlist"
 	"ticketing/loop"
 	"ticketing/server"
@@ -46,6 +47,7 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 		}
 	}
 	f.copySettings(cfg)
+	cfg.Names = dial.NewNames(cfg.Log.Logger)
 	cfg.Version, cfg.Built = version, build.Date()
 	if f.isMemberInMemory() {
 		return f.checkInMemory(cfg)

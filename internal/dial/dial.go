@@ -2,7 +2,7 @@
 // time of the others. net.Dialer gives each address of a name at least two seconds,
 // and stops at the first that accepts, even if no handshake follows.
 //
-// It is shared by the Go client and ticket, and is not part of the client's stable API.
+// It is shared by the server, the Go client and ticket, and is not part of the client's stable API.
 package dial
 
 import (

@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"ticketing/internal/dial"
 	"ticketing/loop/internal/socket"
 	"ticketing/proto/peer"
 )
@@ -21,6 +22,7 @@ var (
 
 // maintainConnection keeps a member connected until its route ends.
 func (t *Transport) maintainConnection(m *member, r *route, again backOff) {
+	defer t.names.OnMove(r.address, r.signalReconnect)()
 	level, closedBefore := slog.LevelInfo, false
 	for {
 		began := time.Now()
@@ -107,33 +109,23 @@ func (b *backOff) next(held time.Duration) time.Duration {
 // dial connects to a member, logs that at level, and returns why the connection ended.
 func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 	t.metrics.dials.Inc()
-	nc, address, err := t.dialMember(r.ctx, r)
+	o, err := t.dialMember(r.ctx, r, t.cfg.Self())
 	if err != nil {
-		return fmt.Errorf("peer unreachable: %w", err)
-	}
-	defer nc.Close()
-	stop := context.AfterFunc(r.ctx, func() { _ = nc.Close() })
-	w := socket.NewWriter(nc)
-	conn, who, err := t.clientHandshake(w, t.cfg.Self(), r)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("%w (no handshake within %v; on a slow link, raise --election-timeout above that)", err, t.limits.Handshake)
-	}
-	if err == nil {
-		err = t.askFounder(r, nc, who)
-	}
-	if !stop() || err != nil {
 		return err
 	}
-	_ = nc.SetDeadline(time.Time{})
+	defer o.socket.Close()
+	if err := t.askFounder(r, o.socket, o.who); err != nil {
+		return err
+	}
 	r.dialError.Store("")
 	t.driver.Log.LogAttrs(t.ctx, level, "connected to cluster member",
-		slog.Any("node", m.id), slog.String("address", address), store(who.Store))
-	o := &outgoing{conn: conn, writer: w, address: address, who: who}
+		slog.Any("node", m.id), slog.String("address", o.address), store(o.who.Store))
+	isFallback := o.address != r.address
 	t.inRound(func() { t.connected(m, r, o) })
 	defer t.inRound(func() { t.disconnected(m, o) })
-	stop = context.AfterFunc(r.ctx, func() { w.CloseFlushed(time.Now().Add(stopFlush)) })
+	stop := context.AfterFunc(r.ctx, func() { o.writer.CloseFlushed(time.Now().Add(stopFlush)) })
 	defer stop()
-	if address != r.address {
+	if isFallback {
 		ctx, cancel := context.WithCancel(r.ctx)
 		defer cancel()
 		t.running.Go(func() { t.endFallback(ctx, net.DefaultResolver.LookupHost, m, r, o) })
@@ -147,6 +139,30 @@ func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 		})
 	}
 	return err
+}
+
+// greet runs the handshake on a connection that was dialled for address. It closes nc if that fails.
+func (t *Transport) greet(ctx context.Context, nc net.Conn, r *route, address string, self peer.Identity) (*outgoing, error) {
+	o := &outgoing{socket: nc, address: address}
+	below := nc
+	if !self.Tunnel { // the writes to a tunnel may block
+		o.writer = socket.NewWriter(nc)
+		below = o.writer
+	}
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
+	var err error
+	o.conn, o.who, err = t.clientHandshake(below, self, r)
+	if !stop() {
+		err = ctx.Err()
+	} else if errors.Is(err, os.ErrDeadlineExceeded) {
+		err = fmt.Errorf("%w (no handshake within %v; on a slow link, raise --election-timeout above that)", err, t.limits.Handshake)
+	}
+	if err != nil {
+		_ = nc.Close()
+		return nil, err
+	}
+	_ = nc.SetDeadline(time.Time{})
+	return o, nil
 }
 
 // awaitEnd returns why the connection has ended. The other side sends nothing on it but
@@ -167,6 +183,14 @@ func (o *outgoing) awaitEnd() error {
 			return errLost
 		}
 	}
+}
+
+// dialAny is dialTCP for the first of several endpoints that accepts.
+func dialAny(ctx context.Context, endpoints []string, handshake time.Duration) (net.Conn, error) {
+	nc, _, err := dial.First(ctx, endpoints,
+		func(ctx context.Context, endpoint string) (net.Conn, error) { return dialTCP(ctx, endpoint, handshake) },
+		func(nc net.Conn) { _ = nc.Close() })
+	return nc, err
 }
 
 // dialTCP returns a connection whose deadline is that of the handshake.

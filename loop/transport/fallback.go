@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
 	"ticketing/node"
+	"ticketing/proto/peer"
 )
 
 // A member that restarts with another IP address, as a pod does, can't be dialled by its
@@ -17,22 +19,36 @@ import (
 // a copy that is dialled counts as the member. So a member that is listed by its IP
 // address has no fallback, and a process that was turned away is never dialled.
 
-// dialMember connects to a member, and returns the address that has answered.
-func (t *Transport) dialMember(ctx context.Context, r *route) (nc net.Conn, address string, err error) {
-	nc, err = dialTCP(ctx, r.address, t.limits.Handshake)
+// dialMember connects to a member as self, at its listed address or else at its fallback.
+func (t *Transport) dialMember(ctx context.Context, r *route, self peer.Identity) (*outgoing, error) {
+	// Whoever accepts a connection at a fresh address is what the name means, even if the handshake then fails.
+	// A stale address may have been given to somebody else.
+	nameHasAnswered := false
+	o, err := dial.Reach(ctx, t.names, r.address, t.limits.Handshake, func(ctx context.Context, a dial.Answer) (*outgoing, error) {
+		nc, err := dialAny(ctx, a.Endpoints, t.limits.Handshake)
+		if err != nil {
+			return nil, fmt.Errorf("peer unreachable: %w", err)
+		}
+		nameHasAnswered = !a.Stale
+		return t.greet(ctx, nc, r, r.address, self)
+	})
 	// Members on one machine have the same source address, so a fallback that is in the
 	// member list may belong to another member.
-	if from, _ := r.fallback.Load().(string); err != nil && from != "" && !t.dials(from) {
-		if nc, err := dialTCP(ctx, from, t.limits.Handshake); err == nil {
-			return nc, from, nil
-		}
+	from, _ := r.fallback.Load().(string)
+	if err == nil || nameHasAnswered || from == "" || t.dials(from) {
+		return o, err
 	}
-	return nc, r.address, err
+	nc, fallbackErr := dialTCP(ctx, from, t.limits.Handshake)
+	if fallbackErr != nil {
+		return nil, err
+	}
+	return t.greet(ctx, nc, r, from, self)
 }
 
 // endFallback waits until the member's name leads to the address where o is connected, and from then on
 // counts o as a connection to the listed address. A connection that works is never dialled again, so
-// one failed lookup would otherwise keep a learner from its vote for good.
+// one failed lookup would otherwise keep a learner from its vote for good. Only a fresh answer counts, so lookup
+// must remember none.
 func (t *Transport) endFallback(ctx context.Context, lookup dial.Lookup, m *member, r *route, o *outgoing) {
 	fallback := o.address // nobody else changes it
 	for sleep.For(ctx, t.limits.RetryMax) {

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"slices"
 	"testing"
@@ -10,7 +11,9 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/loop/internal/socket"
 	"ticketing/node"
+	"ticketing/proto/peer"
 )
 
 func TestFallbackIsWhereTheMemberConnectsFrom(t *testing.T) {
@@ -55,18 +58,22 @@ func TestFallbackNeverDialsAnotherMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ln.Close()
+	go socket.Accept(ln, slog.New(slog.DiscardHandler), func(nc net.Conn) {
+		defer nc.Close()
+		_, _ = peer.ServerHandshake(nc, peer.Identity{Cluster: "c", Node: 2, Store: consensus.StoreID{2}})
+	})
 	lastSeen := ln.Addr().String()
-	r := &route{address: "undialable"}
+	r := &route{to: 2, address: "undialable"}
 	r.fallback.Store(lastSeen)
 	for other, want := range map[string]bool{"elsewhere": true, lastSeen: false} {
-		tr := &Transport{limits: Limits{Handshake: time.Minute}}
+		tr := &Transport{cfg: new(Config), limits: Limits{Handshake: time.Minute}}
 		for i := range tr.members {
 			tr.members[i] = new(member)
 		}
 		tr.members[2].route.Store(&route{address: other})
-		nc, _, err := tr.dialMember(t.Context(), r)
+		o, err := tr.dialMember(t.Context(), r, peer.Identity{Cluster: "c", Node: 1, Store: consensus.StoreID{1}})
 		if err == nil {
-			nc.Close()
+			o.socket.Close()
 		}
 		if got := err == nil; got != want {
 			t.Errorf("with another member at %s: fell back = %v, want %v", other, got, want)

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"sync"
@@ -28,10 +29,16 @@ type JoinConfig struct {
 	Address string      // the peer address of any member
 	Secrets [][]byte    // the cluster secrets
 	TLS     *tls.Config // nil if the members do not use TLS
+	// Names looks up Address, and those of the other members. If it is nil, no answer is kept for the next visit.
+	Names *dial.Names
 	// Self is the caller's number if it is a member already. It only shows in logs and to proxies.
 	Self consensus.NodeID
 
 	meetsApplicants bool // reaching one is no error
+}
+
+func (c *JoinConfig) names() *dial.Names {
+	return cmp.Or(c.Names, dial.NewNames(slog.New(slog.DiscardHandler)))
 }
 
 // Joined describes a cluster.
@@ -62,7 +69,7 @@ func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
 
 // DescribeAll is Describe for each IP address behind cfg.Address. It leaves out those at which no member answers.
 func DescribeAll(ctx context.Context, cfg JoinConfig) []Joined {
-	endpoints, _ := dial.Resolve(ctx, net.DefaultResolver.LookupHost, cfg.Address)
+	endpoints, _ := dial.Resolve(ctx, cfg.names().Lookup, cfg.Address)
 	slices.Sort(endpoints)
 	members := make([]Joined, len(endpoints))
 	var asking sync.WaitGroup
@@ -209,12 +216,25 @@ type visiting struct {
 // visit connects to a member at address. If that is a name with several IP addresses, it takes the first
 // that completes the handshake, and begins after the endpoint last. The connection ends with ctx.
 func visit(ctx context.Context, cfg *JoinConfig, address, last string) (*visiting, error) {
-	limited, cancel := context.WithTimeout(ctx, visitTimeout)
-	defer cancel()
-	endpoints, err := dial.Resolve(limited, net.DefaultResolver.LookupHost, address)
+	v, err := dial.Reach(ctx, cfg.names(), address, visitTimeout, func(ctx context.Context, a dial.Answer) (*visiting, error) {
+		return visitAny(ctx, cfg, address, a.Endpoints, last)
+	})
+	if errors.As(err, new(dial.Errors)) { // these name the address already
+		return nil, err
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
 	}
+	stop := context.AfterFunc(ctx, func() { _ = v.socket.Close() })
+	v.close = func() {
+		stop()
+		_ = v.socket.Close()
+	}
+	return v, nil
+}
+
+// visitAny uses ctx only until it returns.
+func visitAny(ctx context.Context, cfg *JoinConfig, address string, endpoints []string, last string) (*visiting, error) {
 	if last != "" {
 		slices.Sort(endpoints) // a name server may change their order each time
 	}
@@ -227,8 +247,7 @@ func visit(ctx context.Context, cfg *JoinConfig, address, last string) (*visitin
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = v.socket.Close() })
-	v.close, v.hasOtherEndpoints = func() { stop(); _ = v.socket.Close() }, len(endpoints) > 1
+	v.hasOtherEndpoints = len(endpoints) > 1
 	return v, nil
 }
 

@@ -38,8 +38,8 @@ type route struct {
 	address string
 	// choices are all addresses to try, one after the other. It has several only under Config.Peers.
 	choices []string
-	// reconnected holds a signal if the member has connected to this node since it was last
-	// dialled. It is then likely to be up, and is dialled without the usual pause.
+	// reconnected holds a signal if the member has connected to this node, or its name has moved, since it was last
+	// dialled. It is then likely to answer, and is dialled without the usual pause.
 	reconnected chan struct{}
 	// fallback is a string: where to dial if address does not answer, or "". See fallback.go.
 	fallback atomic.Value

@@ -12,8 +12,9 @@ import (
 
 // outgoing is a connection that this node has dialled.
 type outgoing struct {
-	conn    net.Conn // writer, or TLS on top of it
-	writer  *socket.Writer
+	conn    net.Conn       // writer, or TLS on top of it
+	writer  *socket.Writer // nil for a tunnel, which uses socket in its place
+	socket  net.Conn
 	address string      // that was dialled
 	who     peer.Member // what has answered there
 	silent  atomic.Bool // it was closed because the member had stopped answering

@@ -10,6 +10,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
+	"ticketing/internal/dial"
 	"ticketing/internal/logqueue"
 	"ticketing/loop/internal/socket"
 	"ticketing/node"
@@ -38,6 +40,8 @@ type Config struct {
 	TLS func() *tls.Config
 	// Listen is the host:port that the others connect to.
 	Listen string
+	// Names looks up the addresses that are dialled. If it is nil, the Transport makes its own.
+	Names *dial.Names
 	// Peers, if set, returns the addresses at which to dial a member in place of its listed one. They are
 	// tried in turn.
 	Peers func(consensus.Member) []string
@@ -114,6 +118,7 @@ type Transport struct {
 	driver   Driver
 	metrics  *peerMetrics
 	warnings *rateLimitedLogger
+	names    *dial.Names
 
 	ln      net.Listener
 	lobby   socket.Lobby
@@ -145,6 +150,7 @@ func Listen(cfg *Config, limits Limits, d Driver) (*Transport, error) {
 		cfg: cfg, limits: limits, driver: d, metrics: newPeerMetrics(d.Metrics), warnings: newRateLimitedLogger(d.Log),
 		ln: ln, lobby: socket.Lobby{Max: HandshakesMax}, chunks: make(chan consensus.ChunkRead, chunkReadsMax),
 	}
+	t.names = cmp.Or(cfg.Names, dial.NewNames(d.Log))
 	t.leader = leaderLog{log: d.Log, self: self, clock: d.Clock, timeout: consensus.MonotonicTime(cfg.ElectionTimeout)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	for i := range t.members {

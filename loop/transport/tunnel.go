@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"time"
 
 	"ticketing/consensus"
 )
@@ -18,16 +17,9 @@ func (t *Transport) DialTunnel(ctx context.Context, to consensus.NodeID) (net.Co
 		return nil, fmt.Errorf("node %d is not a member", to)
 	}
 	self.Tunnel = true
-	nc, _, err := t.dialMember(ctx, r)
+	o, err := t.dialMember(ctx, r, self)
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
-	conn, _, err := t.clientHandshake(nc, self, r)
-	if err != nil {
-		_ = nc.Close()
-		return nil, err
-	}
-	_ = nc.SetDeadline(time.Time{})
-	return conn, nil
+	return o.conn, nil
 }

@@ -114,7 +114,7 @@ func (p *Process) isFounder(now instant, o *other) bool {
 // tryFounding makes a first list once a majority has been ready for long enough (rule 4).
 //
 // Rival lists may leave each other without a quorum, which costs ten election timeouts. So the lowest address goes first,
-// and each further one a turn later, since a lower one may not reach a majority. All wait one more turn for machines that
+// and each further one a turn later, since a lower one may not reach a majority. All wait a little longer for machines that
 // are missing, which would have to come in as replacements.
 func (p *Process) tryFounding(now instant) {
 	var founders []*other
@@ -135,11 +135,11 @@ func (p *Process) tryFounding(now instant) {
 	if a.turnsFrom == 0 || ahead > a.ahead {
 		a.turnsFrom, a.ahead = now, ahead
 	}
-	turns := a.ahead
+	wait := instant(a.ahead) * p.limits.turn
 	if len(founders) < len(p.survey.others) {
-		turns++
+		wait += p.limits.stragglers
 	}
-	if now >= a.turnsFrom+instant(turns)*p.limits.turn {
+	if now >= a.turnsFrom+wait {
 		p.enter(now, Membership{List: p.firstList(founders), Founding: p.foundingSafeguards(now)})
 	}
 }

@@ -29,12 +29,13 @@ const (
 type limits struct {
 	askInterval instant // from one question to a machine to the next
 	answerLife  instant // for which an answer counts, from when it was asked for
-	turn        instant // for which an applicant leaves the founding to each one before it
+	turn        instant // for which an applicant leaves the founding to each one before it; it covers a lost question
+	stragglers  instant // for which founders wait for the machines that are missing
 	election    instant // in which a quorum that can talk finds a leader
 	leaderless  instant // for which a member without a leader stays in any case, however short the leases are
 }
 
 func limitsOf(c *Config) limits {
 	pace := instant(max(c.ElectionTimeout, paceMin))
-	return limits{askInterval: pace / 2, answerLife: 4 * pace, turn: pace, election: 10 * pace, leaderless: 6 * pace}
+	return limits{askInterval: pace / 2, answerLife: 4 * pace, turn: 3 * pace, stragglers: pace, election: 10 * pace, leaderless: 6 * pace}
 }

@@ -41,8 +41,10 @@ type member struct {
 	votes     bool
 	retired   bool
 
-	// leavesAt is set while this member and those that answer are a majority without a leader.
+	// leavesAt is set once this member and those that answer are a majority without a leader, and until it hears of one.
 	leavesAt instant
+	// hearsTooFew says that they are no majority at the moment, so that it does not leave.
+	hearsTooFew bool
 }
 
 // losses are the clusters that a process has given up after they had had a leader.
@@ -101,13 +103,21 @@ func (p *Process) reasonToLeave(now instant) string {
 		return "the founders have not elected a leader"
 	}
 	c, all := p.countAnswers(now), len(p.cfg.Plan.Machines)
+	m.hearsTooFew = c.answering < p.majority()
 	switch {
 	case c.strangers >= p.majority():
 		return fmt.Sprintf("%d of the %d machines had restarted or left the cluster", c.strangers, all)
 	case c.answering == all && c.voters < p.majority():
 		return fmt.Sprintf("only %d of the %d machines still had their votes", c.voters, all)
-	case c.answering < p.majority() || c.anyLeader:
+	case c.anyLeader:
 		m.leavesAt = 0
+		return ""
+	case m.hearsTooFew:
+		// Silence does not start the wait again, or a network that loses an answer now and then would never let it end.
+		// But when a partition heals, there must be time for the election that saves the locks.
+		if m.leavesAt != 0 {
+			m.leavesAt = max(m.leavesAt, now+p.limits.leaderless)
+		}
 		return ""
 	}
 	// The silent members may come back, and the locks with them, until the longest lease is over.

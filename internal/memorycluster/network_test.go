@@ -19,12 +19,26 @@ type network struct {
 	stale struct{ name, leadsTo *host }
 	// lateOneIn is how rarely a message or a question is up to three seconds late; 0: never.
 	lateOneIn int
+	// lossy loses one packet in lossOneIn, which TCP sends again. One question and one dial in as many fail
+	// altogether, and now and then a connection breaks with the messages that are on it.
+	lossy bool
 	// congested holds back all messages between replicas, so that they have no leader. Questions still get through.
 	congested bool
 
 	links  []*link
 	visits []*visit
 }
+
+const (
+	lossOneIn = 20
+	// A lost packet is sent again after these times, which double with each further loss.
+	resendSYN    = time.Second
+	resendPacket = 200 * time.Millisecond
+	// handshakePackets are the flights of TLS and of the members' own handshake.
+	handshakePackets = 6
+	// linkLife is how long a connection lasts on average in a lossy network.
+	linkLife = time.Minute
+)
 
 // route is a replica's way to another member.
 type route struct {
@@ -99,7 +113,26 @@ func (w *world) arrival() time.Duration {
 	if w.lateOneIn != 0 && w.rng.IntN(w.lateOneIn) == 0 {
 		return w.now + w.upTo(3*time.Second)
 	}
-	return w.now + w.upTo(tick*3/2)
+	return w.now + w.upTo(tick*3/2) + w.resendDelay(resendPacket)
+}
+
+func (w *world) loses() bool { return w.lossy && w.rng.IntN(lossOneIn) == 0 }
+
+// resendDelay returns by how much the loss of packets delays one of them.
+func (w *world) resendDelay(timeout time.Duration) (delay time.Duration) {
+	for ; w.loses(); timeout *= 2 {
+		delay += timeout
+	}
+	return delay
+}
+
+// handshakeDelay returns by how much the loss of packets delays a new connection.
+func (w *world) handshakeDelay() time.Duration {
+	delay := w.resendDelay(resendSYN) + w.resendDelay(resendSYN) // and its answer
+	for range handshakePackets {
+		delay += w.resendDelay(resendPacket)
+	}
+	return delay
 }
 
 func (w *world) carry() {
@@ -108,9 +141,12 @@ func (w *world) carry() {
 }
 
 func (w *world) ask(p *process, q Question) {
-	w.visits = append(w.visits, &visit{
-		Question: q, from: p, to: w.resolve(q.To), arrives: w.arrival() + w.upTo(4*tick), timeout: w.now + q.Timeout,
-	})
+	v := &visit{Question: q, from: p, to: w.resolve(q.To), timeout: w.now + q.Timeout}
+	v.arrives = w.arrival() + w.upTo(4*tick) + w.handshakeDelay()
+	if w.loses() {
+		v.arrives = v.timeout + time.Hour
+	}
+	w.visits = append(w.visits, v)
 }
 
 // continueVisit reports whether v is over.
@@ -151,12 +187,17 @@ func (w *world) dial(r *replica) {
 		if l := way.link; l != nil && (l.closed || !l.to.isRunning() && w.reaches(l.to.process.host, from.host)) {
 			way.link = nil
 		}
+		if way.link != nil && w.lossy && w.upTo(linkLife) < tick {
+			w.hangUp(way)
+		}
 		if way.link != nil || w.now < way.dialAt {
 			continue
 		}
 		way.backOff = min(max(2*way.backOff, 50*time.Millisecond), 2*time.Second)
 		way.dialAt = w.now + way.backOff/2 + w.upTo(way.backOff)
-		if to := w.resolve(contact.Peer); w.connects(from.host, to) {
+		if w.loses() {
+			way.dialAt += 2 * time.Second // the limit of a handshake
+		} else if to := w.resolve(contact.Peer); w.connects(from.host, to) {
 			w.shakeHands(r, contact, to.process)
 		}
 	}
@@ -173,6 +214,7 @@ func (w *world) shakeHands(r *replica, contact consensus.Member, to *process) {
 		r.PeerConnected(contact.Node, node.Dialled{Address: contact.Peer})
 		r.hasWork = true
 		w.sendHello(l)
+		l.queue[0].arrives += w.handshakeDelay()
 		if back := &to.replica.routes[from.Process.node()]; back.store == from.store {
 			back.dialAt = min(back.dialAt, w.now+100*time.Millisecond)
 		}

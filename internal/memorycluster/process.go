@@ -186,7 +186,7 @@ func (p *Process) Status(now instant) Status {
 		return s
 	}
 	s.Votes = m.votes
-	if m.leavesAt > now {
+	if m.leavesAt > now && !m.hearsTooFew {
 		s.LeavesIn = time.Duration(m.leavesAt - now)
 	}
 	return s

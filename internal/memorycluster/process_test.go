@@ -1,8 +1,11 @@
 package memorycluster
 
 import (
+	"strings"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
 // These test what the random runs are too short or too coarse to show.
@@ -52,5 +55,70 @@ func TestSafeguardsAllowForMonotonicClocksThatAreFast(t *testing.T) {
 	}
 	if lasts := trusted(s.WaitingPeriod); lasts < time.Hour {
 		t.Errorf("the waiting period lasts only %v", lasts)
+	}
+}
+
+// The survivors must wait for a silent member, for as long as the manual's example does.
+func TestSurvivorsRepairTheirClusterOnALossyNetwork(t *testing.T) {
+	const maxLease = time.Minute
+	first := need.Seed(t)
+	for i := range need.Size[uint64](2, 200) {
+		seed := first + i
+		w := newWorld(seed, 3+2*int(seed%2))
+		w.addClients()
+		w.begin(maxLease)
+		w.beLossy()
+		lost := w.some(w.majority())
+		for _, h := range lost {
+			w.kill(h)
+		}
+		w.start(lost[0])
+		if w.expectService(2*maxLease + grace); w.err != nil {
+			t.Fatalf("%s\nTEST_SEED=%d: %v", strings.Join(w.trace, "\n"), seed, w.err)
+		}
+	}
+}
+
+func TestShortOutagesDoNotStartASurvivorsWaitAgain(t *testing.T) {
+	const outage = 3 * time.Second // which outlasts an answer
+	w := newWorld(need.Seed(t), 3)
+	w.addClients()
+	w.begin(longLease)
+	w.kill(w.hosts[0])
+	w.restart(w.hosts[1:2])
+	for range 2 {
+		w.pass(longLease/2 - outage)
+		w.split(w.hosts[2:])
+		w.pass(outage)
+		w.heal()
+	}
+	if w.expectService(longLease + grace); w.err != nil {
+		t.Errorf("%v: %q", w.err, w.trace)
+	}
+}
+
+// The lease is over by this member's count, but it may be the only one that has been without a leader for so long.
+func TestAMemberThatComesBackFromSilenceWaitsForAnElection(t *testing.T) {
+	w := newWorld(need.Seed(t), 3)
+	w.addClients()
+	w.begin(longLease)
+	w.congested = true
+	member := w.hosts[0].process
+	if !w.await(grace, func() bool { return member.Status(w.clock(member.host)).LeavesIn > 0 }) {
+		t.Fatalf("no countdown begins: %q", w.trace)
+	}
+	w.split(w.hosts[:1])
+	w.congested = false
+	w.pass(2 * longLease)
+	if s := member.Status(w.clock(member.host)); s.LeavesIn != 0 {
+		t.Errorf("it announces to leave in %v, although nobody answers", s.LeavesIn)
+	}
+	w.congested = true
+	w.split(w.hosts[1:2])
+	w.pass(grace / 2) // the others lose their leader too
+	w.heal()
+	w.pass(2 * time.Second)
+	if member.member == nil || member.member.leaving != "" {
+		t.Errorf("it has left before an election could end: %q", w.trace)
 	}
 }

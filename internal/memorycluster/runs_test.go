@@ -52,6 +52,10 @@ func run(seed uint64) *world {
 // longLease outlasts a founding, so that only the waiting period can protect its holder.
 const longLease = 20 * time.Second
 
+// lossyLeaseMin is the shortest --max-lease for which the manual bounds a repair on a lossy network. Below that,
+// the bound has no room for a second founding.
+const lossyLeaseMin = 3 * time.Second
+
 // grace is what the manual allows for the service to resume, beyond the leases, and for a vote to come back.
 const grace = 10 * time.Second
 
@@ -139,12 +143,23 @@ func (w *world) restart(hosts []*host) {
 
 func (w *world) majority() int { return len(w.listed)/2 + 1 }
 
-// expectRepair ends the faults for a majority of the machines, and then for all.
+// beLossy makes messages late or lost for the rest of the run.
+func (w *world) beLossy() {
+	w.note("the network stays lossy")
+	w.lossy = true
+	w.lateOneIn = 1000
+}
+
+// expectRepair ends the faults for a majority of the machines, and then for all. The network may stay lossy.
 func (w *world) expectRepair() {
 	sound := w.some(w.majority() + w.rng.IntN(len(w.listed)-w.majority()+1))
 	w.note("the faults end for %s", names(sound))
 	w.heal()
-	w.lateOneIn = 0
+	if w.rng.IntN(2) == 0 && w.maxLease >= lossyLeaseMin {
+		w.beLossy()
+	} else {
+		w.lateOneIn = 0
+	}
 	w.pass(3 * time.Second) // for the messages that are late
 	restarted := 0
 	for _, h := range w.listed {
@@ -171,6 +186,9 @@ func (w *world) expectRepair() {
 }
 
 func (w *world) expectService(within time.Duration) {
+	if w.lossy {
+		within += within / 2 // as the manual allows
+	}
 	if from := w.now; !w.await(within, func() bool { return w.servedFrom > from }) {
 		w.noteStates()
 		w.fail("no service within %v", within)
@@ -178,9 +196,13 @@ func (w *world) expectService(within time.Duration) {
 }
 
 func (w *world) expectWhole() {
-	if !w.await(grace, w.isWhole) {
+	within := grace
+	if w.lossy {
+		within = 3 * grace // no time is promised, and each replacement takes two elections
+	}
+	if !w.await(within, w.isWhole) {
 		w.noteStates()
-		w.fail("not all machines have their votes within %v", grace)
+		w.fail("not all machines have their votes within %v", within)
 	}
 }
 

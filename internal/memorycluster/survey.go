@@ -10,8 +10,8 @@ import (
 	"ticketing/proto/peer"
 )
 
-// survey is what the other machines have said lately. Each is asked on its own schedule, so that a silent one
-// holds up nothing.
+// survey is what the other machines have said lately. No question waits for an earlier one to end, so a silent
+// machine holds up nothing, and the next answer arrives before a lost one is missed.
 type survey struct {
 	others []other
 	// round rises whenever the answers so far must not count any more, nor those that are still to come.
@@ -23,8 +23,9 @@ type other struct {
 	bootstrap.Machine
 	place int
 
-	asking bool // a question is under way
-	askAt  instant
+	askAt instant
+	// settled is when the latest question was asked that has ended. Several can be under way, and end in any order.
+	settled instant
 
 	answer      peer.Presence
 	answerUntil instant
@@ -90,8 +91,8 @@ type Question struct {
 
 func (p *Process) dueQuestions(now instant) (questions []Question) {
 	for i := range p.survey.others {
-		if o := &p.survey.others[i]; !o.asking && now >= o.askAt {
-			o.asking, o.askAt = true, now+p.limits.askInterval
+		if o := &p.survey.others[i]; now >= o.askAt {
+			o.askAt = now + p.limits.askInterval
 			questions = append(questions, Question{
 				To: o.Peer, Presence: p.presence(now), Timeout: time.Duration(p.limits.answerLife), round: p.survey.round, asked: now,
 			})
@@ -102,14 +103,18 @@ func (p *Process) dueQuestions(now instant) (questions []Question) {
 
 // Answered takes the answer to q, or the reason why there is none.
 func (p *Process) Answered(now instant, q *Question, theirs *peer.Presence, err error) {
+	if err == nil {
+		p.notePresence(now, theirs)
+	}
 	o := p.survey.at(q.To)
-	o.asking, o.failure = false, ""
-	if err != nil {
-		o.failure = err.Error()
+	if q.asked < o.settled {
 		return
 	}
-	p.notePresence(now, theirs)
+	o.settled = q.asked
+	o.failure = ""
 	switch {
+	case err != nil:
+		o.failure = err.Error()
 	case !o.IsAt(theirs.Entry): // a stale name may lead to another of the machines, which must not count twice
 		o.failure = fmt.Sprintf("the address leads to the machine %s", theirs.Entry)
 	case q.round == p.survey.round:

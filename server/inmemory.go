@@ -338,7 +338,7 @@ func (m *MemoryMember) AwaitSafeStop(ctx context.Context) {
 	for {
 		select {
 		case <-explain:
-			m.cfg.Log.Warn("not stopping yet, because that could cost the quorum and all locks: waiting for other members to get their votes "+
+			m.cfg.Log.Warn("not stopping yet, because that could cost the quorum and all locks: waiting for other members to get their votes and reach each other "+
 				"(signal again to stop now)", "at_most", memorycluster.StopDelayMax)
 			continue
 		case <-m.mayStop:

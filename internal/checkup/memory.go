@@ -43,7 +43,7 @@ func inMemory(views []*api.Status) (found []api.Finding) {
 		if s.Memory.StopHeldBack {
 			found = append(found, finding(StopHeldBack, api.Warning, []int{s.Node},
 				name(s)+" has been told to stop, and waits because that could cost all locks",
-				"Start the members that are down. It stops once it can be spared, and in any case after 30 s or a second signal"))
+				"Start the members that are down, and mend the links between the others. It stops once it can be spared, and in any case after 30 s or a second signal"))
 		}
 		// A new cluster starts at the seed of the fastest clock, and the others catch up during its waiting period.
 		if ahead := s.Memory.TokensAheadS; ahead > s.GrantsInS {

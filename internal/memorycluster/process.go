@@ -122,6 +122,9 @@ func (p *Process) Meet(now instant, n *node.Node, theirs *peer.Presence) peer.Pr
 	from.asker, from.askerUntil = theirs.Store, now+p.limits.answerLife
 	p.yieldStop(from, theirs)
 	answer := p.presence(now)
+	if n != nil {
+		answer.Unreached = p.unreached(n)
+	}
 	if theirs.WantsPlace && n != nil {
 		answer.PlaceWaitsFor = givePlace(n, from, theirs.Store)
 	}

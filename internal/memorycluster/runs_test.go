@@ -346,7 +346,38 @@ func (w *world) runStops() {
 	w.expectWhole()
 	if w.maxLease == longLease {
 		w.stopWithoutALeader()
+	} else {
+		w.stopBesideBrokenLinks()
 	}
+}
+
+// stopBesideBrokenLinks tells the leader to stop while some of its followers do not reach each other.
+func (w *world) stopBesideBrokenLinks() {
+	w.pass(grace / 2)
+	w.expectRenewal()
+	leaders := w.where(w.serves)
+	followers := w.where(func(h *host) bool { return !w.serves(h) })
+	for i, a := range followers {
+		for _, b := range followers[i+1:] {
+			if w.rng.IntN(4) > 0 {
+				w.note("cut %s from %s", a.Name, b.Name)
+				w.cut[[2]*host{a, b}] = true
+				w.cut[[2]*host{b, a}] = w.rng.IntN(2) == 0
+			}
+		}
+	}
+	w.pass(grace / 2) // for the members to notice
+	for _, h := range leaders {
+		h.restarts = false // its next process would connect the others
+		w.terminate(h)
+	}
+	w.pass(w.maxLease + grace/2)
+	w.heal()
+	if !w.await(grace, func() bool { return !slices.ContainsFunc(leaders, w.runs) }) {
+		w.fail("a stop is held back although the links work again")
+	}
+	w.startAll(w.listed)
+	w.expectWhole()
 }
 
 // stopWithoutALeader tells a member to stop that the quorum needs, while the machines are too busy to keep a leader.

@@ -1,9 +1,15 @@
 package memorycluster
 
-import "ticketing/proto/peer"
+import (
+	"slices"
+
+	"ticketing/consensus"
+	"ticketing/node"
+	"ticketing/proto/peer"
+)
 
 // A member that stops loses its vote until it has been started and promoted again. So it goes only once enough others
-// have answered that they stay.
+// have answered that they stay, and that they reach each other.
 //
 // Several members may be told to stop at the same time, and must not count on each other in a circle. A member
 // therefore counts only answers to questions that it has asked since it wanted to stop. Among those that want to, the
@@ -48,14 +54,42 @@ func (p *Process) isNeeded(now instant) bool {
 	if m == nil || m.ledAt == 0 || m.leaving != "" || now >= m.ledAt+patience || p.reasonToLeave(now) != "" {
 		return false
 	}
-	list, staying := p.newestList(now), 0
+	list := p.newestList(now)
+	var staying []*other
 	for o := range p.survey.answering(now) {
 		theirs := &o.answer
 		listed, _ := list.Member(o.node())
 		stays := theirs.Stop == peer.StopNotWanted || theirs.Stop == peer.StopWanted && o.place > p.place
 		if stays && o.failure == "" && theirs.Votes && theirs.HasLeader && theirs.Store == listed.Store {
-			staying++
+			staying = append(staying, o)
 		}
 	}
-	return staying < p.majority()
+	return !p.canElect(staying)
+}
+
+// canElect reports whether one of these members reaches a quorum of them, and so could lead.
+func (p *Process) canElect(members []*other) bool {
+	return slices.ContainsFunc(members, func(leader *other) bool {
+		votes := 0
+		for _, voter := range members {
+			if !areSeparated(leader, voter) {
+				votes++
+			}
+		}
+		return votes >= p.majority()
+	})
+}
+
+func areSeparated(a, b *other) bool {
+	return slices.Contains(a.answer.Unreached, b.node()) || slices.Contains(b.answer.Unreached, a.node())
+}
+
+// unreached returns the other members that do not answer the replica.
+func (p *Process) unreached(n *node.Node) (nodes []consensus.NodeID) {
+	for i := range p.survey.others {
+		if id := p.survey.others[i].node(); !n.Up(id) {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
 }

@@ -29,6 +29,8 @@ type Presence struct {
 	HasLeader bool
 	Votes     bool // its promotion is done, or it is a founder
 	Stop      StopPhase
+	// Unreached are the other members that do not answer it. Release 1.4.0 names none.
+	Unreached []consensus.NodeID
 	// PlaceWaitsFor answers WantsPlace: why the leader has not listed the store yet.
 	PlaceWaitsFor string
 }
@@ -50,18 +52,19 @@ const (
 
 type (
 	wirePresence struct {
-		Entry         string            `json:"entry"`
-		Settings      [32]byte          `json:"settings"`
-		Store         consensus.StoreID `json:"store"`
-		Safeguards    wireSafeguards    `json:"safeguards"`
-		MayFound      bool              `json:"may_found"`
-		WantsPlace    bool              `json:"wants_place"`
-		List          []byte            `json:"list"`
-		Founding      wireSafeguards    `json:"founding"`
-		HasLeader     bool              `json:"has_leader"`
-		Votes         bool              `json:"votes"`
-		Stop          StopPhase         `json:"stop"`
-		PlaceWaitsFor string            `json:"place_waits_for"`
+		Entry         string             `json:"entry"`
+		Settings      [32]byte           `json:"settings"`
+		Store         consensus.StoreID  `json:"store"`
+		Safeguards    wireSafeguards     `json:"safeguards"`
+		MayFound      bool               `json:"may_found"`
+		WantsPlace    bool               `json:"wants_place"`
+		List          []byte             `json:"list"`
+		Founding      wireSafeguards     `json:"founding"`
+		HasLeader     bool               `json:"has_leader"`
+		Votes         bool               `json:"votes"`
+		Stop          StopPhase          `json:"stop"`
+		Unreached     []consensus.NodeID `json:"unreached"`
+		PlaceWaitsFor string             `json:"place_waits_for"`
 	}
 	wireSafeguards struct {
 		WaitingPeriod time.Duration `json:"waiting_period_ns"`
@@ -73,7 +76,7 @@ func (p *Presence) encode() *wirePresence {
 	return &wirePresence{
 		Entry: p.Entry, Settings: p.Settings, Store: p.Store, Safeguards: wireSafeguards(p.Safeguards),
 		MayFound: p.MayFound, WantsPlace: p.WantsPlace, List: []byte(p.List.Pack()), Founding: wireSafeguards(p.Founding),
-		HasLeader: p.HasLeader, Votes: p.Votes, Stop: p.Stop, PlaceWaitsFor: p.PlaceWaitsFor,
+		HasLeader: p.HasLeader, Votes: p.Votes, Stop: p.Stop, Unreached: p.Unreached, PlaceWaitsFor: p.PlaceWaitsFor,
 	}
 }
 
@@ -81,7 +84,7 @@ func (w *wirePresence) decode() (p *Presence, err error) {
 	p = &Presence{
 		Entry: w.Entry, Settings: w.Settings, Store: w.Store, Safeguards: Safeguards(w.Safeguards),
 		MayFound: w.MayFound, WantsPlace: w.WantsPlace, Founding: Safeguards(w.Founding),
-		HasLeader: w.HasLeader, Votes: w.Votes, Stop: w.Stop, PlaceWaitsFor: w.PlaceWaitsFor,
+		HasLeader: w.HasLeader, Votes: w.Votes, Stop: w.Stop, Unreached: w.Unreached, PlaceWaitsFor: w.PlaceWaitsFor,
 	}
 	if len(w.List) > 0 {
 		p.List, err = consensus.DecodeMemberList(w.List)

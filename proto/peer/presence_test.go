@@ -32,7 +32,7 @@ func TestPresencesArriveWhole(t *testing.T) {
 	}
 	member := &Presence{
 		Entry: "b:2", List: consensus.Founders(3), Founding: Safeguards{time.Hour, 7},
-		HasLeader: true, Votes: true, Stop: StopBegun, PlaceWaitsFor: "w",
+		HasLeader: true, Votes: true, Stop: StopBegun, Unreached: []consensus.NodeID{1, 3}, PlaceWaitsFor: "w",
 	}
 	asked, answered := meetWith(t, Host{}, applicant, func(w io.Writer) error { return WritePresence(w, member) })
 	if !reflect.DeepEqual(asked, applicant) || !reflect.DeepEqual(answered, member) {

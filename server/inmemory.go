@@ -196,6 +196,10 @@ func (m *MemoryMember) meet(n *node.Node, theirs *peer.Presence) (own peer.Prese
 	return own
 }
 
+func (m *MemoryMember) dialled(d peer.Dialler) {
+	m.update(func(p *memorycluster.Process, now consensus.MonotonicTime) { p.Dialled(now, d) })
+}
+
 func (m *MemoryMember) openApplicant() (err error) {
 	c := m.cfg
 	c.inMemory = &memoryRole{owner: m}
@@ -205,9 +209,7 @@ func (m *MemoryMember) openApplicant() (err error) {
 	m.explainWait()
 	ports := c.applicantTransport(m.plan.Cluster, m.settings)
 	ports.Meet = func(theirs *peer.Presence) peer.Presence { return m.meet(nil, theirs) }
-	ports.Dialled = func(d peer.Dialler) {
-		m.update(func(p *memorycluster.Process, now consensus.MonotonicTime) { p.Dialled(now, d) })
-	}
+	ports.Dialled = m.dialled
 	if m.port, err = transport.ListenAsApplicant(ports, c.Log.Logger); err != nil {
 		return errors.Join(portError(err), m.closePorts())
 	}

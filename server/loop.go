@@ -70,7 +70,9 @@ func (s *Server) transportConfig() *transport.Config {
 	}
 	hash := m.Hash()
 	var meet func(*peer.Presence) peer.Presence
+	var dialled func(peer.Dialler)
 	if c.inMemory != nil {
+		dialled = c.inMemory.owner.dialled
 		hash = c.inMemory.owner.settings
 		meet = func(theirs *peer.Presence) peer.Presence { return c.inMemory.owner.meet(s.replica.node, theirs) }
 	}
@@ -92,5 +94,6 @@ func (s *Server) transportConfig() *transport.Config {
 		Safeguards:      c.safeguards(),
 		AdoptSafeguards: s.adoptSafeguards,
 		Meet:            meet,
+		Dialled:         dialled,
 	}
 }

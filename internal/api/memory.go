@@ -12,6 +12,9 @@ type Memory struct {
 	// GivesUpInS is when this node, which has no leader, gives up the cluster and its locks if nothing changes.
 	// It is 0 if no such time is set.
 	GivesUpInS float64 `json:"gives_up_in_s"`
+	// OtherSettingsAt is the address of a member with other settings that keeps contacting this node, or empty.
+	// While it runs, the cluster cannot repair itself after a loss.
+	OtherSettingsAt string `json:"other_settings_at"`
 	// LossesTotal counts the clusters that this process has given up after they had had a leader, and LastLoss
 	// is the latest, or nil. A process knows of no loss from before its start.
 	LossesTotal uint64 `json:"losses_total"`

@@ -40,6 +40,7 @@ const (
 	Redirects       = "redirects"
 	NoSpareVote     = "no_spare_vote"
 	StopHeldBack    = "stop_held_back"
+	RepairBlocked   = "repair_blocked"
 	LocksLost       = "locks_lost"
 	TokensAhead     = "tokens_ahead"
 )

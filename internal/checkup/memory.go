@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -53,7 +54,26 @@ func inMemory(views []*api.Status) (found []api.Finding) {
 					"--token-floor was too high: before you restart all members, set --token-floor well above the last token"))
 		}
 	}
-	return append(found, lastLoss(views)...)
+	return slices.Concat(found, repairBlocked(views), lastLoss(views))
+}
+
+// repairBlocked warns of a forgotten member while there is still time. It does no harm until the cluster is lost.
+func repairBlocked(views []*api.Status) []api.Finding {
+	var witnesses []int
+	var where string
+	for _, s := range views {
+		if s.Memory.OtherSettingsAt != "" {
+			witnesses = append(witnesses, s.Node)
+			where = cmp.Or(where, s.Memory.OtherSettingsAt)
+		}
+	}
+	if witnesses == nil {
+		return nil
+	}
+	slices.Sort(witnesses)
+	return []api.Finding{finding(RepairBlocked, api.Warning, witnesses,
+		fmt.Sprintf("a member at %s has another --cluster, --members or --max-lease, or no --memory, and keeps contacting %s", where, api.NameNodes(witnesses)),
+		"While it runs, this cluster cannot repair itself after a loss. Stop it, or restart it with the settings of the others")}
 }
 
 // lastLoss reports the latest loss that any member has witnessed. Those that have restarted know of none.

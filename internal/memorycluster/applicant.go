@@ -27,7 +27,7 @@ type applicant struct {
 	ahead     int
 }
 
-// Dialled notes that a member of a cluster of this name has dialled an applicant.
+// Dialled notes that a member of a cluster of this name has dialled an applicant, or a member with other settings than its own.
 func (p *Process) Dialled(now instant, d peer.Dialler) {
 	if d.Config != p.settings {
 		p.noteOtherSettings(now, d.Host)

@@ -206,9 +206,9 @@ func (w *world) dial(r *replica) {
 func (w *world) shakeHands(r *replica, contact consensus.Member, to *process) {
 	from := r.process
 	switch {
-	case to.replica == nil:
+	case to.replica == nil, to.settings != from.settings:
 		to.Dialled(w.clock(to.host), peer.Dialler{To: contact.Node, Host: from.host.Name, Config: from.settings})
-	case to.settings == from.settings && to.Process.node() == contact.Node:
+	case to.Process.node() == contact.Node:
 		l := &link{from: r, to: to.replica}
 		w.links, r.routes[contact.Node].link = append(w.links, l), l
 		r.PeerConnected(contact.Node, node.Dialled{Address: contact.Peer})

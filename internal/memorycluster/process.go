@@ -165,6 +165,9 @@ type Status struct {
 	WaitsFor string
 	// LongerWaitAskedBy is the machine that has asked for a longer waiting period than this one's settings do, if any.
 	LongerWaitAskedBy string
+	// OtherSettingsAt is where a member with other settings has been heard from lately, if anywhere. While that lasts,
+	// this process founds no cluster.
+	OtherSettingsAt string
 	// Votes says that a member is a founder, or that its promotion is done.
 	Votes        bool
 	StopHeldBack bool
@@ -180,6 +183,9 @@ type Status struct {
 // Status returns the summary as of the last Tick or Meet.
 func (p *Process) Status(now instant) Status {
 	s := Status{Quorum: p.majority(), LongerWaitAskedBy: p.past.askedBy, StopHeldBack: p.stop.phase == peer.StopWanted}
+	if now < p.applicant.otherSettingsUntil {
+		s.OtherSettingsAt = p.applicant.otherSettings
+	}
 	if l := p.losses; l.count > 0 {
 		s.Losses, s.LastLoss, s.LastLossAgo = l.count, l.why, time.Duration(now-l.at)
 	}

@@ -122,3 +122,27 @@ func TestAMemberThatComesBackFromSilenceWaitsForAnElection(t *testing.T) {
 		t.Errorf("it has left before an election could end: %q", w.trace)
 	}
 }
+
+func TestMembersReportOneWithOtherSettingsForAsLongAsItRuns(t *testing.T) {
+	w := newWorld(need.Seed(t), 5)
+	w.addClients()
+	w.begin(time.Second)
+	forgotten := w.hosts[4]
+	for _, h := range w.hosts[:4] {
+		w.kill(h)
+	}
+	w.split([]*host{forgotten})
+	w.list([]*host{w.hosts[0], w.hosts[1], w.hosts[5]}) // it meets too few strangers to leave by itself
+	w.startAll(w.listed)
+	w.expectWhole()
+	w.heal()
+	w.pass(grace / 2)
+	reports := func() bool { return w.hosts[0].process.Status(w.clock(w.hosts[0])).OtherSettingsAt != "" }
+	if !reports() {
+		t.Errorf("the forgotten member is not reported: %q", w.trace)
+	}
+	w.kill(forgotten)
+	if w.pass(grace / 2); reports() {
+		t.Error("it is still reported after its end")
+	}
+}

@@ -34,8 +34,8 @@ func (t *Transport) serve(nc net.Conn) error {
 	_ = nc.SetDeadline(time.Now().Add(t.limits.Handshake))
 	secure, who, err := serverHandshake(nc, t.cfg, peer.ServerHandshake)
 	t.lobby.Leave(nc)
-	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok && rejected.Namesake != nil {
-		t.inRound(func() { t.handleClaim(*rejected.Namesake, nc.RemoteAddr().String()) })
+	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok {
+		t.reportRejected(rejected, nc.RemoteAddr().String())
 	}
 	if err != nil {
 		return err
@@ -57,6 +57,18 @@ func (t *Transport) serve(nc net.Conn) error {
 		return fmt.Errorf("register the connection with the event loop: %w", err)
 	}
 	return nil
+}
+
+// reportRejected passes on what a rejected handshake has shown about another cluster of this name.
+func (t *Transport) reportRejected(rejected *peer.RejectedError, remote string) {
+	if rejected.Namesake != nil {
+		t.inRound(func() { t.handleClaim(*rejected.Namesake, remote) })
+	}
+	if rejected.OtherConfig != nil && t.cfg.Dialled != nil {
+		dialler := *rejected.OtherConfig
+		dialler.Host, _, _ = net.SplitHostPort(remote)
+		t.cfg.Dialled(dialler)
+	}
 }
 
 // handleClaim reports a dialler that has proved the secret, and that seems to be a member of another

@@ -60,7 +60,8 @@ type Config struct {
 	// Meet is set in a cluster in memory, and answers the function Meet. A Transport calls it inside a round, and
 	// an ApplicantPort on any goroutine.
 	Meet func(theirs *peer.Presence) peer.Presence
-	// Dialled is told of each member that dials an ApplicantPort, on any goroutine.
+	// Dialled is told of each member that dials an ApplicantPort, on any goroutine. A Transport tells it, if it
+	// is set, only of those with other settings.
 	Dialled func(peer.Dialler)
 }
 

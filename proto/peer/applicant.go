@@ -40,7 +40,5 @@ func ApplicantHandshake(c net.Conn, self Identity) (*Dialler, error) {
 	if other.cluster != self.Cluster {
 		return nil, errors.New("it belongs to cluster " + other.cluster)
 	}
-	dialler := other.dialler()
-	dialler.Config = other.config
-	return dialler, nil
+	return other.diallerWithConfig(), nil
 }

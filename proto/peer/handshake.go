@@ -68,8 +68,13 @@ func ServerHandshake(c net.Conn, self Identity) (Member, error) {
 		return Member{}, err
 	}
 	if err := t.decide(c, acceptorAnswers, self.objection(other)); err != nil {
-		if rejected, ok := errors.AsType[*RejectedError](err); ok && other.cluster == self.Cluster && len(self.Secrets) > 0 {
-			rejected.Namesake = other.dialler()
+		if rejected, ok := errors.AsType[*RejectedError](err); ok && other.cluster == self.Cluster {
+			if len(self.Secrets) > 0 {
+				rejected.Namesake = other.dialler()
+			}
+			if other.config != self.Config {
+				rejected.OtherConfig = other.diallerWithConfig()
+			}
 		}
 		return Member{}, err
 	}
@@ -101,6 +106,12 @@ func challenge(c net.Conn, self *Identity) (*hello, *transcript, error) {
 }
 
 func (h *hello) dialler() *Dialler { return &Dialler{Node: h.node, Store: h.store, To: h.to} }
+
+func (h *hello) diallerWithConfig() *Dialler {
+	d := h.dialler()
+	d.Config = h.config
+	return d
+}
 
 // await reads the remote proof. One with a reason is a rejection.
 func (t *transcript) await(c net.Conn, at step) error {

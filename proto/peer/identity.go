@@ -42,6 +42,9 @@ type RejectedError struct {
 	// Namesake is set by ServerHandshake if it has rejected a member of a cluster of this name that
 	// has proved the cluster secret. It is nil if there is no secret.
 	Namesake *Dialler
+	// OtherConfig is set by ServerHandshake, with or without a secret, if it has rejected a member of a cluster of
+	// this name whose Identity has another Config.
+	OtherConfig *Dialler
 }
 
 // Dialler is who has opened a connection, and whom it meant to reach.
@@ -50,7 +53,7 @@ type Dialler struct {
 	Store consensus.StoreID
 	To    consensus.NodeID
 	Host  string // from which it has dialled; the handshake leaves that to its caller
-	// Config is that of its Identity. Only ApplicantHandshake sets it.
+	// Config is that of its Identity. A Namesake lacks it.
 	Config [32]byte
 }
 

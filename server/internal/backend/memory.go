@@ -42,7 +42,7 @@ func (m *Memory) describe(status *api.Status) *api.Memory {
 	s := m.Status()
 	shown := &api.Memory{
 		Quorum: s.Quorum, SpareVotes: -s.Quorum, StopHeldBack: s.StopHeldBack, GivesUpInS: s.LeavesIn.Seconds(),
-		LossesTotal: s.Losses, TokensAheadS: m.TokensAhead(status.LastToken).Seconds(),
+		OtherSettingsAt: s.OtherSettingsAt, LossesTotal: s.Losses, TokensAheadS: m.TokensAhead(status.LastToken).Seconds(),
 	}
 	for _, voter := range api.Voters(status.Members) {
 		if voter.Up && voter.Condition != api.ConditionStopping && voter.Condition != api.ConditionLearner {

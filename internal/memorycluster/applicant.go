@@ -59,7 +59,7 @@ func (p *Process) takeList(now instant, theirs *peer.Presence) {
 // Only the leader does anything, and the applicant asks everybody.
 func givePlace(n *node.Node, to *other, store consensus.StoreID) (waitsFor string) {
 	if listed, _ := n.List().Member(to.node()); listed.Store != store && n.Up(to.node()) {
-		return "the earlier process at this address to fall silent"
+		return "the earlier process at this address to fall silent (if this lasts, stop the earlier machine of this name)"
 	}
 	progress, err := n.RequestMembers(node.MemberRequest{
 		Join: &node.JoinRequest{Store: store, Addresses: to.Addresses, Replaces: to.node(), InPlace: true},
@@ -100,7 +100,7 @@ func (p *Process) placeWaitsFor(now instant) string {
 		return ""
 	case !p.applicant.dialled:
 		return fmt.Sprintf("the cluster has a leader, but no member has dialled this process at %s: "+
-			"if this lasts, check that the address leads to this machine", p.cfg.Plan.Own.Peer)
+			"if this lasts, check that the address leads to this machine, and stop the earlier machine of this name if it still runs", p.cfg.Plan.Own.Peer)
 	}
 	return "taking back this machine's place, which waits for " + cmp.Or(waitsFor, "an answer from the leader")
 }

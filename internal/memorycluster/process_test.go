@@ -146,3 +146,22 @@ func TestMembersReportOneWithOtherSettingsForAsLongAsItRuns(t *testing.T) {
 		t.Error("it is still reported after its end")
 	}
 }
+
+// The members keep their connections to the earlier machine, so they dial the new one rarely or never.
+func TestAMachineThatHasTakenOverANameIsToldToStopTheEarlierOne(t *testing.T) {
+	for name, dialled := range map[string]bool{"nobody dials it": false, "a member has dialled it": true} {
+		w := newWorld(need.Seed(t), 3)
+		w.addClients()
+		w.begin(time.Second)
+		leader := w.where(w.serves)[0]
+		earlier := w.where(func(h *host) bool { return h != leader })[0]
+		second := &host{Machine: earlier.Machine, members: earlier.members, maxLease: earlier.maxLease, rate: 1}
+		w.hosts = append(w.hosts, second)
+		w.start(second)
+		second.process.applicant.dialled = dialled
+		w.pass(grace / 2)
+		if reason := second.process.Status(w.clock(second)).WaitsFor; !strings.Contains(reason, "stop the earlier machine") {
+			t.Errorf("%s: it waits for %q", name, reason)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net"
+	"strings"
 	"testing"
 
 	"ticketing/consensus"
@@ -51,5 +52,17 @@ func TestAMemberInMemoryReportsWhoDialsItWithOtherSettings(t *testing.T) {
 			t.Fatal("a member with other settings is accepted")
 		}
 		return s.Memory.OtherSettingsAt != ""
+	})
+}
+
+func TestARestartedMemberInMemoryIsShownAsWaitingAndADeadOneIsNot(t *testing.T) {
+	t.Parallel()
+	const ip = "127.0.78.11"
+	machines, members := startTwoOfThree(t, ip)
+	require.NoError(t, members[1].Stop())
+	startAt(t, ip, machines, machines[1])
+	awaitStatus(t, members[0], "the restarted member is shown as waiting", func(s *api.Status) bool {
+		restarted, dead := s.Member(2), s.Member(3)
+		return restarted.Applicant && !strings.Contains(restarted.DialError, "store") && !dead.Applicant
 	})
 }

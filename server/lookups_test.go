@@ -45,7 +45,7 @@ func namedMember(machines bootstrap.Machines, own bootstrap.Machine, lookup dial
 
 func startNamedInMemory(t *testing.T, cfg Config, plan *bootstrap.Plan) *MemoryMember {
 	cfg.Memory = true
-	cfg.MaxLease = time.Second
+	cfg.MaxLease = time.Hour // so that no member gives its cluster up during a test
 	m, err := StartInMemory(cfg, plan)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, m.Stop()) })

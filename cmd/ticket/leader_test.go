@@ -106,6 +106,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 		`{"not_ready":"no leader"}`:                     {"NOT READY: no leader", ""},
 		member + `"up":true,"role":"leader","lag":0}]}`: {"OK:", "2 leader up 0 a:1 http://a:2"},
 		member + `"up":false}]}`:                        {"DEGRADED:", "2 - down -"},
+		member + `"up":false,"applicant":true}]}`:       {"DEGRADED:", "2 - waiting -"},
 		member + `"up":true,"role":"learner"}]}`:        {"DEGRADED:", "2 learner up"},
 	} {
 		var s serverStatus

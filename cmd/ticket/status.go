@@ -206,6 +206,8 @@ func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
 		return red, m.Condition
 	case !m.Up && m.Node == s.Node:
 		return yellow, "unready"
+	case m.Applicant:
+		return red, "waiting"
 	case !m.Up:
 		return red, "down"
 	case m.Condition != "" && m.Condition != m.Role && m.Condition != m.Kind:

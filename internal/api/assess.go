@@ -32,6 +32,7 @@ var memberFaults = []struct {
 	{ConditionStoreLost, "without a store", "%s has lost its store", "%s have lost their stores"},
 	{ConditionDiskHung, "stalled", "the disk of %s hangs", "the disks of %s hang"},
 	{FaultDown, "down", "%s does not answer", "%s do not answer"},
+	{FaultApplicant, "waiting", "%s waits to become a member", "%s wait to become members"},
 	{ConditionStopping, "stopping", "%s is stopping", "%s are stopping"},
 	{ConditionLearner, "joining", "%s does not vote yet", "%s do not vote yet"},
 	{ConditionBehind, "behind", "%s is behind", "%s are behind"},
@@ -40,6 +41,7 @@ var memberFaults = []struct {
 // The kinds of Fault that are no condition of a member.
 const (
 	FaultDown      = "down"
+	FaultApplicant = "applicant"
 	FaultLink      = "link"
 	FaultTwoVoters = "two_voters"
 	FaultChange    = "change"
@@ -50,6 +52,8 @@ func (m *Member) state() string {
 	switch {
 	case m.Condition == ConditionStoreLost, m.Condition == ConditionDiskHung:
 		return m.Condition // it may be why the member does not answer
+	case m.Applicant:
+		return FaultApplicant
 	case !m.Up:
 		return FaultDown
 	case m.Role == "learner", !m.IsVoter():

@@ -130,6 +130,9 @@ type Member struct {
 	Fallback string `json:"fallback"`
 	// DialError says why this node's last attempt to connect to it has failed. Empty: it has not.
 	DialError string `json:"dial_error"`
+	// Applicant says that it is not up, but that its machine answers, and waits to become a member, as after
+	// a restart. It is false except in a cluster in memory.
+	Applicant bool `json:"applicant"`
 	// StaleStore says that this node has rejected it, or another member this node, for running on an older state of its store.
 	StaleStore bool `json:"stale_store"`
 	// RoundTripS is how long its answers have taken lately. It is 0 unless this node has led, or tried to.

@@ -140,6 +140,10 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 	}
 	inMemory := views[0].Memory != nil
 	switch {
+	case m.Applicant:
+		what = fmt.Sprintf("node %d runs, and waits to become a member", m.Node)
+		advice = "After a restart it takes back its place by itself, once the others have a leader or found a new cluster. " +
+			"If this lasts, read its log, which says what it waits for"
 	case fallback != "" && inMemory:
 		advice += fmt.Sprintf(". It is dialled at %s instead. Correct its name in DNS, or it cannot come back after a restart", fallback)
 	case inMemory:

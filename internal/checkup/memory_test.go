@@ -54,6 +54,10 @@ func TestWhatIsSaidOfAClusterInMemory(t *testing.T) {
 		"nothing": {3, func(views) {}, "", "", ""},
 		"one of three is down": {3, func(v views) { v[0].Members[2].Up = false },
 			"peer_address no_spare_vote", "takes back its place by itself", "one more restart could cost all locks"},
+		"one of three has restarted": {3, func(v views) {
+			v[0].Members[2].Up = false
+			v[0].Members[2].Applicant = true
+		}, "peer_address no_spare_vote", "Node 3 runs, and waits to become a member", "Node 3 waits to become a member"},
 		"one of three catches up": {3, withoutVote(api.KindLearner, 3), "learner no_spare_vote", "2 of the 3 members", "could cost all locks"},
 		"one of five catches up":  {5, withoutVote(api.KindLearner, 3), "learner", "Node 3 does not vote yet", "even if another node fails"},
 		// The three that are left would survive a loss on disk.

@@ -110,6 +110,12 @@ func (b *backOff) next(held time.Duration) time.Duration {
 func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 	t.metrics.dials.Inc()
 	o, err := t.dialMember(r.ctx, r, t.cfg.Self())
+	rejected, isRejected := errors.AsType[*peer.RejectedError](err)
+	applicantInMemory := isRejected && rejected.ByApplicant && t.cfg.Meet != nil
+	r.applicant.Store(applicantInMemory)
+	if applicantInMemory {
+		rejected.Why = "that machine waits to become a member" // its own words speak of a store
+	}
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,9 @@ type Link struct {
 	Fallback string
 	// DialError says why the last attempt to connect has failed. It is empty after one that succeeded.
 	DialError string
+	// Applicant says that the last attempt has reached an applicant in place of the member. It is set only in a
+	// cluster in memory, where that is what every restart looks like.
+	Applicant bool
 	// RoundTrip is how long the member's answers have taken lately. It is 0 unless this node has led
 	// or tried to.
 	RoundTrip time.Duration
@@ -27,6 +30,7 @@ func (t *Transport) Links() []Link {
 			links[i].Fallback = m.out.address
 		}
 		links[i].DialError, _ = r.dialError.Load().(string)
+		links[i].Applicant = r.applicant.Load()
 		links[i].RoundTrip = m.roundTrips.lately.Summary(time.Duration(t.driver.Clock())).Typical
 	}
 	return links

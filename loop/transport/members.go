@@ -45,6 +45,7 @@ type route struct {
 	fallback atomic.Value
 	// dialError is a string: see Link.
 	dialError atomic.Value
+	applicant atomic.Bool // see Link
 
 	ctx context.Context // ends with the route
 	end context.CancelFunc

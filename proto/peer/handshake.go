@@ -27,6 +27,9 @@ func ClientHandshake(c net.Conn, self Identity, to consensus.NodeID) (Member, er
 		return Member{}, err
 	}
 	if err := t.await(c, acceptorAnswers); err != nil {
+		if rejected, ok := errors.AsType[*RejectedError](err); ok {
+			rejected.ByApplicant = other.node == 0
+		}
 		return Member{}, err
 	}
 	if err := t.decide(c, diallerAnswers, self.mismatch(other, to)); err != nil {

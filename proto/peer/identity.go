@@ -39,6 +39,8 @@ type RejectedError struct {
 	Why string
 	// ByRemote is set if the remote end rejected this node.
 	ByRemote bool
+	// ByApplicant is set by ClientHandshake if the remote end is an applicant, which rejects every member.
+	ByApplicant bool
 	// Namesake is set by ServerHandshake if it has rejected a member of a cluster of this name that
 	// has proved the cluster secret. It is nil if there is no secret.
 	Namesake *Dialler

@@ -38,6 +38,7 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 			}
 		}
 		describeHealth(&one, &v.node.Health[i])
+		one.Applicant = seen.link.Applicant && !one.Up
 		one.Kind = kindOf(m, &one)
 		list = append(list, one)
 	}

@@ -34,6 +34,7 @@ export const votes = (m) => m.kind !== "learner" && m.kind !== "spare";
 function health(m, status) {
   if (m.condition === "store_lost" || m.condition === "disk_hung") return ["bad", conditions[m.condition]];
   if (!votes(m) && m.node === status.node && m.condition === "learner") return ["warn", conditions.learner];
+  if (m.applicant) return ["bad", "waits to become a member"];
   if (!m.up) return [votes(m) ? "bad" : "warn", m.node === status.node ? "not ready" : "not responding"];
   if (m.condition) return ["warn", conditions[m.condition]];
   const cutOff = status.members.filter((o) => o.up && votes(o) && (m.unreached?.includes(o.node) || o.unreached?.includes(m.node)));

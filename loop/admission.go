@@ -165,6 +165,7 @@ func (f *frontend) openClient(c *conn) {
 	} else {
 		f.enter(c, phaseOpen, trialTime)
 	}
+	f.closeIfRevoked(c) // the secret may have been removed while c waited for its slot
 }
 
 // occupySlot counts c for its name and host, now that it has a slot.
@@ -195,10 +196,12 @@ func (c *conn) inReserve() bool { return !c.hasSlot && !c.protocol.gateway }
 
 // review is called at the deadline of an open connection, and sends a keep-alive if one is due. It also checks the connections
 // that are open only because they may have come to renew a lock. If c is in the reserve, it looks for a slot again.
-// If c is beyond its name's quota, it is closed once it has been idle for trialTime.
+// If c is beyond its name's quota, it is closed once it has been idle for trialTime. If its secret has been removed,
+// it is closed once no lock is bound to it.
 func (f *frontend) review(c *conn) {
 	f.checkQuota(c)
 	f.keepAlive(c)
+	f.closeIfRevoked(c)
 	switch {
 	case c.phase == phaseClosed:
 	case c.inReserve():

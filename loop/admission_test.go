@@ -531,8 +531,7 @@ func TestARotationCostsNoLock(t *testing.T) {
 func TestARevokedSecretsIdleConnectionsGoFirstAndAll(t *testing.T) {
 	s := startSite(t, 6)
 	s.leak("c", 3, 4)
-	s.leak("a", 1, 1)
-	s.holder("a", 1, "k")
+	s.leak("a", 1, 2)
 	s.reload("a", Account{Revoked: true})
 	s.want("a 1: 2", "c 3: 4")
 	s.holder("b", 2, "k")

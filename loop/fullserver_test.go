@@ -116,7 +116,7 @@ func newFullServer(t *testing.T, r *rand.Rand, seen map[string]int) *fullServer 
 			}
 			return secrets
 		}
-		cfg.Rights = func(secret []byte, _ string) edge.Rights { return allRights(secret) }
+		cfg.Rights = func(secret []byte, _ string) edge.Rights { return allRights{w, string(secret)} }
 		cfg.Account, cfg.Loads = func(secret []byte) Account { return w.accounts[string(secret)] }, func() uint64 { return w.loads }
 	}
 	if w.simNet, err = newSimNet(cfg, r); err != nil {
@@ -125,13 +125,16 @@ func newFullServer(t *testing.T, r *rand.Rand, seen map[string]int) *fullServer 
 	return w
 }
 
-// allRights is a name that may use every key.
-type allRights string
+// allRights is a name that may use every key until its secret is revoked.
+type allRights struct {
+	server *fullServer
+	name   string
+}
 
-func (r allRights) Name() string       { return string(r) }
-func (allRights) MayWrite([]byte) bool { return true }
-func (allRights) MayRead([]byte) bool  { return true }
-func (allRights) Revoked() bool        { return false }
+func (r allRights) Name() string         { return r.name }
+func (r allRights) MayWrite([]byte) bool { return !r.Revoked() }
+func (r allRights) MayRead([]byte) bool  { return !r.Revoked() }
+func (r allRights) Revoked() bool        { return r.server.accounts[r.name].Revoked }
 
 func (w *fullServer) populate() {
 	for range 1 + w.rand.IntN(w.cfg.MaxConns/2) {
@@ -144,7 +147,11 @@ func (w *fullServer) populate() {
 		w.addNewcomer(w.drawName("a", "c"), byte(200+i), 5*time.Second+w.upTo(7*time.Second))
 	}
 	if len(w.accounts) > 1 && w.rand.IntN(4) == 0 {
-		w.at(w.upTo(searchTime), func() { w.accounts["leak"], w.loads = Account{Revoked: true}, w.loads+1 })
+		w.at(w.upTo(searchTime), func() {
+			w.accounts["leak"] = Account{Revoked: true}
+			w.loads++
+			w.CloseRevoked()
+		})
 	}
 }
 

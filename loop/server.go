@@ -79,7 +79,7 @@ func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg}
 	s.life.ctx, s.life.cancel = context.WithCancel(context.Background())
 	s.life.done = make(chan struct{})
-	s.gate.registry = admission.Registry{HasRights: cfg.Rights != nil, Account: cfg.Account, Loads: cfg.Loads}
+	s.gate.registry = admission.Registry{Account: cfg.Account, Loads: cfg.Loads}
 	if cfg.MaxConns >= reserveMinSlots {
 		s.gate.registry.Reserve = reserveMax
 	}

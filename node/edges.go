@@ -125,6 +125,8 @@ func (n *Node) view() exchange.View {
 		Detailed:    n.table.Version() >= lock.ReleaseLaterVersion,
 		Self:        n.cfg.Consensus.Node,
 		MaxInflight: n.cfg.MaxInflight,
+
+		ReleaseOnDisconnect: n.cfg.Settings.ReleaseOnDisconnect,
 	}
 	if a := n.addressesOf(n.lead.leader); a != nil {
 		v.Leader, v.LeaderAddress = n.lead.leader, exchange.Address{Plain: a.Client, TLS: a.TLS}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -66,7 +67,7 @@ func TestAProbeNeedsNoRightButAValidSecret(t *testing.T) {
 	rights.letters = ""
 	r.release(c, "ping", 1)
 	r.settle()
-	r.expect(c, "N 1 ping, N 1 ping")
+	r.expect(c, "N 1 ping, end")
 	if r.node.Digest() != before {
 		t.Error("a denied request reached the log")
 	}
@@ -95,10 +96,55 @@ func TestAWaiterThatLostItsRightIsPassedOver(t *testing.T) {
 	r.share(a, 2, 1, "a")
 	r.share(other, 3, 1, "a")
 	r.settle()
-	revoked.letters = ""
+	revoked.letters = "b"
 	r.release(other, "a", 1001)
 	r.settle()
 	r.settle()
 	r.expect(a, "T 2 a")
 	r.expect(other, "A 1001 1 a, R 1001 a, A 1003 3 a")
+}
+
+// The frontend closes these connections too, but a request or a grant can be quicker. A denial would cost the client
+// its lock or its turn, although it has the new secret in its file.
+func TestARemovedSecretEndsTheConnectionUnlessThatCouldReleaseALock(t *testing.T) {
+	tests := []struct {
+		name   string
+		act    func(r *replica, c, other *edge.Conn)
+		denial string
+	}{
+		{"a renewal", func(r *replica, c, _ *edge.Conn) { r.keep(c, "a", 1001, 60) }, "N 1001 a"},
+		{"a release", func(r *replica, c, _ *edge.Conn) { r.release(c, "a", 1001) }, "N 1001 a"},
+		{"an acquire", func(r *replica, c, _ *edge.Conn) { r.share(c, 4, 1, "a-free") }, "T 4 a-free"},
+		{"a probe", func(r *replica, c, _ *edge.Conn) { r.release(c, "ping", 1) }, "N 1 ping"},
+		{"a waiter's turn", func(r *replica, _, other *edge.Conn) { r.release(other, "a-taken", 1002) }, "T 3 a-taken"},
+	}
+	for _, test := range tests {
+		for _, binds := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, release on disconnect %v", test.name, binds), func(t *testing.T) {
+				r := newReplica(t, func(c *Config) { c.Settings.ReleaseOnDisconnect = binds })
+				rights := &team{"A", "a"}
+				c, other := r.openAs(rights), r.open(extended)
+				r.share(c, 1, 1, "a")
+				r.share(other, 2, 1, "a-taken")
+				r.share(c, 3, 1, "a-taken")
+				r.settle()
+				r.expect(c, "A 1001 1 a")
+
+				rights.letters = ""
+				test.act(r, c, other)
+				r.settle()
+				if binds {
+					r.expect(c, test.denial)
+				} else {
+					r.expect(c, "end")
+				}
+
+				again := r.openAs(&team{"A", "a"})
+				r.keep(again, "a", 1001, 60)
+				r.keep(again, "a-taken", 1003, 60) // the token that the waiter would have had
+				r.settle()
+				r.expect(again, "K 1001 a, N 1003 a-taken")
+			})
+		}
+	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"iter"
 	"log/slog"
@@ -109,6 +110,18 @@ func (k *Credentials) watcher(set *metrics.Set, log *slog.Logger) *credentials.W
 		})
 	}
 	return w
+}
+
+// closeRevokedAtReloads closes the connections of removed secrets after each reload, until ctx ends.
+func (s *Server) closeRevokedAtReloads(ctx context.Context, w *credentials.Watcher) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.Reloaded():
+			s.loop.CloseRevoked()
+		}
+	}
 }
 
 // loopAuth gives connections rights only if there is a file of them.

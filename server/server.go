@@ -56,8 +56,9 @@ func Start(cfg Config) (*Server, error) {
 	s.backend = backend.New(backend.Config{Version: cfg.Version, Member: cfg.Member, Durable: !cfg.Memory, DataDir: cfg.DataDir,
 		Log: cfg.Log, Metrics: set, Describe: s.describe, Clients: cfg.Credentials.Clients, Memory: cfg.inMemory.backend()})
 	s.jobs.Go(func() { s.backend.Monitor(ctx) })
+	watcher := cfg.Credentials.watcher(set, cfg.Log.Logger)
 	// Stop does not wait for this one, because it may be reading a file on a disk that hangs.
-	go cfg.Credentials.watcher(set, cfg.Log.Logger).Run(ctx.Done(), cfg.Reload)
+	go watcher.Run(ctx.Done(), cfg.Reload)
 	if err := s.open(set); err != nil {
 		s.stopJobs()
 		s.web.gateway.Stop()
@@ -65,6 +66,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s.backend.Attach(&backend.Replica{Node: s.replica.node, Loop: s.loop, Store: s.replica.health})
 	s.logReady()
+	s.jobs.Go(func() { s.closeRevokedAtReloads(ctx, watcher) })
 	s.jobs.Go(func() { warnAboutTokens(ctx, s.backend, cfg.TokenFloor, cfg.Log.Logger) })
 	if cfg.LogHistory {
 		s.historyLog = s.backend.HistoryLog()

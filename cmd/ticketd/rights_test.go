@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -188,4 +189,59 @@ func TestAReloadAppliesToOpenConnectionsAndWatches(t *testing.T) {
 		t.Errorf("renewal without the right: %v", err)
 	}
 	mustHold(t, a, "c/x")
+}
+
+// The steps are those of SECURITY.md. The clients are not restarted, and nothing else breaks their connections.
+func TestARotationCostsNoLockAndEndsTheOldSecret(t *testing.T) {
+	t.Parallel()
+	for _, wire := range []int{2, 3} {
+		t.Run(fmt.Sprint("wire ", wire), func(t *testing.T) {
+			t.Parallel()
+			s, path := serveTeams(t)
+			var options []goclient.Option
+			if wire == 3 {
+				options = append(options, goclient.WithWire3([]string{s.Wire3}, ""))
+			}
+			secretFile := fileMaker(t, t.TempDir())("secret", "alpha")
+			rotating := func() *goclient.Client {
+				c, err := goclient.New([]string{s.Addr}, append(options, goclient.WithSecretFile(secretFile))...)
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(c.Close)
+				return c
+			}
+			holder, waiter, leftBehind := rotating(), rotating(), s.clientWith("alpha", options...)
+			held := mustHold(t, holder, "a/x")
+			mustHold(t, leftBehind, "a/y")
+			waited := make(chan error, 1)
+			go func() {
+				_, err := waiter.AcquireSet(t.Context(), []string{"a/x"})
+				waited <- err
+			}()
+			s.until("the waiter is in the queue", func() bool {
+				return strings.Contains(s.wantAs("alpha", "GET /locks/waiters?key=a/x", 200, ""), "waited_s")
+			})
+
+			write(t, secretFile, "next")
+			write(t, path, strings.Replace(teams, "alpha", "next", 1))
+			s.signal(syscall.SIGHUP)
+			s.awaitLog(`closing the connections of a removed secret`) // although none of them has sent anything
+
+			if wire == 2 { // wire 3 has no renewals
+				if err := held.Keep(t.Context()); err != nil {
+					t.Fatalf("the renewal: %v", err)
+				}
+			}
+			if err := held.Release(t.Context()); err != nil {
+				t.Fatalf("the release: %v", err)
+			}
+			if err := <-waited; err != nil {
+				t.Errorf("the waiter: %v", err)
+			}
+			if _, err := leftBehind.TryAcquireSet(t.Context(), []string{"a/z"}); !errors.Is(err, goclient.ErrAuth) {
+				t.Errorf("a client with only the old secret: %v", err)
+			}
+		})
+	}
 }

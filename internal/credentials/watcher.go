@@ -11,6 +11,8 @@ import (
 type Watcher struct {
 	log    *slog.Logger
 	values []*watched
+	// reloaded holds at most one signal, so that Run never waits for whoever listens.
+	reloaded chan struct{}
 }
 
 type watched struct {
@@ -27,7 +29,12 @@ type watched struct {
 }
 
 // NewWatcher returns an empty Watcher.
-func NewWatcher(log *slog.Logger) *Watcher { return &Watcher{log: log} }
+func NewWatcher(log *slog.Logger) *Watcher {
+	return &Watcher{log: log, reloaded: make(chan struct{}, 1)}
+}
+
+// Reloaded signals that a value has changed. One signal may stand for several changes.
+func (w *Watcher) Reloaded() <-chan struct{} { return w.reloaded }
 
 // Secrets watches r, unless it is nil.
 func (w *Watcher) Secrets(r *Reloadable[[][]byte]) {
@@ -74,6 +81,12 @@ func (w *Watcher) Run(stop <-chan struct{}, forced <-chan os.Signal) {
 func (w *Watcher) reload(forced bool) (changed bool) {
 	for _, v := range w.values {
 		changed = v.value.reload(forced, w.log) || changed
+	}
+	if changed {
+		select {
+		case w.reloaded <- struct{}{}:
+		default: // the last signal is still there
+		}
 	}
 	w.warnOfExpiry()
 	return changed

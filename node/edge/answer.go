@@ -47,10 +47,13 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 		}
 		return
 	}
-	if c.client.Rights != nil {
-		e.recheckGrant(c, a, key)
-	}
 	c.inflight -= int(a.Keys)
+	if c.client.Rights != nil && e.takeBackForbiddenGrant(c, a, key) {
+		if e.dismissInsteadOfDenying(c) {
+			return
+		}
+		a.Result = lock.TimedOut
+	}
 	switch a.Result {
 	case exchange.Settled: // the requests before a malformed frame are all decided
 		c.state = Finished

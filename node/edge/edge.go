@@ -130,6 +130,15 @@ func (e *Edge) eachConn(f func(*Conn)) {
 	}
 }
 
+// VisitRevoked calls f for each connection whose secret has been removed.
+func (e *Edge) VisitRevoked(f func(*Conn)) {
+	e.eachConn(func(c *Conn) {
+		if c.Revoked() {
+			f(c)
+		}
+	})
+}
+
 func (e *Edge) leads() bool { return e.view.Ballot != consensus.Ballot{} }
 
 // submit adds a command of c to the submission. The caller appends the command to

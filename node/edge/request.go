@@ -82,7 +82,9 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		return
 	}
 	if c.client.Rights != nil && !c.authorize(r) {
-		e.deny(c, r)
+		if !e.dismissInsteadOfDenying(c) {
+			e.deny(c, r)
+		}
 		return
 	}
 	tooLong := e.exceedsMaxLease(r)

@@ -65,14 +65,36 @@ func (e *Edge) deny(c *Conn, r *Request) {
 	e.respond(c, &e.answer, r.Keys[0])
 }
 
-// recheckGrant turns a grant into a timeout if c, which has Rights, lost the right while it
-// waited: it could neither have withdrawn the request nor release the lock.
-func (e *Edge) recheckGrant(c *Conn, a *exchange.Answer, key []byte) {
+// takeBackForbiddenGrant reports whether a is a grant for which c, which has Rights, lost the right while it
+// waited. It releases such a grant, because c could neither have withdrawn the request nor release the lock.
+func (e *Edge) takeBackForbiddenGrant(c *Conn, a *exchange.Answer, key []byte) bool {
 	if a.Result != lock.Granted || c.client.Rights.MayWrite(key) {
-		return
+		return false
 	}
 	if e.leads() {
 		e.releaseUndelivered(a.Token, key)
 	}
-	a.Result = lock.TimedOut
+	return true
+}
+
+// Revoked reports whether c has Rights, and its secret has been removed.
+func (c *Conn) Revoked() bool { return c.client.Rights != nil && c.client.Rights.Revoked() }
+
+// dismissInsteadOfDenying ends c if its secret has been removed, and reports whether it has done so. The client then
+// dials again with its new secret and repeats its requests, while a denial would tell it that its lock is lost.
+//
+// If closing might release a lock, c stays. Only the table knows whether it would, and the frontend asks it.
+func (e *Edge) dismissInsteadOfDenying(c *Conn) bool {
+	if e.view.ReleaseOnDisconnect || !c.Revoked() {
+		return false
+	}
+	e.dismiss(c)
+	return true
+}
+
+// DismissRevoked ends c, once the answers that it has so far are sent, if its secret has been removed.
+func (e *Edge) DismissRevoked(c *Conn) {
+	if c.Revoked() {
+		e.dismiss(c)
+	}
 }

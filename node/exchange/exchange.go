@@ -60,6 +60,8 @@ type View struct {
 	// Leader is 0 if unknown, and on a standalone server.
 	Leader, Self  consensus.NodeID
 	LeaderAddress Address
+	// ReleaseOnDisconnect: while this node leads, closing a connection may release locks.
+	ReleaseOnDisconnect bool
 	// MaxInflight is how many requests of one connection may be unanswered.
 	MaxInflight int
 }

@@ -62,6 +62,11 @@ func TestReleasedClientsWorkWithAClusterInMemory(t *testing.T) {
 	playWithReleasedClients(t, restartedInMemory, cluster.Release130)
 }
 
+func TestReleasedClientsKeepTheirLocksThroughARotation(t *testing.T) {
+	need.Nightly(t)
+	playWithReleasedClients(t, rotatedWithRights, cluster.Release120, cluster.Release130, cluster.Release140)
+}
+
 // playWithReleasedClients runs one scenario against today's server.
 func playWithReleasedClients(t *testing.T, scenario string, releases ...cluster.Release) {
 	program, ticketd := cluster.Build(t, "ticketing/test/conformance"), cluster.Build(t, "ticketing/cmd/ticketd")

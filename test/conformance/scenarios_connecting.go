@@ -297,6 +297,8 @@ func restartMembersInMemory(s *scene) {
 	waiter.succeed()
 }
 
+const rotatedWithRights = "a new secret at a server with a rights file"
+
 var followsRotation = []scenario{
 	{name: "a new secret", only: standalone, play: func(s *scene) {
 		const next = "the-secret-after-the-rotation"
@@ -306,6 +308,23 @@ var followsRotation = []scenario{
 		s.rotateServerSecret(next)
 		c.surviveCut()
 		c.succeed()
+	}},
+	{name: rotatedWithRights, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		// With any rights file, the server stops honouring a removed secret on the connections that are open.
+		const next = "the-secret-after-the-rotation"
+		s.ownServer("--rights-file", s.file("rights.toml", "[others]\nsecrets = ['another-teams-secret']\nread = ['']\n"))
+		holder := s.start().hold(ask{lease: 2 * s.lease})
+		taken := s.take(s.key + "-taken")
+		waiter := s.start().call(ask{keys: []string{taken.key}, lease: longLease})
+		s.awaitWaiters(taken.key, 1)
+
+		s.writeSecret(next + "\n")
+		s.rotateServerSecret(next)
+		taken.release()
+		waiter.awaitWorking()
+		waiter.succeed()
+		holder.outliveLease()
+		holder.succeed()
 	}},
 	{name: "a new CA", needs: needs(hasTLS), play: func(s *scene) {
 		s.useNewCA()

@@ -83,12 +83,11 @@ func (r *Registry) sample(yield func(*Conn) bool) {
 	}
 }
 
-// choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn. A running lease
-// does not protect a connection whose secret is revoked and can no longer renew it.
+// choose returns the idle and eligible connection that rule 1 evicts first, or a Victim with a nil Conn.
 func (r *Registry) choose(n *Conn, now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
 	for c := range r.sample {
-		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights
-		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.inHandOver || !eligible(c) {
+		idleAt := c.IdleAt.Load()
+		if idleAt == InUse || idleAt > uint64(now) || c.inHandOver || !eligible(c) {
 			continue
 		}
 		v := Victim{c, n, *c.account, c.class == unwanted, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}

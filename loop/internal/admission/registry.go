@@ -62,8 +62,7 @@ const (
 
 // Registry counts a server's connections by name and host. Any goroutine may use it.
 type Registry struct {
-	Reserve   int  // how many connections fit into the reserve
-	HasRights bool // there is a rights file, so a revoked secret cannot renew even on an open connection
+	Reserve int // how many connections fit into the reserve
 	// Account says what a secret stands for now, and Loads rises whenever that may have changed.
 	Account func(secret []byte) Account
 	Loads   func() uint64

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -71,6 +72,25 @@ func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
 	if _, stderr := wantCode(t, dead, exitNotAcquired); stderr == "" {
 		t.Error("--quiet hides that no server answers")
 	}
+}
+
+// Nobody holds the key then, so no host runs the job. Cron must hear of that.
+func TestAWaitingPeriodIsNoConflict(t *testing.T) {
+	t.Parallel()
+	server := serveProcess(t, "--grant-after=1h")
+	const why = "grant none for another"
+	for name, flags := range map[string]string{
+		"the manual's cron line": "--wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet",
+		"a wait that runs out":   "--wait 100ms -E 9",
+		"a semaphore":            "-n -E 0 -q --limit 2",
+	} {
+		line := append(strings.Fields("run k "+flags), "--", "true")
+		if _, stderr := wantCode(t, ticket(t, server, line...), exitNotAcquired); !strings.Contains(stderr, why) {
+			t.Errorf("%s: ticket printed %q", name, stderr)
+		}
+	}
+	wantFailure(t, server, exitNotAcquired, reasonUnreachable, why, "acquire", "k", "-n")
+	wantFailure(t, server, exitNotAcquired, reasonUnreachable, why, "acquire", "a b", "-n")
 }
 
 func TestRunRejectsImpossibleFlags(t *testing.T) {

@@ -93,7 +93,7 @@ func (r refusal) explain(ctx context.Context, g *globals, n network) error {
 			Done: held.Done, Client: api.Client{Note: held.Note, Address: held.Address},
 		}.inTheWayOf(r.keys)
 	}
-	if r.quiet && !r.maybeDenied || errors.As(r.err, new(*client.WaitingPeriodError)) {
+	if r.quiet && !r.maybeDenied {
 		return r.err
 	}
 	if a, limit := g.lookupClient(n); a != nil {

@@ -15,7 +15,7 @@ import (
 // The values of "reason" in an error printed with --json.
 const (
 	reasonHeld        = "held"        // another client has the lock
-	reasonUnreachable = "unreachable" // no server decided the request
+	reasonUnreachable = "unreachable" // no server decided the request, or the servers grant nothing yet
 	reasonRefused     = "refused"     // a server rejected the client, or cannot be trusted
 )
 
@@ -45,6 +45,8 @@ func explain(err error) error {
 func diagnose(err error) (reason, advice string) {
 	response, _ := errors.AsType[api.ResponseError](err)
 	switch {
+	case errors.As(err, new(*client.WaitingPeriodError)): // it matches ErrTimeout, although nobody is known to hold the key
+		return reasonUnreachable, ""
 	case errors.Is(err, client.ErrTimeout) && !errors.Is(err, client.ErrUnknownOutcome):
 		return reasonHeld, "" // otherwise the holder may be our own unanswered attempt
 	case errors.As(err, new(x509.HostnameError)):

@@ -34,7 +34,7 @@ func (*runFlags) Help() string {
     ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
     ticket run nightly --wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet -- true
 
-The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
+The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers or the servers are in a waiting period. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
 
 The lease is renewed while COMMAND runs, and the lock is released when it exits. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,8 @@ import (
 )
 
 // The rules about the calls that a client has besides its one call, and about the names that they take.
+
+var namesWaitingPeriod = regexp.MustCompile(`waiting period|grant none`)
 
 // keyFor returns the key of a name, as the server maps it. Each client's own tests have the test vectors.
 func (s *scene) keyFor(name string) string {
@@ -232,6 +235,20 @@ var whoHoldsIt = []scenario{
 		s.forbid(len(found.Errors) == 0, "the client has an answer, although the server cannot know who holds the key")
 		s.expect(found, a.call(ask{once: true}).expectRefusal().Errors...)
 	}},
+	{name: "a try in a waiting period does not pass for a held key", needs: needs(lockProtocol, hasDefaultLog), only: standalone,
+		play: func(s *scene) {
+			s.env["CONFORMANCE_DEFAULT_LOG"] = "1"
+			s.ownServer("--grant-after", longLease.String())
+			a := s.start()
+			// Each is a job of its own, whose operator must be able to see that it did not run.
+			for _, key := range []string{s.key + "-first", s.key + "-second"} {
+				end := a.begin("acquire", ask{keys: []string{key}, once: true}).expectRefusal()
+				if namesWaitingPeriod.MatchString(end.Message) {
+					continue // the call has an error, which says why
+				}
+				s.poll("a warning about "+key, func() bool { return len(a.said(key)) > 0 })
+			}
+		}},
 	{name: tooOldToInspect, needs: needs(lockProtocol), play: func(s *scene) {
 		s.poseAs(proxy.Version120)
 		name := s.key + " of March"

@@ -570,3 +570,15 @@ def test_the_warning_about_an_atomic_block_names_each_place_in_the_application(r
             lock.release()
     """
     assert re.findall(r"ended at (\S+),", run_python(application)) == ["<string>:8", "<string>:11"]
+
+
+def test_a_waiting_period_does_not_pass_for_another_holder(new_lock, request, caplog):
+    name = request.node.callspec.id  # the process warns of one name only once in a while
+    with Server("--grant-after=1h") as server:
+        ticketlock.set_default_client(ticketlock.Client(server.addr))
+        lock = new_lock(name)
+        assert lock.acquire(blocking=False) is False
+        assert lock.locked() is True
+    refused, inspected = (record.getMessage() for record in caplog.records if record.name == "ticketlock")
+    assert re.match(f"lock '{name}' was not granted .* grant none for another", refused)
+    assert re.match(f"'{name}' cannot be inspected: .* grant none for another", inspected)

@@ -16,6 +16,8 @@ from ticketd import Server
 
 import ticketlock
 from ticketlock import Client, LockLost, LockTimeout, current_lock, lock, reset_default_client
+from ticketlock._errors import waiting_period
+from ticketlock._log import WaitingPeriodWarnings
 
 
 class WaitingPeriod(Case):
@@ -23,6 +25,30 @@ class WaitingPeriod(Case):
         with Server("--grant-after=1h") as server:
             attempt = lock("k", client=Client(server.addr), wait=0)
             self.assertRaisesRegex(LockTimeout, "grant none for another 3", take, attempt)
+
+    def test_a_call_that_returns_none_warns_once_for_each_key(self):
+        with Server("--grant-after=1h") as server, self.assertLogs("ticketlock", "WARNING") as logged:
+            client = Client(server.addr)
+            self.assertIsNone(client.try_acquire("blocking"))
+            self.assertIsNone(client.try_acquire("blocking"))
+            self.assertIsNone(asyncio.run(client.try_acquire_async("asyncio")))
+        self.assertEqual(len(logged.output), 2, logged.output)
+        self.assertRegex(logged.output[0], "'blocking'.*grant none for another 3")
+        self.assertRegex(logged.output[1], "'asyncio'.*grant none for another 3")
+
+    def test_many_keys_do_not_flood_the_log(self):
+        warnings_of_period = WaitingPeriodWarnings()
+        with self.assertLogs("ticketlock", "WARNING") as logged, mock.patch("ticketlock._log.now") as clock:
+            for clock.return_value in (0, 5, 10):
+                for number in range(100):
+                    warnings_of_period.warn_if_due(waiting_period(f"key {number} was not granted", 60))
+        self.assertEqual(len(logged.output), 2 * WaitingPeriodWarnings.LINES_MAX)
+
+
+class HeldKey(ServerCase):
+    def test_a_call_that_returns_none_does_not_warn(self):
+        with self.lock(), self.assertNoLogs("ticketlock"):
+            self.assertIsNone(self.client.try_acquire(self.key))
 
 
 class Decorator(ServerCase):

@@ -4,7 +4,7 @@ import { checkClientOptions, checkDuration, checkToken, checkWish, type Wish } f
 import { now } from "./clock.js";
 import { Credentials } from "./credentials.js";
 import { readEnvironment } from "./environment.js";
-import { ClientClosedError, LockHeldError } from "./errors.js";
+import { ClientClosedError, LockHeldError, isOfWaitingPeriod } from "./errors.js";
 import { readFolder, withFiles } from "./folder.js";
 import { LeaseHandle } from "./handle.js";
 import type { Handle, Held, Renewable } from "./held.js";
@@ -138,7 +138,10 @@ export class Client implements AsyncDisposable {
     return handle;
   }
 
-  /** Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. */
+  /**
+   * Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. While servers that have
+   * lost their locks grant none, it returns null too, and logs a warning.
+   */
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
   /** Mocks take their type from the last signature, so a `Held` is enough for them. */
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Held | null>;
@@ -147,10 +150,13 @@ export class Client implements AsyncDisposable {
     try {
       return await this.acquire(keys, { ...options, waitMs: options.waitMs ?? 0 });
     } catch (error) {
-      if (error instanceof LockHeldError) {
-        return null;
+      if (!(error instanceof LockHeldError)) {
+        throw error;
       }
-      throw error;
+      if (isOfWaitingPeriod(error)) {
+        this.#pool.log.refusedInWaitingPeriod(error.key, error);
+      }
+      return null;
     }
   }
 

@@ -41,10 +41,18 @@ export class LockHeldError extends LockError {
   }
 }
 
+const ofWaitingPeriod = new WeakSet<LockHeldError>();
+
 /** `what` says what the waiting period means for the key. */
 export function waitingPeriodError(key: string, what: string, grantsInMs: number): LockHeldError {
   const why = `the servers have lost their locks, and grant none for another ${grantsInMs / 1000} s, so that old leases can end`;
-  return new LockHeldError(key, undefined, `${what}: ${why}`);
+  const error = new LockHeldError(key, undefined, `${what}: ${why}`);
+  ofWaitingPeriod.add(error);
+  return error;
+}
+
+export function isOfWaitingPeriod(error: LockHeldError): boolean {
+  return ofWaitingPeriod.has(error);
 }
 
 function describeHolder({ note, address, heldMs, remainingMs, done, count }: Holder): string {

@@ -269,6 +269,28 @@ describe("Who holds it", () => {
     await assert.rejects(world.within(100, world.client().inspect("k")), { message: /grant none for another 1\.5 s/ });
   });
 
+  test("in a waiting period, tryAcquire has warned of each key when it returns null", async (t) => {
+    const world = Object.assign(new World(t, 1), { obstacle: 1 });
+    const client = world.client();
+    const tryOnce = async (key) => assert.equal(await world.within(100, client.tryAcquire(key)), null);
+    await tryOnce("held");
+    world.obstacle = 5;
+    for (const key of ["first", "first", "second"]) {
+      await tryOnce(key);
+    }
+    assert.equal(world.logged.length, 2);
+    assert.match(world.logged[0], /"first" was not granted: .* grant none/);
+    assert.match(world.logged[1], /"second" was not granted: .* grant none/);
+
+    for (let i = 0; i < 30; i++) {
+      await tryOnce(`key-${i}`);
+    }
+    assert.equal(world.logged.length, 20);
+    await world.pass(10_000);
+    await tryOnce("first");
+    assert.equal(world.logged.length, 21);
+  });
+
   test("in a rolling upgrade, the leader decides whether the server is too old", async (t) => {
     const world = new World(t, 3);
     const [old, upgraded] = [world.members[1], world.members[0]];

@@ -89,6 +89,11 @@ class Link {
     if (member !== world.leader && !world.isBalanced) {
       return world.leader ? `M${world.leader.address}\n` : "Eno_leader\n";
     }
+    if (operation === "acquire" && world.obstacle) {
+      const header = Buffer.alloc(17);
+      header[0] = world.obstacle;
+      return frame("H", id).replace(/k\n$/, () => `${header.toString("latin1")}${key}\n`);
+    }
     if (operation === "acquire") {
       return world.taken.has(key) ? undefined : frame("A", ++world.token, id);
     }
@@ -122,6 +127,8 @@ class World {
   taken = new Set(["taken"]);
   /** Keys that the leader says are not held. */
   forgotten = new Set();
+  /** Unless it is 0, every acquire is refused at once with this obstacle. */
+  obstacle = 0;
   /** The state in the answer to an inspect, and its remaining time. The other numbers are 0. */
   inspectedState = 0;
   inspectedRemainingMs = 0;

@@ -13,6 +13,7 @@ from ._event import Observer
 from ._folder import load_folder
 from ._keeper import current_keeper
 from ._lock import Lock, is_coroutine_function
+from ._log import warn_of_waiting_period
 from ._router import Router
 from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
 from ._timers import RETRY_TIME
@@ -75,17 +76,22 @@ class Client:
         return await Lock(make_claim(names, wait, **options), self._router)._acquire_handle_async()
 
     def try_acquire(self, *names: str, wait: Duration = 0, **options: Unpack[Options]) -> Lock | None:
-        """Like acquire, but return None if the key is held. It tries once, unless it is given a wait."""
+        """Like acquire, but return None if the key is held. It tries once, unless it is given a wait.
+
+        While servers that have lost their locks grant none, it returns None too, and logs a warning.
+        """
         try:
             return self.acquire(*names, wait=wait, **options)
-        except LockTimeout:
+        except LockTimeout as error:
+            warn_of_waiting_period(error)
             return None
 
     async def try_acquire_async(self, *names: str, wait: Duration = 0, **options: Unpack[Options]) -> Lock | None:
         """Like try_acquire, for asyncio."""
         try:
             return await self.acquire_async(*names, wait=wait, **options)
-        except LockTimeout:
+        except LockTimeout as error:
+            warn_of_waiting_period(error)
             return None
 
     def renew(self, names: str | Iterable[str], token: int, lease: Duration) -> None:

@@ -41,6 +41,7 @@ class LockTimeout(LockError):
     """The lock was not granted within the wait."""
 
     holder: Holder | None = None  # None if nobody holds the key, or if the server is too old to say
+    _refused_in_waiting_period: str | None = None  # what was refused, if the servers grant nothing yet
 
 
 class Denied(LockError):
@@ -85,4 +86,6 @@ class Unsupported(LockError):
 
 
 def waiting_period(refusal: str, left: float) -> LockTimeout:
-    return LockTimeout(f"{refusal}: the servers have lost their locks, and grant none for another {left:.0f} s")
+    error = LockTimeout(f"{refusal}: the servers have lost their locks, and grant none for another {left:.0f} s")
+    error._refused_in_waiting_period = refusal
+    return error

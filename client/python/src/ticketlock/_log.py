@@ -6,6 +6,7 @@ import logging
 import math
 from collections.abc import Callable
 
+from ._errors import LockTimeout
 from ._green import Hub
 from ._system import new_mutex, now
 
@@ -62,3 +63,33 @@ def _write(message: str, written: Callable[[], object] | None) -> None:
     logger.warning("%s", message)
     if written:
         written()
+
+
+class WaitingPeriodWarnings:
+    """For calls that answer only yes or no. In a waiting period, their answer looks as if somebody else had the lock.
+
+    Each key gets its own line, so that the log names every job that was skipped. A busy program is limited to a few.
+    """
+
+    INTERVAL = 10.0
+    LINES_MAX = 20  # in each interval
+
+    def __init__(self) -> None:
+        # There is no mutex, which a forked child could inherit locked. A race between threads only adds a line.
+        self._interval_ends = -math.inf
+        self._logged: set[str] = set()
+
+    def warn_if_due(self, error: LockTimeout) -> None:
+        """Write on the caller's thread, because a program that has not got its lock may exit at once."""
+        refused = error._refused_in_waiting_period
+        if refused is None:
+            return
+        if now() >= self._interval_ends:
+            self._interval_ends = now() + self.INTERVAL
+            self._logged = set()
+        if refused not in self._logged and len(self._logged) < self.LINES_MAX:
+            self._logged.add(refused)
+            logger.warning("%s", error)
+
+
+warn_of_waiting_period = WaitingPeriodWarnings().warn_if_due

@@ -13,6 +13,7 @@ from redis.exceptions import LockNotOwnedError
 
 import ticketlock
 
+from .._log import warn_of_waiting_period
 from .._wire import MIN_LEASE
 from . import _shared as shared
 
@@ -40,8 +41,9 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         with self._redis_errors():
             try:
                 return (await ticketlock.inspect_async(self._key)).holders > 0
-            except ticketlock.LockTimeout:  # the servers have lost their locks, whose holders may still be at work
-                return True
+            except ticketlock.LockTimeout as error:
+                warn_of_waiting_period(error)
+                return True  # the servers have lost their locks, whose holders may still be at work
 
     async def owned(self) -> bool:
         """Ask the server whether the lock is held with `local.token`.
@@ -91,7 +93,8 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
             chosen = shared.chosen_token(token)
             try:
                 held = await self._take(wait)
-            except ticketlock.LockTimeout:
+            except ticketlock.LockTimeout as error:
+                warn_of_waiting_period(error)
                 return None
         if chosen is not None:
             try:

@@ -41,6 +41,9 @@ final class Acquisition {
             } else if (required) {
                 throw refusal();
             } else {
+                if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
+                    router.log.refusedInWaitingPeriod(options.keys.toString(), refusal());
+                }
                 report(Outcome.HELD, null);
             }
             return held;

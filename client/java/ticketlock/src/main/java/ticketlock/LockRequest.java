@@ -115,7 +115,10 @@ public final class LockRequest {
         return new Acquisition(router, options, options.wait == Options.UNSET ? Limits.FOREVER : options.wait).run(true).get();
     }
 
-    /** Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. */
+    /**
+     * Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. While servers that have
+     * lost their locks grant none, it returns nothing too, and logs a warning.
+     */
     public Optional<Held> tryAcquire() throws InterruptedException {
         return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run(false);
     }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func TestCommandsNameTheLimitOnLeases(t *testing.T) {
 		"acquire k --lease 61m":                            exitNotAcquired,
 		"acquire 'a b' --lease 61m -n":                     exitNotAcquired,
 		"run held --lease 61m -E 0 -q -- true":             exitNotAcquired,
-		"run k --at-least 61m -- true":                     exitNotAcquired,
+		"run k --at-least 61m --no-linger -- true":         exitNotAcquired,
 		"run held --at-least 61m --no-linger -E 0 -- true": exitNotAcquired,
 		"renew " + held + " --lease 61m":                   exitUsage,
 		"release " + held + " --after 61m":                 exitUsage,
@@ -39,6 +40,24 @@ func TestCommandsNameTheLimitOnLeases(t *testing.T) {
 	wantCode(t, s.command("ticket release "+held), 0)
 	s.wantEnd(s.start("ticket run k --at-least 1h --no-linger -- true"), "exit status 0")
 	s.wantDone(3600)
+}
+
+func TestAtLeastMayExceedTheLimitIfTicketStaysToRenew(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]string{"renewing": "", "renewing only after the command": "--no-keep", "a semaphore": "--limit 2"} {
+		t.Run(name, func(t *testing.T) {
+			limited := servertest.StartWithMaxLease(t, time.Hour)
+			s := sceneAround(t, &cluster.Server{Addr: limited.Addrs()[0], HTTP: limited.HTTPAddrs()[0]})
+			cmd := s.start("ticket run k --lease 1h --at-least 2h " + flags + " -- work brief")
+			s.awaitExit(s.await("done").pid)
+			if locks := heldLocks(t, s.server); len(locks) != 1 || locks[0].Done {
+				t.Errorf("after the command, the locks are %+v", locks)
+			}
+			s.must(cmd.Process.Signal(syscall.SIGTERM))
+			_ = cmd.Wait() // its exit code depends on whether it has collected the command yet
+			wantFree(t, ticket(t, s.server))
+		})
+	}
 }
 
 // limitLeases restarts members with --max-lease, one at a time.

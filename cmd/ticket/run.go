@@ -24,8 +24,10 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	signals := catchSignals()
 	out.quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))
-	ctx := caller.AtLeast(context.Background(), time.Duration(f.AtLeast))
-	ctx = caller.StopBefore(ctx, f.stopBefore())
+	ctx := caller.StopBefore(context.Background(), f.stopBefore())
+	if f.NoLinger { // otherwise ticket renews the lease for that long, and the server's limit does not apply
+		ctx = caller.AtLeast(ctx, time.Duration(f.AtLeast))
+	}
 	c, lock, err := f.lock(ctx, g, out, f.Key, signals)
 	if err != nil {
 		restoreSignals(signals)

@@ -18,8 +18,9 @@ func (s *Set) Keys() []string { return slices.Clone(s.state().keys) }
 
 // AcquireSet locks all of keys atomically, or none. It takes 1 to SetKeysMax
 // names in any order, counting one that is repeated once, and waits in all their queues for
-// as long as WithWait and ctx allow. Concurrent calls cannot deadlock. While it waits, it
-// reserves each key in whose queue it has reached the front. A limit applies to
+// as long as WithWait and ctx allow. While it waits, it reserves each key in whose queue it
+// has reached the front. Concurrent calls cannot deadlock with each other, but a call can with a
+// program that holds one of its keys and then asks for another. A limit applies to
 // each key. The errors are those of Acquire.
 func (c *Client) AcquireSet(ctx context.Context, keys []string, options ...AcquireOption) (*Set, error) {
 	return asSet(c.sets.acquire(ctx, keys, acquireOptions{}, options))

@@ -119,6 +119,16 @@ func (t *Table) Contended(f func(h *LockInfo) bool) {
 	})
 }
 
+// EachReserved calls f for the keys that have a queue and no holder, in steps like those of UsageByUser.
+// It passes over only the keys that have waiters or several holders.
+func (t *Table) EachReserved(from, most int, f func(key string, waiters int)) (next int) {
+	return t.keys.details.Walk(from, most, func(d *keyDetails) {
+		if waiters := t.queueLen(d.key); waiters > 0 && t.holderCount(d.key) == 0 {
+			f(string(t.keys.Bytes(d.key)), waiters)
+		}
+	})
+}
+
 // Queue calls f for the waiters of key by arrival, the detached ones included.
 func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
 	d := t.detailsOf(t.keys.find([]byte(key)))

@@ -10,9 +10,11 @@ type TableReader interface {
 	List(f func(*lock.LockInfo) bool)
 	Step(s *lock.Scan, most int, f func(*lock.LockInfo) bool) (end bool)
 	Contended(f func(*lock.LockInfo) bool)
+	Find(key string) (h lock.LockInfo, held bool)
 	Holders(key string, f func(*lock.LockInfo) bool)
 	HoldersFrom(key string, from uint64, f func(*lock.LockInfo) bool)
 	AppendCallTokens(tokens []uint64, key []byte, call lock.CallID, most int) []uint64
+	EachReserved(from, most int, f func(key string, waiters int)) (next int)
 	Queue(key string, f func(*lock.WaiterInfo) bool)
 	History(key string, f func(*lock.End) bool)
 	Refusals(key string, f func(*lock.Refused) bool)

@@ -12,12 +12,12 @@ import (
 )
 
 type waitersFlags struct {
-	Key *lockKey `arg:"" optional:"" help:"Key whose queue to list (default: each held key that has waiters)."`
+	Key *lockKey `arg:"" optional:"" help:"Key whose queue to list (default: each key that has waiters)."`
 }
 
 // Help is printed below the flags.
 func (*waitersFlags) Help() string {
-	return `LEFT is the time until the waiter gives up. "(away)" marks a position that is kept for a client that has not come back since a change of leader.
+	return `LEFT is the time until the waiter gives up. "(away)" marks a position that is kept for a client that has not come back since a change of leader. "(reserves the key)" marks the first waiter of a key that nobody holds, such as a key set that waits for another of its keys. If the holder of that other key is in the same queue, the two are in a deadlock.
 
 Examples:
 
@@ -38,7 +38,7 @@ func (f *waitersFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return a.explain(err)
 	}
-	keys, err := f.keys(a, server)
+	keys, err := f.keys(a, server, out)
 	if err != nil {
 		return a.explain(suggestUpgrade(err))
 	}
@@ -60,16 +60,40 @@ func (f *waitersFlags) Run(a *adminClient, out *output) error {
 }
 
 // keys returns the key that was given, or else those that have waiters.
-func (f *waitersFlags) keys(a *adminClient, server url.URL) (keys []string, err error) {
+func (f *waitersFlags) keys(a *adminClient, server url.URL, out *output) (keys []string, err error) {
 	if f.Key != nil {
 		return []string{string(*f.Key)}, nil
 	}
 	locks, err := fetchLocks[heldLock](a, server, url.Values{"waited": {"1"}}, nil)
+	if err != nil {
+		return nil, err
+	}
 	for _, l := range locks {
 		keys = append(keys, l.Key)
 	}
+	reserved, err := fetchReservedKeys(a, server)
+	switch {
+	case notFound(err):
+		out.warnf("this ticketd cannot list reserved keys, so only the queues of held keys are shown")
+	case err != nil:
+		return nil, err
+	case len(reserved) == api.RowsMax:
+		out.warnf("only %d of the reserved keys are listed", len(reserved))
+	}
+	for _, r := range reserved {
+		keys = append(keys, r.Key)
+	}
 	slices.Sort(keys)
-	return slices.Compact(keys), err
+	return slices.Compact(keys), nil
+}
+
+func fetchReservedKeys(a *adminClient, server url.URL) (reserved []api.ReservedKey, err error) {
+	query := url.Values{"limit": {strconv.Itoa(api.RowsMax)}}
+	body, err := a.ask(context.Background(), server, http.MethodGet, "/locks/reserved", query)
+	if err == nil {
+		err = decode(server, body, &reserved)
+	}
+	return reserved, err
 }
 
 func fetchQueue(a *adminClient, server url.URL, key string) (queue []api.Waiter, err error) {
@@ -95,6 +119,9 @@ func waiterTable(waiters []queued) *table {
 		}
 		if w.Detached {
 			style, who = dim, who+" (away)"
+		}
+		if w.Reserves {
+			who += " (reserves the key)"
 		}
 		t.add(style, printable(w.Key), strconv.Itoa(w.Position), fmt.Sprintf("%.1fs", w.WaitedS), left, limit, strconv.Itoa(w.Keys), who)
 	}

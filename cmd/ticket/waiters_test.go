@@ -2,12 +2,17 @@ package main
 
 import (
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"ticketing/client"
+	"ticketing/test/require"
 )
 
 func TestOneKeysHoldersAndWaitersAreListed(t *testing.T) {
@@ -55,5 +60,53 @@ func TestOneKeysHoldersAndWaitersAreListed(t *testing.T) {
 	}
 	for _, command := range []string{"locks", "waiters"} {
 		wantCode(t, ticket(t, s, command, ""), exitUsage) // an unset variable must not list all keys
+	}
+}
+
+// One program holds a and asks for b, which a set has reserved while it waits for a. Nobody holds b.
+func TestTheQueuesOfReservedKeysShowADeadlock(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	take(t, s, "a", time.Second, time.Hour)
+	c, err := client.New([]string{s.Addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	awaitQueue := func(key, note string) {
+		require.Eventually(t, note+" waits", func() bool {
+			stdout, _ := wantCode(t, ticket(t, s, "waiters", key), 0)
+			return strings.Contains(stdout, note)
+		})
+	}
+	go c.AcquireSet(t.Context(), []string{"a", "b", "c"}, client.WithNote("the set"))
+	awaitQueue("a", "the set")
+	go c.Acquire(t.Context(), "b", client.WithNote("the holder of a"))
+	awaitQueue("b", "the holder of a")
+
+	const header = `KEY .*\n`
+	const queueOfB = `b +1 .* 3 +the set \(reserves the key\)\nb +2 .* 1 +the holder of a\n`
+	for args, want := range map[string]string{
+		"waiters":          header + `a +1 .* 3 +the set\n` + queueOfB + `c +1 .* 3 +the set \(reserves the key\)\n`,
+		"waiters b":        header + queueOfB,
+		"waiters b --json": `(?s).*"reserves": ?true.*"reserves": ?false.*`,
+	} {
+		if stdout, _ := wantCode(t, ticket(t, s, strings.Fields(args)...), 0); !regexp.MustCompile("^" + want + "$").MatchString(stdout) {
+			t.Errorf("ticket %s printed:\n%s", args, stdout)
+		}
+	}
+}
+
+func TestAnOlderServersQueuesAreListedWithAWarning(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	older := http.NewServeMux()
+	older.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.HTTP}))
+	older.Handle("/locks/reserved", http.NotFoundHandler())
+	front := httptest.NewServer(older)
+	defer front.Close()
+	stdout, stderr := wantCode(t, ticket(t, s, "waiters", "--http", front.URL), 0)
+	if !strings.HasPrefix(stdout, "KEY") || !strings.Contains(stderr, "only the queues of held keys") {
+		t.Errorf("ticket printed %q and %q", stdout, stderr)
 	}
 }

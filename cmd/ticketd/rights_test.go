@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -144,6 +146,44 @@ func TestATeamCannotSeeOrForceAnothersLock(t *testing.T) {
 		s.wantAs("root", request, 200, "")
 	}
 	s.wantAs("root", "GET /locks", 200, `"b/hidden"`)
+}
+
+func TestATeamSeesOnlyTheReservedKeysThatItMayRead(t *testing.T) {
+	t.Parallel()
+	s, _ := serveTeams(t)
+	b := s.clientWith("beta")
+	mustHold(t, b, "b/held")
+	go b.AcquireSet(t.Context(), []string{"b/held", "b/reserved", "shared/1", "shared/2"})
+	list := func(secret, query string) (keys []string) {
+		var reserved []api.ReservedKey
+		if err := json.Unmarshal([]byte(s.wantAs(secret, "GET /locks/reserved"+query, 200, "")), &reserved); err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range reserved {
+			keys = append(keys, fmt.Sprint(r.Key, " ", r.Waiters))
+		}
+		return keys
+	}
+	s.until("the set waits", func() bool { return len(list("beta", "")) > 0 })
+	tests := []struct {
+		name, secret, query string
+		want                []string
+	}{
+		{"the set's own team", "beta", "", []string{"b/reserved 1", "shared/1 1", "shared/2 1"}},
+		{"another team", "alpha", "", []string{"shared/1 1", "shared/2 1"}},
+		{"a prefix", "beta", "?prefix=b/", []string{"b/reserved 1"}},
+		{"a hidden prefix", "alpha", "?prefix=b/", nil},
+		{"hidden keys do not count for the limit", "alpha", "?limit=2", []string{"shared/1 1", "shared/2 1"}},
+	}
+	for _, test := range tests {
+		if got := list(test.secret, test.query); !slices.Equal(got, test.want) {
+			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
+		}
+	}
+	if got := list("beta", "?limit=1"); len(got) != 1 {
+		t.Errorf("limit=1 lists %q", got)
+	}
+	s.wantAs("", "GET /locks/reserved", 401, "")
 }
 
 func TestRightsLeaveOnlyProbesAndThePageOpen(t *testing.T) {

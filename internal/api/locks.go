@@ -46,7 +46,15 @@ type Waiter struct {
 	Limit      int      `json:"limit"`
 	// Detached means that its position is kept for a client that has yet to reconnect.
 	Detached bool `json:"detached"`
+	// Reserves means that the key has no holder, and that nobody else can have it before this waiter.
+	Reserves bool `json:"reserves"`
 	Client
+}
+
+// ReservedKey is a key that has waiters and no holder.
+type ReservedKey struct {
+	Key     string `json:"key"`
+	Waiters int    `json:"waiters"`
 }
 
 // The kinds of Event.

@@ -40,6 +40,11 @@ func (h *handler) locks(ctx context.Context, q Query) ([]api.Lock, error) {
 	return inTurn(ctx, h.lookups, q, h.source.Locks)
 }
 
+// reservedKeys is a scan too.
+func (h *handler) reservedKeys(ctx context.Context, q Query) ([]api.ReservedKey, error) {
+	return inTurn(ctx, h.scans, q, h.source.ReservedKeys)
+}
+
 func inTurn[Q, T any](ctx context.Context, semaphore chan struct{}, q Q, collect func(context.Context, Q) (T, error)) (none T, err error) {
 	select {
 	case semaphore <- struct{}{}:

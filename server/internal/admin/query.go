@@ -90,6 +90,8 @@ var (
 	watchParams   = params{names: []string{"key", "name"}, needsKey: true}
 	usageParams   = params{names: []string{"sort", "limit"}, limitMax: api.RowsMax, orders: api.UsageOrders}
 	releaseParams = params{names: []string{"key", "name", "token"}, needsKey: true}
+
+	reservedParams = params{names: []string{"prefix", "limit"}, limitMax: api.RowsMax}
 )
 
 func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {

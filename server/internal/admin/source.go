@@ -28,6 +28,8 @@ type Source struct {
 	Locks func(ctx context.Context, q Query) ([]api.Lock, error)
 	// Waiters lists the queue of q.Key in the order of arrival.
 	Waiters func(ctx context.Context, q Query) ([]api.Waiter, error)
+	// ReservedKeys lists keys that have waiters and no holder, in byte order.
+	ReservedKeys func(ctx context.Context, q Query) ([]api.ReservedKey, error)
 	// History lists notable locks that have ended, newest first.
 	History func(ctx context.Context, q Query) ([]api.EndedLock, error)
 	// Story adds the refusals, the holders of q.Key, and how far back the records reach.

@@ -86,7 +86,8 @@ func (b *Backend) Source() admin.Source {
 	src := admin.Source{
 		Ready: b.Ready, Serving: b.serving, Metrics: b.metrics, Status: b.Status, Rates: b.monitor.Rates,
 		Locks: b.Locks, Waiters: b.waiters, History: b.history, Story: b.story, Watch: b.watch, Usage: b.usage,
-		Release: b.release, PreviewBulk: b.previewBulk, ReleaseBulk: b.releaseBulk, Upgrade: b.upgrade,
+		ReservedKeys: b.reservedKeys,
+		Release:      b.release, PreviewBulk: b.previewBulk, ReleaseBulk: b.releaseBulk, Upgrade: b.upgrade,
 	}
 	if b.cfg.Member != nil {
 		src.Members, src.ChangeMembers, src.Replace = b.memberList, b.changeMembers, b.replace

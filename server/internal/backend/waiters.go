@@ -2,6 +2,8 @@ package backend
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"ticketing/internal/api"
 	"ticketing/lock"
@@ -25,7 +27,37 @@ func listWaiters(n *node.Node, q *admin.Query) (list []api.Waiter) {
 		list = append(list, showWaiter(w, now))
 		return len(list) < q.Limit
 	})
+	first := slices.IndexFunc(list, func(w api.Waiter) bool { return !w.Detached })
+	if first >= 0 {
+		_, isHeld := n.Table().Find(q.Key)
+		list[first].Reserves = !isHeld
+	}
 	return list
+}
+
+// reservedKeys lists the keys that have waiters and no holder, in byte order. It stops looking when it has enough.
+func (b *Backend) reservedKeys(ctx context.Context, q admin.Query) ([]api.ReservedKey, error) {
+	waitersOf := map[string]int{} // a key that comes and goes between visits may be met twice
+	add := func(key string, waiters int) {
+		if len(waitersOf) < q.Limit && q.Matches(key) {
+			waitersOf[key] = waiters
+		}
+	}
+	next := 0
+	visit := func(n *node.Node) { next = n.Table().EachReserved(next, visitLocks, add) }
+	for {
+		if err := b.inSlice(ctx, visit); err != nil {
+			return nil, err
+		}
+		if next == 0 || len(waitersOf) == q.Limit {
+			break
+		}
+	}
+	var list []api.ReservedKey
+	for _, key := range slices.Sorted(maps.Keys(waitersOf)) {
+		list = append(list, api.ReservedKey{Key: key, Waiters: waitersOf[key]})
+	}
+	return list, nil
 }
 
 func showWaiter(w *lock.WaiterInfo, now lock.Time) api.Waiter {

@@ -10,10 +10,14 @@ import (
 	"ticketing/internal/checkup"
 )
 
-// remarks are what ticket status says beside its verdict: how far a change of the members has come,
-// and the findings.
+// remarks are what ticket status says beside its verdict: whether it has reached the leader, how far a
+// change of the members has come, and the findings.
 func (s *serverStatus) remarks(paint painter) string {
 	var text strings.Builder
+	if leader := s.unreachedLeader(); leader != nil {
+		fmt.Fprintf(&text, "This is the view of node %d, because the leader has not answered over HTTP. "+
+			"If clients cannot reach node %d either, choose another leader with \"ticket member lead\" on its machine.\n", s.Node, leader.Node)
+	}
 	if s.Change != nil {
 		fmt.Fprintf(&text, "A change of the members is %s: %s.\n", changePhases[s.Change.Phase], s.Change.What)
 	}
@@ -29,6 +33,19 @@ func (s *serverStatus) remarks(paint painter) string {
 func (s *serverStatus) leaderView() *serverStatus {
 	if i := slices.IndexFunc(s.views, func(view *serverStatus) bool { return view != nil && view.leads() }); i >= 0 {
 		return s.views[i]
+	}
+	return nil
+}
+
+// unreachedLeader returns the member that leads according to s, if askMembers has had no answer from it. Otherwise
+// it returns nil. The members may well reach a leader that is cut off from this machine, and from the clients.
+func (s *serverStatus) unreachedLeader() *api.Member {
+	for i, view := range s.views {
+		m := &s.Members[i]
+		isOtherLeader := m.Role == "leader" && m.Node != s.Node
+		if s.Ready && isOtherLeader && view == nil {
+			return m
+		}
 	}
 	return nil
 }

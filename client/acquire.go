@@ -72,10 +72,13 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 	}
 	defer p.client.calls.Done()
 	a.atLeast = max(a.atLeast, caller.KeepsAtLeast(ctx))
-	a.workTime = a.lease - max(a.stopBefore, caller.StopsBefore(ctx))
+	a.notice = caller.StopsBefore(ctx)
+	if renewsItself := a.autoRenew || a.releases; renewsItself && !a.choseLease {
+		a.lowestLimit = max(MinLease, 2*a.stopBefore, caller.NeedsLease(ctx))
+	}
 	a.readAt, a.deadline = a.began, a.began+a.timeout+p.client.leaderTimeout
 	for pauses := 1; ; pauses++ {
-		lock, again, err := p.queueOnce(ctx, &a.request, longWait(a))
+		lock, again, err := p.queueOnce(ctx, a)
 		if err == nil {
 			lock.begin(a)
 		}
@@ -104,7 +107,8 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 
 // queueOnce takes one turn in the queue. again means that it ended without a
 // usable grant, and that the caller's wait allows another.
-func (p *pool) queueOnce(ctx context.Context, r *request, longWait time.Duration) (lock *grant, again bool, err error) {
+func (p *pool) queueOnce(ctx context.Context, a *acquireOptions) (lock *grant, again bool, err error) {
+	r := &a.request
 	r.id, r.tries = 0, 0 // send gives it a number
 	got, err := p.do(ctx, r)
 	switch {
@@ -127,7 +131,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request, longWait time.Duration
 		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
 	}
 	arrivedAt := p.client.now()
-	if got.since, err = p.refresh(ctx, r, got, arrivedAt, longWait); err == nil {
+	if got.since, got.lease, err = p.refresh(ctx, r, got, arrivedAt, longWait(a, got.lease)); err == nil {
 		lock = newGrant(p, r, got)
 		lock.arrivedAt = arrivedAt
 		return lock, false, nil
@@ -137,21 +141,24 @@ func (p *pool) queueOnce(ctx context.Context, r *request, longWait time.Duration
 	return nil, temporary && p.waitLeft(r) > 0, err
 }
 
-// refresh returns the time from which the lease of a new grant counts. The client must assume
+// refresh returns the lease of a new grant, and the time from which it counts. The client must assume
 // that it began when the request was sent, so after a long wait the caller would get little
 // or none of it. Such a grant is renewed first.
-func (p *pool) refresh(ctx context.Context, r *request, got answer, now, longWait time.Duration) (since time.Duration, err error) {
+func (p *pool) refresh(ctx context.Context, r *request, got answer, now, longWait time.Duration) (since, lease time.Duration, err error) {
 	if p.features.renewal && now-got.since > longWait {
-		renewal := request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, deadline: min(now+p.client.leaderTimeout, r.deadline)}
+		renewal := request{
+			op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, lowestLimit: r.lowestLimit, heldLease: got.lease,
+			deadline: min(now+p.client.leaderTimeout, r.deadline),
+		}
 		if got, err = p.do(ctx, &renewal); err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		now = p.client.now()
 	}
-	if got.op == proto.ReplyNotHeld || now-got.since >= guaranteedPart(r.lease) {
-		return 0, ErrLost
+	if got.op == proto.ReplyNotHeld || now-got.since >= guaranteedPart(got.lease) {
+		return 0, 0, ErrLost
 	}
-	return got.since, nil
+	return got.since, got.lease, nil
 }
 
 func (p *pool) waitLeft(r *request) time.Duration {

@@ -51,6 +51,7 @@ type answer struct {
 	breaks  uint64        // the pool's count from before that connection could break
 	sentAt  time.Duration // of the try that was answered
 	since   time.Duration // the decision was made no earlier than this
+	lease   time.Duration // that this try asked for
 	unknown bool          // an earlier try may have taken effect as well
 }
 

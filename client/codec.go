@@ -29,6 +29,11 @@ type request struct {
 
 	delayEnds time.Duration // release later: a repeat asks only for the rest of the delay
 
+	// lowestLimit is set for a default lease that renews itself. Each try then asks for the limit of its connection,
+	// if that is below lease and no lower than this. See conn.leaseFor.
+	lowestLimit time.Duration
+	heldLease   time.Duration // of a lock's renewal: the lease that is running, which such a limit may have shortened
+
 	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 
 	// The rest is for acquires.

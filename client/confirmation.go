@@ -21,8 +21,13 @@ type confirmation struct {
 
 // longWait is the wait above which a grant is renewed before its caller gets it. With a time to stop,
 // the work may have only a small part of the lease, and a confirmation must fit in before that ends.
-func longWait(a *acquireOptions) time.Duration {
-	return min(a.lease/10, a.workTime/4)
+func longWait(a *acquireOptions, lease time.Duration) time.Duration {
+	return min(lease/10, a.workTime(lease)/4)
+}
+
+// workTime is the lease, less the time by which the work stops before its end.
+func (a *acquireOptions) workTime(lease time.Duration) time.Duration {
+	return lease - max(a.stopBefore, a.notice(lease))
 }
 
 // planConfirmation decides whether the new lock l needs a confirmation. No other goroutine knows l yet.
@@ -33,7 +38,7 @@ func (l *grant) planConfirmation(a *acquireOptions) {
 	canConfirm := l.pool.features.renewal && !l.forGateway
 	if hasWaited && canConfirm && !l.autoRenew {
 		l.confirmation = confirmation{
-			dueAt:       l.arrivedAt + a.workTime/2,
+			dueAt:       l.arrivedAt + a.workTime(l.lease)/2,
 			leaseEnd:    l.arrivedAt + l.lease,
 			wantedUntil: wantedUntil,
 		}

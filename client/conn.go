@@ -173,6 +173,7 @@ func (c *conn) queue(cl *call, offersToRead bool) error {
 		c.lastKeys = cl.request.keys
 	}
 	cl.number, cl.sentAt, cl.answer.breaks = c.lastNumber, now, breaks
+	cl.request.lease = c.leaseFor(&cl.request)
 	c.out, cl.echo = c.codec.append(c.out, cl)
 	c.calls.add(cl)
 	c.count(cl, 1)
@@ -302,6 +303,7 @@ func (c *conn) deliver(f *serverFrame) error {
 			c.pool.probeAnswered(c)
 		}
 		f.from, f.breaks, f.sentAt, f.since = c, cl.answer.breaks, cl.sentAt, max(cl.sentAt, c.probedAt)
+		f.lease = cl.request.lease
 		cl.answer = f.answer
 	}
 	c.retireIfAbandoned()

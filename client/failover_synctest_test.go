@@ -265,7 +265,8 @@ func TestAServerMayBeAwayForFourTenthsOfALease(t *testing.T) {
 				time.AfterFunc(from+lease*4/10, func() { env.serve("a:1", grantAll) })
 				lock, err := env.acquire(t.Context(), "k", 0, lease)
 				wantErrors(t, err)
-				lock.Hold(caller.StopBefore(t.Context(), lease/4), func(context.Context) error { <-lock.Renewed(); return nil })
+				aQuarter := func(lease time.Duration) time.Duration { return lease / 4 }
+				lock.Hold(caller.StopBefore(t.Context(), aQuarter), func(context.Context) error { <-lock.Renewed(); return nil })
 				if left := guaranteedPart(lease) - env.elapsed(); left <= lease/4 {
 					t.Errorf("lease %v, outage after %v: renewed with only %v left", lease, from, left)
 				}

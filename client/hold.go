@@ -37,7 +37,7 @@ func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error
 // holder is a running call of hold.
 type holder struct {
 	cancel     context.CancelCauseFunc
-	stopBefore time.Duration // its work stops by itself this long before the lease ends; see caller.StopBefore
+	stopBefore func(lease time.Duration) time.Duration // its work stops by itself this long before the end; see caller.StopBefore
 }
 
 // hold keeps the loss of this lock apart from work's result, which may be the loss of

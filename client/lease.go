@@ -26,10 +26,11 @@ const (
 type leaseState struct {
 	mu      sync.Mutex
 	until   time.Duration // by the client's clock; never decreases
-	failure error         // of the latest renewal; nil if that succeeded
-	ending  ending        // never goes back to notEnded
-	unread  bool          // there was a renewal before renewed was made
-	warned  bool          // a call of the same Client has waited behind it, and said so
+	latest  wholeLease
+	failure error  // of the latest renewal; nil if that succeeded
+	ending  ending // never goes back to notEnded
+	unread  bool   // there was a renewal before renewed was made
+	warned  bool   // a call of the same Client has waited behind it, and said so
 
 	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
 	// alarm: a lock that is just acquired and released needs none.
@@ -48,6 +49,13 @@ type leaseState struct {
 	observation *observation
 	droppable   *droppable
 	cleanup     *runtime.Cleanup // see renewingHandle
+}
+
+// wholeLease is the acquire or renewal that was sent last, of those that a server has confirmed, other than checks and
+// confirmations. The next renewal falls due by it. The deadline is later if an earlier try was under a higher limit.
+type wholeLease struct {
+	since time.Duration
+	lease time.Duration
 }
 
 // guaranteedPart is the part of a lease that clock drift cannot take away.
@@ -135,6 +143,10 @@ func (l *grant) interruptHolders(cause error) {
 // the machine may have been suspended meanwhile. The caller holds mu.
 func (l *grant) extend(since, lease time.Duration) bool {
 	l.until = max(l.until, since+guaranteedPart(lease))
+	isWhole := lease == l.lease || l.lowestLimit != 0
+	if isWhole && since >= l.latest.since {
+		l.latest = wholeLease{since, lease}
+	}
 	l.failure = nil
 	if l.advance() == 0 {
 		return false

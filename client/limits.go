@@ -11,7 +11,8 @@ import (
 // time, in parts per million. The client shortens each lease by twice as much.
 const DriftPPM = 1000
 
-// DefaultLease is the lease of a lock that was acquired without WithLease.
+// DefaultLease is the lease of a lock that was acquired without WithLease. If the server's --max-lease is
+// lower, Do, DoSet, Elect and a lock with AutoRenew use that instead. Other calls fail with ErrLeaseTooLong.
 const DefaultLease = 30 * time.Second
 
 // MinLease and MaxLease (about 49 days) bound a lease.

@@ -34,15 +34,16 @@ type grant struct {
 	keys       []string
 	token      uint64
 	place      int
-	lease      time.Duration
+	lease      time.Duration // that it asks for, unless it follows a lower limit; see latest
 	grantedOn  *conn
 	limit      uint16 // that the acquire asked for
 	forGateway bool   // the gateway drops the Lock at once, and an alarm would keep it for the whole lease
 	inBlock    bool   // Do, DoSet or Elect releases it
 	autoRenew  bool   // it is renewed until it ends
 
-	atLeast   time.Duration // see WithAtLeast
-	arrivedAt time.Duration // when the grant arrived, by the client's clock
+	lowestLimit time.Duration // see request.lowestLimit
+	atLeast     time.Duration // see WithAtLeast
+	arrivedAt   time.Duration // when the grant arrived, by the client's clock
 
 	chore   atomic.Pointer[chore] // repeats a release that has failed
 	release atomic.Int32          // unreleased, releasedByHolder or releaseSettled
@@ -66,7 +67,10 @@ func newGrant(p *pool, r *request, got answer) *grant {
 	if r.limit == 0 || len(r.keys) > 1 {
 		l.place = -1
 	}
-	l.until, l.renewal.breaks = got.since+guaranteedPart(r.lease), got.breaks
+	l.lowestLimit = r.lowestLimit
+	l.latest = wholeLease{got.since, got.lease}
+	l.until = got.since + guaranteedPart(got.lease)
+	l.renewal.breaks = got.breaks
 	l.alarm.owner, l.alarm.wakeful = l, true
 	got.from.grants.Add(1)
 	return l
@@ -199,6 +203,15 @@ func (l *Lock) Remaining() time.Duration {
 	return l.watch()
 }
 
+// Lease returns the length of the lease: that of WithLease, or else DefaultLease. If that has been
+// shortened to the server's --max-lease, it is the length of the latest confirmed renewal, or of the grant.
+func (l *Lock) Lease() time.Duration {
+	g := l.state()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.latest.lease
+}
+
 // Renewed returns a channel that receives a value after each renewal, for a caller
 // that passes Remaining on to a watchdog. Unread values are merged into one.
 func (l *Lock) Renewed() <-chan struct{} {
@@ -231,6 +244,7 @@ func (l *Lock) Keep(ctx context.Context) error {
 		return ErrLost
 	}
 	r := l.renewalRequest()
+	r.heldLease = l.Lease()
 	r.lock, r.deadline = l.grant, l.pool.client.now()+min(left, l.pool.client.leaderTimeout)
 	got, err := l.pool.ask(ctx, &r)
 	l.mu.Lock()
@@ -242,7 +256,7 @@ func (l *Lock) Keep(ctx context.Context) error {
 			return err
 		}
 	case got.op != proto.ReplyNotHeld:
-		if l.renewal.breaks = max(l.renewal.breaks, got.breaks); l.extend(got.since, r.lease) {
+		if l.renewal.breaks = max(l.renewal.breaks, got.breaks); l.extend(got.since, got.lease) {
 			return nil
 		}
 	default:

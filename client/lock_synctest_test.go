@@ -425,7 +425,7 @@ func TestHoldEndsWithItsContext(t *testing.T) {
 // HTTP callers release by token, so nothing would cancel the alarm before the lease ends.
 func TestALockOfTheGatewayLeavesNoAlarm(t *testing.T) {
 	p := &pool{client: &Client{config: config{now: func() time.Duration { return 0 }}}}
-	l := &newGrant(p, &request{lease: 30 * time.Second, caller: new(proto.Caller)}, answer{from: new(conn)}).handle
+	l := &newGrant(p, &request{lease: 30 * time.Second, caller: new(proto.Caller)}, answer{from: new(conn), lease: 30 * time.Second}).handle
 	if left := l.Remaining(); left != lease30 || len(p.client.alarms.pending) > 0 {
 		t.Errorf("%d alarms; %v remaining", len(p.client.alarms.pending), left)
 	}

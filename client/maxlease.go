@@ -9,6 +9,8 @@ import (
 // A server announces its limit on leases in the handshake, and refuses a longer request as "busy" or "not held".
 // The client does not refuse such a request by itself, because members may have different limits, and only the
 // leader's counts. It uses the limit to explain the refusal, which only a leader gives.
+//
+// Only a default lease that renews itself follows the limit, since no caller counts on its length.
 
 // MaxLeaseError says that a lease, the delay of a release or the time of WithAtLeast is longer than the
 // server's --max-lease. The request has had no effect. It matches ErrLeaseTooLong.
@@ -30,14 +32,31 @@ func (e *MaxLeaseError) Error() string {
 // Unwrap returns ErrLeaseTooLong.
 func (*MaxLeaseError) Unwrap() error { return ErrLeaseTooLong }
 
+// followsLimit reports whether the tries of r may ask for different leases. Only answer.lease then says what was granted.
+func (r *request) followsLimit() bool { return r.lowestLimit != 0 }
+
+// leaseFor returns the lease that a try of r asks for on c. Under a limit that is too low for the work, it is
+// that of r, which the leader refuses.
+func (c *conn) leaseFor(r *request) time.Duration {
+	limit := c.codec.maxLease()
+	if limit == 0 || !r.followsLimit() {
+		return r.lease
+	}
+	if usable := limit.Truncate(c.features.unit); usable >= r.lowestLimit {
+		return min(r.lease, usable)
+	}
+	return r.lease
+}
+
 // checkMaxLease returns a *MaxLeaseError if r asks for more than the server of c allows.
 func (c *conn) checkMaxLease(r *request) error {
+	lease := c.leaseFor(r)
 	switch limit := c.codec.maxLease(); {
 	case limit == 0:
-	case r.lease > limit && r.lease == DefaultLease:
-		return &MaxLeaseError{r.lease, limit, "the default lease of"}
-	case r.lease > limit:
-		return &MaxLeaseError{Asked: r.lease, MaxLease: limit}
+	case lease > limit && lease == DefaultLease:
+		return &MaxLeaseError{lease, limit, "the default lease of"}
+	case lease > limit:
+		return &MaxLeaseError{Asked: lease, MaxLease: limit}
 	case r.delay > limit:
 		return &MaxLeaseError{r.delay, limit, "the delay of"}
 	case r.atLeast > limit:

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
@@ -20,7 +21,8 @@ type acquireOptions struct {
 	releases   bool // the call releases the lock by itself, as Do does
 	autoRenew  bool
 	stopBefore time.Duration
-	workTime   time.Duration // the lease, less the time by which the work stops before its end
+	notice     caller.Notice // by which the caller stops the work itself
+	choseLease bool
 	// outwaitsBusy makes ErrBusy a reason to try again, for as long as the wait lasts.
 	outwaitsBusy bool
 	err          error
@@ -86,7 +88,8 @@ func AutoRenew() AcquireOption {
 // in both cases.
 //
 // d is at most half the lease, which leaves time for renewals. For a lock that nothing renews in
-// the background, it may be anything shorter than the lease. The default is 0.
+// the background, it may be anything shorter than the lease. The default is 0. DefaultLease does not
+// follow a limit below twice d, which gives ErrLeaseTooLong.
 func WithStopBefore(d time.Duration) AcquireOption {
 	return func(a *acquireOptions) { a.stopBefore = d }
 }
@@ -117,11 +120,12 @@ func (a *acquireOptions) apply(names []string, options []AcquireOption) error {
 
 // WithLease sets the time after which the lock expires unless it is renewed, from
 // MinLease to MaxLease, rounded up to a millisecond. The server counts it from the
-// grant. The default is DefaultLease. A lease above the server's --max-lease, even the default,
-// is never shortened: the acquire fails with ErrLeaseTooLong.
+// grant. The default is DefaultLease. If d is above the server's --max-lease, it is never
+// shortened: the acquire fails with ErrLeaseTooLong.
 func WithLease(d time.Duration) AcquireOption {
 	return func(a *acquireOptions) {
 		a.lease = roundUp(d, time.Millisecond)
+		a.choseLease = true
 		a.err = errors.Join(a.err, checkLease(d))
 	}
 }

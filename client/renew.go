@@ -85,7 +85,7 @@ func (l *grant) isRenewed() bool { return l.autoRenew || len(l.holders) > 0 }
 func (l *grant) renewBy(now time.Duration) time.Duration {
 	by := l.stopAt()
 	for _, h := range l.holders {
-		if stopAt := l.until - h.stopBefore; stopAt > now {
+		if stopAt := l.until - h.stopBefore(l.latest.lease); stopAt > now {
 			by = min(by, stopAt)
 		}
 	}
@@ -106,7 +106,7 @@ func (l *grant) renewalDue() time.Duration {
 	}
 	// A third of the lease, rounded down to a common beat. Locks that were acquired at different
 	// times then share a wake-up and a write.
-	return (l.until - guaranteedPart(l.lease) + l.lease/3).Truncate(l.lease / beatsPerLease)
+	return (l.latest.since + l.latest.lease/3).Truncate(l.latest.lease / beatsPerLease)
 }
 
 // sendRenewal sends the queued renewal on cn, unless it is no longer needed. That happens under
@@ -118,7 +118,9 @@ func (l *grant) sendRenewal(cn *conn) {
 		return
 	}
 	r := l.renewalRequest()
-	if !l.isRenewed() {
+	if l.isRenewed() {
+		r.heldLease = l.latest.lease
+	} else {
 		r.lease = l.fixedLeaseToAsk(l.pool.client.now(), cn.features.unit)
 	}
 	cl := l.pool.client.newCall(&r)
@@ -141,7 +143,7 @@ func (l *grant) stillNeedsRenewal() bool {
 }
 
 func (l *grant) renewalRequest() request {
-	return request{op: proto.OpKeep, keys: l.keys, id: l.token, lease: l.lease}
+	return request{op: proto.OpKeep, keys: l.keys, id: l.token, lease: l.lease, lowestLimit: l.lowestLimit}
 }
 
 // renewalEnded takes the result of a background renewal. An answer counts even if the renewal was
@@ -164,7 +166,7 @@ func (l *grant) renewalEnded(cl *call) {
 	case cl.err != nil:
 		l.renewalFailed(cl.err)
 		l.advance()
-	case cl.request.lease == l.lease, l.confirmsAt(cl.sentAt):
+	case cl.request.followsLimit(), cl.request.lease == l.lease, l.confirmsAt(cl.sentAt):
 		l.renewal.breaks = max(l.renewal.breaks, cl.answer.breaks)
 		l.extend(cl.answer.since, cl.request.lease)
 	default: // it was only a check

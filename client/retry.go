@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -283,7 +284,7 @@ func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 func answerTimeOf(r *request) time.Duration {
 	switch {
 	case r.op == proto.OpKeep:
-		return min(answerTime, max(r.lease/3, answerTimeMin))
+		return min(answerTime, max(cmp.Or(r.heldLease, r.lease)/3, answerTimeMin))
 	case r.challenges:
 		return answerTimeMin
 	}

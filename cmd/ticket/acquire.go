@@ -135,7 +135,12 @@ func (f *lockFlags) connect(ctx context.Context, g *globals, log clientLog) (*cl
 
 // acquire queues for rest, which is what connecting has left of the wait.
 func (f *lockFlags) acquire(ctx context.Context, c *client.Client, out *output, keys keyList, rest time.Duration) (*client.Set, error) {
-	options := []client.AcquireOption{client.WithLease(time.Duration(f.Lease)), client.WithNote(*f.Note)}
+	options := []client.AcquireOption{client.WithNote(*f.Note)}
+	if f.followsLimit {
+		options = append(options, client.AutoRenew())
+	} else {
+		options = append(options, client.WithLease(time.Duration(f.Lease)))
+	}
 	if f.Shared {
 		options = append(options, client.Shared())
 	} else if f.Limit != nil {

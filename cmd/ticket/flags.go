@@ -68,6 +68,8 @@ type lockFlags struct {
 	Limit  *int    `env:"TICKET_HOLDER_LIMIT" placeholder:"N" help:"Let up to N hold the key at once, as a semaphore (default 1, at most 65535)."`
 	Shared bool    `help:"Take a read lock, which any number can hold together. Without this flag it is the write lock."`
 	Note   *string `placeholder:"TEXT" help:"Text that ticket locks shows as the holder, cut to 120 bytes (default: user, host, process and command)."`
+
+	followsLimit bool // the lease is the default, and is renewed, so the server's --max-lease may shorten it
 }
 
 // Validate is called by the parser.

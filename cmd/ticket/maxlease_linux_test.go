@@ -60,6 +60,33 @@ func TestAtLeastMayExceedTheLimitIfTicketStaysToRenew(t *testing.T) {
 	}
 }
 
+// The conformance suite has the default lease that follows the limit.
+func TestRunShortensNoLeaseThatWasChosenOrWouldBeTooShort(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		limit time.Duration
+		line  string
+	}{
+		"the variable is a choice":    {10 * time.Second, "env TICKET_LEASE=30s ticket run k -- true"},
+		"acquire does not renew":      {10 * time.Second, "env TICKET_LEASE= ticket acquire k"},
+		"no time to stop the command": {runLeaseMin - time.Millisecond, "env TICKET_LEASE= ticket run k -- true"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := sceneAround(t, &cluster.Server{Addr: servertest.StartWithMaxLease(t, c.limit).Addrs()[0]})
+			want := fmt.Sprintf("lease of 30s is longer than the server's limit of %v", c.limit)
+			if _, stderr := wantCode(t, s.command(c.line), exitNotAcquired); !strings.Contains(stderr, want) {
+				t.Errorf("ticket printed %q", stderr)
+			}
+		})
+	}
+}
+
+func TestABlankVariableChoosesNoLease(t *testing.T) {
+	t.Parallel()
+	s := sceneAround(t, &cluster.Server{Addr: servertest.StartWithMaxLease(t, 29*time.Second).Addrs()[0]})
+	wantCode(t, s.command("env TICKET_LEASE=' ' ticket run k -- true"), 0)
+}
+
 // limitLeases restarts members with --max-lease, one at a time.
 func (s *stage) limitLeases(limit time.Duration, nodes ...int) {
 	for _, node := range nodes {

@@ -24,7 +24,8 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	signals := catchSignals()
 	out.quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))
-	ctx := caller.StopBefore(context.Background(), f.stopBefore())
+	ctx := caller.StopBefore(context.Background(), f.stopBefore)
+	ctx = caller.ShortestLease(ctx, f.shortestLease())
 	if f.NoLinger { // otherwise ticket renews the lease for that long, and the server's limit does not apply
 		ctx = caller.AtLeast(ctx, time.Duration(f.AtLeast))
 	}
@@ -113,8 +114,7 @@ func (h *holder) supervise() error {
 		return err
 	}
 	job := guard.Job{
-		Path: path, Args: args, Lock: h.lock, Signals: h.signals, Warn: h.notices.warn,
-		Timing: guard.Timing{Deadline: guard.DeadlineOf(h.lock), Lease: time.Duration(h.flags.Lease), StopBefore: h.flags.stopBefore()},
+		Path: path, Args: args, Lock: h.lock, StopBefore: h.flags.stopBefore, Signals: h.signals, Warn: h.notices.warn,
 	}
 	if h.flags.NoKeep {
 		h.result, err = job.Run()
@@ -128,7 +128,7 @@ func (h *holder) supervise() error {
 // the deadline is for the job to say, because ticket may learn of that end much later.
 func (h *holder) runRenewing(job *guard.Job) error {
 	err := guard.ErrTooLate // stays if the lock has ended before the job can start
-	h.loss = h.lock.Hold(caller.StopBefore(context.Background(), h.flags.stopBefore()), func(context.Context) error {
+	h.loss = h.lock.Hold(caller.StopBefore(context.Background(), h.flags.stopBefore), func(context.Context) error {
 		h.result, err = job.Run()
 		return nil
 	})

@@ -3,8 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/ticket/internal/guard"
 )
@@ -36,7 +39,7 @@ func (*runFlags) Help() string {
 
 The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers or the servers are in a waiting period. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
 
-The lease is renewed while COMMAND runs, and the lock is released when it exits. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
+The lease is renewed while COMMAND runs, and the lock is released when it exits. Without --lease and --no-keep, it is the server's --max-lease if that is below 30s. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
 
 If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default that can happen if the server is unreachable for more than 40% of the lease. A separate process, lock-guard, does this even if ticket is killed or stopped.
 
@@ -54,9 +57,9 @@ func (f *runFlags) Validate() error {
 		return errors.New("no command after --")
 	case lease < runLeaseMin:
 		return fmt.Errorf("--lease must be at least %v, so that the command can be stopped in time", runLeaseMin)
-	case f.NoKeep && f.stopBefore() >= lease:
+	case f.NoKeep && f.stopBefore(lease) >= lease:
 		return fmt.Errorf("--stop-before must be shorter than --lease (%v)", lease)
-	case !f.NoKeep && f.stopBefore() > lease/2:
+	case !f.NoKeep && f.stopBefore(lease) > lease/2:
 		return fmt.Errorf("--stop-before must be at most half of --lease (%v), to leave time for renewals", lease)
 	case f.NoLinger && time.Duration(f.AtLeast) > noLingerMax:
 		return errors.New("with --no-linger, --at-least must be at most 49 days")
@@ -64,14 +67,30 @@ func (f *runFlags) Validate() error {
 	return f.lockFlags.Validate()
 }
 
-func (f *runFlags) stopBefore() time.Duration {
+// AfterApply is called by the parser, while blank variables are still unset.
+func (f *runFlags) AfterApply(parsed *kong.Context) error {
+	choseLease := timesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
+	f.followsLimit = !choseLease && !f.NoKeep
+	return nil
+}
+
+// shortestLease is the least that Validate would accept as --lease without --no-keep.
+func (f *runFlags) shortestLease() time.Duration {
+	if f.StopBefore == nil {
+		return runLeaseMin
+	}
+	return max(runLeaseMin, 2*time.Duration(*f.StopBefore))
+}
+
+// stopBefore takes the lock's lease, which is not always that of --lease.
+func (f *runFlags) stopBefore(lease time.Duration) time.Duration {
 	switch {
 	case f.StopBefore != nil:
 		return time.Duration(*f.StopBefore)
 	case f.NoKeep:
 		return 0
 	}
-	return min(time.Duration(f.Lease)/4, 10*time.Second)
+	return min(lease/4, 10*time.Second)
 }
 
 func (f *runFlags) commandLine() []string {

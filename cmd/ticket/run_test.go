@@ -168,12 +168,12 @@ func closedPipe(t *testing.T) *os.File {
 
 func TestTheDefaultNotice(t *testing.T) {
 	for lease, want := range map[time.Duration]time.Duration{time.Second: 250 * time.Millisecond, time.Hour: 10 * time.Second} {
-		f := runFlags{lockFlags: lockFlags{Lease: leaseTime(lease)}}
-		if got := f.stopBefore(); got != want {
+		var f runFlags
+		if got := f.stopBefore(lease); got != want {
 			t.Errorf("lease %v: got %v, want %v", lease, got, want)
 		}
-		if f.NoKeep = true; f.stopBefore() != 0 {
-			t.Errorf("lease %v with --no-keep: got %v", lease, f.stopBefore())
+		if f.NoKeep = true; f.stopBefore(lease) != 0 {
+			t.Errorf("lease %v with --no-keep: got %v", lease, f.stopBefore(lease))
 		}
 	}
 }

@@ -25,15 +25,34 @@ func From(ctx context.Context) *proto.Caller {
 
 type stopKey struct{}
 
-// StopBefore returns a context for an acquire or for Lock.Hold whose work is stopped d before the lease
+// Notice returns how long before the end of such a lease the work is stopped.
+type Notice func(lease time.Duration) time.Duration
+
+// StopBefore returns a context for an acquire or for Lock.Hold whose work is stopped before the lease
 // ends, as that of `ticket run` is. The Client then times its renewals for that earlier deadline.
-func StopBefore(ctx context.Context, d time.Duration) context.Context {
-	return context.WithValue(ctx, stopKey{}, d)
+func StopBefore(ctx context.Context, notice Notice) context.Context {
+	return context.WithValue(ctx, stopKey{}, notice)
 }
 
-// StopsBefore returns 0 unless ctx descends from StopBefore.
-func StopsBefore(ctx context.Context) time.Duration {
-	d, _ := ctx.Value(stopKey{}).(time.Duration)
+// StopsBefore returns a Notice of 0 unless ctx descends from StopBefore.
+func StopsBefore(ctx context.Context) Notice {
+	if notice, ok := ctx.Value(stopKey{}).(Notice); ok {
+		return notice
+	}
+	return func(time.Duration) time.Duration { return 0 }
+}
+
+type shortestLeaseKey struct{}
+
+// ShortestLease tells an acquire that its work cannot do with a lease below d. The default lease is then
+// refused under a lower limit on leases, instead of following it.
+func ShortestLease(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, shortestLeaseKey{}, d)
+}
+
+// NeedsLease returns the d of ShortestLease, or 0.
+func NeedsLease(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(shortestLeaseKey{}).(time.Duration)
 	return d
 }
 

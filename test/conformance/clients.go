@@ -21,7 +21,7 @@ const (
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
 	// adapterVersion is the version of the commands in README.md. Those of release 1.2.0 had no number.
-	adapterVersion = 3
+	adapterVersion = 4
 )
 
 // client is a client under test.
@@ -155,7 +155,10 @@ func (c *client) excuse(s scenario) string {
 
 // release returns the last release whose commands an outdated adapter knows.
 func (c *client) release() string {
-	if c.version == 2 {
+	switch c.version {
+	case 3:
+		return "1.4.0"
+	case 2:
 		return "1.3.0"
 	}
 	return "1.2.0"

@@ -139,7 +139,7 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
 		r := worldForTests(t).runJob(job{client: old, scenario: s})
 		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":3.*"cannot"`).MatchString(got) {
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":4.*"cannot"`).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 		if excuse := current.excuse(s); excuse != "" {
@@ -159,8 +159,18 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 func TestAnAdapterOfRelease130MissesOnlyWhatCameLater(t *testing.T) {
 	old := &client{version: 2}
 	for _, s := range allScenarios() {
-		cameLater := slices.Contains(s.needs, canThrottle) || slices.Contains(s.needs, keepsAllMembers) || s.group == limitOnLeases
+		cameLater := slices.Contains(s.needs, canThrottle) || slices.Contains(s.needs, keepsAllMembers) || s.group == limitOnLeases ||
+			s.group == limitedDefault
 		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != cameLater {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
+func TestAnAdapterOfRelease140MissesOnlyTheDefaultLease(t *testing.T) {
+	old := &client{version: 3}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.4.0") != (s.group == limitedDefault) {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}

@@ -47,6 +47,7 @@ var everydayCalls = []group{
 var features = []group{
 	{"Wait", waiting},
 	{"Lease", leases},
+	{limitedDefault, limitedDefaults},
 	{"Try once", tryingOnce},
 	{"Note", notes},
 	{"Limit and place", limitAndPlace},
@@ -133,6 +134,8 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
+	case s.group == limitedDefault:
+		return 4
 	case slices.Contains(s.needs, canThrottle), slices.Contains(s.needs, keepsAllMembers), s.group == limitOnLeases:
 		return 3
 	case s.isOf(everydayCalls), slices.Contains(s.needs, canExit), slices.Contains(s.needs, hasDefaultLog):

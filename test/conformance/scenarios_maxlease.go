@@ -19,7 +19,7 @@ var limitedLeases = []scenario{
 	{name: "a longer lease is refused, and never shortened", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		limit := s.ownLimitedServer()
 		a := s.start()
-		for _, asked := range []ask{{lease: limit + time.Millisecond}, {lease: longLease, once: true}, {defaultLease: true}} {
+		for _, asked := range []ask{{lease: limit + time.Millisecond}, {lease: longLease, once: true}} {
 			expectLimitNamed(s, a.call(asked).expectRefusal(), limit, "other")
 		}
 		s.forbid(len(s.frames(proxy.Granted)) > 0, "the client was granted a shorter lease than its caller had asked for")

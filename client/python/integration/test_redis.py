@@ -488,13 +488,13 @@ def test_a_timeout_above_the_limit_is_refused_and_changes_nothing(new_lock, limi
 def test_a_lock_without_a_timeout_follows_the_limit(new_lock, limit_leases, caplog):
     with new_lock("older") as older:
         limit_leases("3s")
-        until(lambda: "is renewed again" in caplog.text)
-        assert "--max-lease" in caplog.text
-        assert older.held._retainer.due_at < ticketlock._system.now() + 3
+        until(lambda: older.held._hold.lease == 3)
         assert older.owned()
+        older.held.check()
         with new_lock():
             assert 0 < remaining() <= 3
     assert not older.locked()
+    assert "is lost" not in caplog.text
 
 
 def test_a_wrong_secret_is_an_authentication_error(new_lock, tmp_path):

@@ -5,7 +5,7 @@ import { longWait, planConfirmation } from "./confirmation.js";
 import type { Connection } from "./connection.js";
 import { ClientClosedError, LockHeldError, LockLostError, PermissionError, ServerBusyError, UnavailableError, waitingPeriodError } from "./errors.js";
 import { Lease } from "./lease.js";
-import { backoff, guaranteedPart, jitter } from "./limits.js";
+import { backoff, guaranteedPart, jitter, renewalAnswerTime } from "./limits.js";
 import { exceededLimit } from "./maxlease.js";
 import type { Activity, Pool } from "./pool.js";
 import { quote } from "./quoting.js";
@@ -87,11 +87,12 @@ class Acquisition implements Activity, Requester, AbortListener {
     const { grant, wish } = this;
     if (!grant) {
       this.refused(request, frame, time);
-    } else if (frame === grant && age > longWait(wish)) {
+    } else if (frame === grant && age > longWait(wish, request.lease)) {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
       this.renewals = new Renewals(this.pool, wish, grant.token, this);
+      this.renewals.answerTime = renewalAnswerTime(request.lease);
       this.renewals.sendForCaller(Math.min(time + this.pool.leaderTimeout, this.deadline));
-    } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(wish.lease)) {
+    } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(request.lease)) {
       this.queueAgainOr(new LockLostError(wish.keys[0], frame.reply === Reply.NotHeld ? "not-held" : "not-renewed"));
     } else {
       const confirmation = frame === grant ? planConfirmation(wish, age, time + jumped) : undefined;

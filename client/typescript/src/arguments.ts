@@ -97,9 +97,12 @@ export function checkWish(keys: Keys, options: LockOptions, isBlock: boolean): W
   const wholeSeconds = lease % 1000 === 0 && lease <= MAX_BASIC_DURATION && (wait === Infinity || wait % 1000 === 0);
   const basic = wholeSeconds && sorted.length === 1 && limit === 1 && !shared;
   const needs = atLeast > 0 ? Level.Detailed : basic ? Level.Basic : Level.Extended;
+  const stopBefore = stopBeforeMs === undefined ? 0 : checkStopBefore(stopBeforeMs, lease, renew);
+  const followsLimit = renew && options.leaseMs === undefined;
   return {
     keys: sorted,
     lease,
+    lowestLimit: followsLimit ? Math.max(MIN_LEASE, 2 * stopBefore) : undefined,
     limit: shared ? 0 : limit,
     note: note === undefined ? defaultNote() : note && cleanNote(note),
     wait,
@@ -107,7 +110,7 @@ export function checkWish(keys: Keys, options: LockOptions, isBlock: boolean): W
     signal,
     needs,
     renews: renew,
-    stopBefore: stopBeforeMs === undefined ? 0 : checkStopBefore(stopBeforeMs, lease, renew),
+    stopBefore,
     isBlock,
   };
 }

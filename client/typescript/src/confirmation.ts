@@ -16,11 +16,11 @@ export interface Confirmation {
 }
 
 /**
- * Returns the wait above which a grant is renewed before its caller gets it. With a time to stop, the work may have only a
- * small part of the lease, and a confirmation must fit in before that ends.
+ * Returns the wait above which a grant with this lease is renewed before its caller gets it. With a time to stop, the work may
+ * have only a small part of the lease, and a confirmation must fit in before that ends.
  */
-export function longWait(wish: Wish): number {
-  return Math.min(wish.lease / 10, workTime(wish) / 4);
+export function longWait(wish: Wish, lease: number): number {
+  return Math.min(lease / 10, workTime(wish, lease) / 4);
 }
 
 /** Returns undefined if a grant that has taken this long needs no confirmation. */
@@ -30,7 +30,7 @@ export function planConfirmation(wish: Wish, waited: number, arrivedAt: number):
     return undefined;
   }
   return {
-    dueAt: arrivedAt + workTime(wish) / 2,
+    dueAt: arrivedAt + workTime(wish, wish.lease) / 2,
     leaseEnd: arrivedAt + wish.lease,
     wantedUntil: arrivedAt + guaranteedPart(wish.lease),
   };
@@ -41,6 +41,6 @@ export function restOfLease({ leaseEnd }: Confirmation, time: number): number {
   return Math.max(Math.ceil(leaseEnd - time), MIN_LEASE);
 }
 
-function workTime({ lease, stopBefore }: Wish): number {
+function workTime({ stopBefore }: Wish, lease: number): number {
   return lease - stopBefore;
 }

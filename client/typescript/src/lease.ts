@@ -151,6 +151,11 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     });
   }
 
+  /** The length of the lease, which sets the pace of its renewals. The server's limit may have shortened the default. */
+  get #length(): number {
+    return this.#wish.renews ? this.#latest.lease : this.#wish.lease;
+  }
+
   /** The deadline by the monotonic clock alone. */
   get #until(): number {
     return this.#confirmed.sentAt + guaranteedPart(this.#confirmed.lease);
@@ -170,7 +175,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     } else if (time >= this.#until) {
       this.#expire("not-renewed");
     } else if (this.#doubtUntil === undefined) {
-      this.#doubtUntil = time + renewalAnswerTime(this.#wish.lease);
+      this.#doubtUntil = time + renewalAnswerTime(this.#length);
       this.#pool.alarms.set(this, time);
     } else if (time >= this.#doubtUntil) {
       this.#expire("clock-jump");
@@ -279,8 +284,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (!this.#wish.renews) {
       return this.#confirmation ? this.#confirmation.dueAt - jumps(time) : Infinity;
     }
-    const due = sentAt + this.#wish.lease / 3;
-    return jumpsWhenSent === jumps(time) ? due - (due % (this.#wish.lease / BEATS_PER_LEASE)) : time;
+    const due = sentAt + this.#length / 3;
+    return jumpsWhenSent === jumps(time) ? due - (due % (this.#length / BEATS_PER_LEASE)) : time;
   }
 
   #renew(until: number): void {
@@ -289,6 +294,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       this.#renewals = new Renewals(this.#pool, wish, this.token, this);
       this.#renewals.leaseAt = wish.renews ? undefined : (time) => this.#fixedLeaseToAsk(time);
     }
+    this.#renewals.answerTime = renewalAnswerTime(this.#length);
     // The check of a fixed lease comes last, since it saves no lock.
     this.#renewals.sendInBackground(until, wish.renews ? until - wish.stopBefore : Number.MAX_VALUE);
     if (this.#handle) {
@@ -411,7 +417,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (this.#pool.closing) {
       throw new ClientClosedError();
     }
-    const terms = { ...this.#wish, lease };
+    const terms = { ...this.#wish, lease, lowestLimit: undefined };
     this.terms = lease > this.terms.lease ? terms : this.terms;
     const extension = new Question(this.#pool);
     const extensions = (this.#extensions ??= new Set()).add(extension);

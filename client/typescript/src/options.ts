@@ -36,7 +36,10 @@ export interface ClientOptions {
 export interface LockOptions {
   /** How long to wait for the key, which includes connecting. 0 tries once. By default there is no limit. */
   waitMs?: number | undefined;
-  /** How long the key stays locked after its holder has died: from 50 ms to 49 days, and 30 s by default. */
+  /**
+   * How long the key stays locked after its holder has died: from 50 ms to 49 days. The default is 30 s, or the server's
+   * `--max-lease` if that is less and the lock renews itself.
+   */
   leaseMs?: number | undefined;
   /** Ends the wait, and later aborts `held.signal`. The lock is still renewed until the work has returned. */
   signal?: AbortSignal | undefined;

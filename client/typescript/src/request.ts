@@ -131,12 +131,12 @@ export class Request extends Alarm implements Sender {
   }
 
   private leaseOfTry(connection: Connection, time: number): number {
-    const { lease, atLeast = 0 } = this.terms;
+    const { atLeast = 0 } = this.terms;
     // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
     if (this.operation === "acquire" && atLeast > connection.maxLease) {
       return atLeast;
     }
-    return this.leaseAt?.(time) ?? lease;
+    return this.leaseAt?.(time) ?? leaseOn(connection, this.terms);
   }
 
   /** Rounds up, so that the server never gives up before the caller, and a wait never becomes a single try. */
@@ -252,6 +252,15 @@ export class Request extends Alarm implements Sender {
     this.ended = true;
     this.dispatcher.alarms.cancel(this);
   }
+}
+
+/** Returns the lease that these terms ask for on a connection. Under a limit that is too low for the work, the leader refuses it. */
+export function leaseOn({ maxLease, level }: Connection, { lease, lowestLimit }: Terms): number {
+  if (lowestLimit === undefined || lease <= maxLease) {
+    return lease;
+  }
+  const usable = level === Level.Basic ? maxLease - (maxLease % 1000) : maxLease;
+  return usable >= lowestLimit ? usable : lease;
 }
 
 /** Returns a request that has no effect, and that only a leader answers. `terms` give it a key that the secret may use. */

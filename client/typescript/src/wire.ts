@@ -41,6 +41,8 @@ export interface Terms {
   readonly note: string;
   /** For how long the caller means to keep the key. */
   readonly atLeast?: number;
+  /** Set for a default lease that renews itself. Each try asks for its connection's limit, if that is from this to `lease`. */
+  readonly lowestLimit?: number | undefined;
 }
 
 export interface RequestFrame {
@@ -137,7 +139,7 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       if (basic) {
         opcode = "A";
         next = out.writeUInt16BE(request.wait / 1000, next);
-        next = out.writeUInt16BE(terms.lease / 1000, next);
+        next = out.writeUInt16BE(request.lease / 1000, next);
         next = writeUint64(out, id, next);
         break;
       }

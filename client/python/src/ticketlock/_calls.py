@@ -11,7 +11,7 @@ from ._flag import Flag
 from ._green import hub_for_callbacks
 from ._max_lease import too_long
 from ._names import describe, encode_key, sorted_keys
-from ._request import Request
+from ._request import Carrier, Request
 from ._router import Router
 from ._system import now
 
@@ -38,8 +38,10 @@ class Call(Generic[T]):
         rules: int,
         interpret: Callable[[Request, wire.Response], T],
         latest: float = math.inf,
+        frame_for: Callable[[Carrier], wire.Frame] | None = None,  # replaces frame, if that depends on the connection
     ) -> None:
         self._router, self._key, self._frame, self._rules, self._interpret = router, key, frame, rules, interpret
+        self._frame_for = frame_for
         self._deadline = min(now() + router.settings.leader_timeout, latest)
         self._done = Flag()
 
@@ -87,13 +89,17 @@ class Call(Generic[T]):
 
     def resume(self) -> None:
         """Send the request: for the first time, or because the router has forgotten all requests."""
-        try_, repeated = (self._frame, 0), self._request is not None
+        repeated = self._request is not None
         if self._request:
             self._router.drop(self._request)
         self._request = Request(
-            lambda _: try_, self._on_answer, self._on_failure, self._deadline, self._rules, repeated=repeated
+            self._next_try, self._on_answer, self._on_failure, self._deadline, self._rules, repeated=repeated
         )
         self._router.submit(self._request)
+
+    def _next_try(self, connection: Carrier) -> tuple[wire.Frame, float]:
+        frame = self._frame_for(connection) if self._frame_for else self._frame
+        return frame, 0
 
     def _on_answer(self, request: Request, response: wire.Response) -> None:
         try:

@@ -12,7 +12,12 @@ from typing import NamedTuple, TypedDict
 from . import _wire as wire
 from ._names import describe, sorted_keys
 
-DEFAULT_LEASE = 30
+
+class _DefaultLease(int):
+    """Tells the default from an equal lease that a caller has chosen. Signatures show it as a plain number."""
+
+
+DEFAULT_LEASE = _DefaultLease(30)
 
 Duration = float | datetime.timedelta
 
@@ -38,9 +43,16 @@ class Claim(NamedTuple):
     at_least: float
     stop_before: float
     renews: bool  # otherwise the lease is fixed
+    follows_limit: bool  # it is a default lease that renews itself, so no caller counts on its length
 
     def __str__(self) -> str:
         return describe(self.keys)
+
+    def lease_under(self, max_lease: float) -> float:
+        """Return what a try asks of a server with this limit. If that leaves no time to stop, the leader refuses it."""
+        if self.follows_limit and self.stop_before <= max_lease / 2:
+            return min(self.lease, max_lease)
+        return self.lease
 
     @property
     def decoded_keys(self) -> tuple[str, ...]:
@@ -65,6 +77,7 @@ def make_claim(
         raise ValueError(f"limit must be an integer from 1 to {wire.MAX_LIMIT}, not {limit!r}")
     if shared and limit != 1:
         raise ValueError("limit and shared cannot be combined: a shared lock has no limit")
+    follows_limit = renew and isinstance(lease, _DefaultLease)
     keys, lease = sorted_keys(names), bounded_seconds("lease", lease, wire.MIN_LEASE)
     return Claim(
         keys,
@@ -75,6 +88,7 @@ def make_claim(
         0 if at_least == 0 else bounded_seconds("at_least", at_least, 0),
         0 if stop_before == 0 else _time_to_stop(stop_before, lease, renew),
         renew,
+        follows_limit,
     )
 
 

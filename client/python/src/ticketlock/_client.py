@@ -67,7 +67,7 @@ class Client:
 
         Args:
             renew: If False, the lease is fixed: the lock ends with it, unless Lock.renew extends it.
-                stop_before may then be anything shorter than the lease.
+                stop_before may then be anything shorter than the lease, which never follows --max-lease.
         """
         return Lock(make_claim(names, wait, **options), self._router)._acquire_handle()
 

@@ -13,16 +13,16 @@ from ._timers import FIXED_LEASE_WAIT_MAX
 from ._wire import MIN_LEASE
 
 
-def long_wait(claim: Claim) -> float:
-    """Return the wait from which a grant is renewed before its caller gets it.
+def long_wait(claim: Claim, lease: float) -> float:
+    """Return the wait from which a grant with this lease is renewed before its caller gets it.
 
     With a time to stop, the work may have only a small part of the lease, and a confirmation must fit in before that.
     """
-    return min(claim.lease / 10, _work_time(claim) / 4)
+    return min(lease / 10, _work_time(claim, lease) / 4)
 
 
-def _work_time(claim: Claim) -> float:
-    return claim.lease - claim.stop_before
+def _work_time(claim: Claim, lease: float) -> float:
+    return lease - claim.stop_before
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -36,7 +36,7 @@ class Confirmation:
         has_waited = claim.wait > 0 and granted_at - sent_at > FIXED_LEASE_WAIT_MAX
         if claim.renews or not has_waited:
             return None
-        return cls(due_at=granted_at + _work_time(claim) / 2, lease_end=granted_at + claim.lease)
+        return cls(due_at=granted_at + _work_time(claim, claim.lease) / 2, lease_end=granted_at + claim.lease)
 
     def rest(self, time: float) -> float:
         """Return the lease for a try that is sent at this time. An outage must not lengthen the lease."""

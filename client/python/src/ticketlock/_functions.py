@@ -4,7 +4,7 @@ import functools
 from collections.abc import Iterable
 from typing import Unpack
 
-from ._claim import Duration, Options, make_claim
+from ._claim import DEFAULT_LEASE, Duration, Options, make_claim
 from ._client import Client, default_client
 from ._errors import Inspection
 from ._lock import Lock
@@ -14,7 +14,7 @@ from ._router import Router
 def lock(
     *keys: str,
     wait: Duration | None = None,
-    lease: Duration = 30,
+    lease: Duration = DEFAULT_LEASE,
     limit: int = 1,
     shared: bool = False,
     note: str | None = None,
@@ -35,6 +35,7 @@ def lock(
             twice counts once, so lock("gpu", "gpu", limit=4) takes one place.
         wait: Seconds until LockTimeout is raised. 0 tries once, and None waits without limit.
         lease: Seconds for which the lock outlives a holder that has died or is cut off. At least 0.05.
+            If you give none, and the server's --max-lease is below 30, it is that limit.
         limit: How many may hold the key at once, as a semaphore.
         shared: Take a read lock, which any number can hold together.
         note: What listings and others' errors show as the holder, cut to 120 bytes. "" sends none.

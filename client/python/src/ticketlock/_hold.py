@@ -75,6 +75,8 @@ class Hold:
         self.reported = self.finished  # if the release fails, a new flag that is set once the warning is written
         self.router = router
         self.claim = claim
+        # Of the acquire's latest try, and then of the confirmed request that sets the pace. See Claim.lease_under.
+        self.lease = claim.lease
         self.thread = thread_id()
         self._key = claim.keys[0]
         self._seed = wire.new_seed()  # not on the keeper, which would wait for the GIL after each system call
@@ -153,16 +155,23 @@ class Hold:
 
     def renewal(self, lease: float) -> Call[None]:
         """Return the call that makes the lock last at least this long from now."""
-        if self.claim.renews:  # its answer takes the place of an automatic renewal's
-            lease = max(lease, self.claim.lease)
-        frame = wire.renew(self._key, self.token, lease)
+
+        def lease_under(max_lease: float) -> float:
+            if self.claim.renews:  # its answer takes the place of an automatic renewal's
+                return max(lease, self.claim.lease_under(max_lease))
+            return lease
+
+        def frame_for(connection: Carrier) -> wire.Frame:
+            return wire.renew(self._key, self.token, lease_under(connection.max_lease))
 
         def on_answer(request: Request, response: wire.Response) -> None:
-            if response.op != wire.RENEWED and (error := too_long(request.max_lease, lease)):
+            asked = lease_under(request.max_lease)
+            if response.op != wire.RENEWED and (error := too_long(request.max_lease, asked)):
                 raise error  # the lock keeps its deadline
-            self._on_renewed(request, response, lease)
+            self._on_renewed(request, response, asked)
 
-        return Call(self.router, self._key, frame, wire.RULES_EXTENDED, on_answer, self._valid_until)
+        frame = wire.renew(self._key, self.token, lease)
+        return Call(self.router, self._key, frame, wire.RULES_EXTENDED, on_answer, self._valid_until, frame_for)
 
     def check_delay(self, delay: float) -> None:
         """Raise LeaseTooLong if the server of the grant would refuse the delay. A later one may have another limit."""
@@ -265,7 +274,8 @@ class Hold:
             self._number, self._tries = wire.new_number(self._seed, connection.salt, self.began_at), 0
         if self._carrier:  # this try replaces any earlier grant
             self._carrier.grants.discard(self)
-        keys, wait, lease, limit, note, _, _, _ = self.claim
+        keys, wait, _, limit, note, _, _, _, _ = self.claim
+        lease = self.lease = self.claim.lease_under(connection.max_lease)
         if self.claim.at_least > connection.max_lease:  # the leader must refuse this now, and not after the work
             lease = max(lease, self.claim.at_least)
         wait = max(self._wait_left(), 0.001) if wait else 0
@@ -291,7 +301,7 @@ class Hold:
         if response.op == wire.BUSY:
             why = "a quota or the server's limit on keys, waiters or requests is reached"
             limit = self._carrier.max_lease if self._carrier else math.inf
-            error = too_long(limit, self.claim.lease, at_least=self.claim.at_least)
+            error = too_long(limit, self.lease, at_least=self.claim.at_least)
             self._fail(error or Busy(f"{self.claim} was refused: {why}"))
         elif response.op != wire.ACQUIRED:
             self._tries = 0  # nothing is left to withdraw
@@ -303,24 +313,25 @@ class Hold:
 
     def _is_fresh(self, sent_at: float) -> bool:
         """The lease may have begun as early as the request was sent, so a long wait leaves little of it."""
-        return now() - sent_at < long_wait(self.claim)
+        return now() - sent_at < long_wait(self.claim, self.lease)
 
     def _refresh(self, grant: wire.Response, granted_at: float) -> None:
         """Renew a grant that is not fresh before the block starts. If it has expired, queue again."""
-        lease = self.claim.lease
 
         def send() -> None:
             self._replace_renewal()
-            sent.append(self._new_renewal(grant.token, lambda: lease, on_answer, self._fail, self._deadline()))
+            sent.append(self._new_renewal(grant.token, self.claim.lease_under, on_answer, self._fail, self._deadline()))
             self._request, sent[-1].on_late = sent[-1], send
             self.router.submit(self._request)
 
         def on_answer(request: Request, response: wire.Response) -> None:
+            lease = self.claim.lease_under(request.max_lease)
             if self.token == grant.token:  # another of these renewals was answered first
                 self._on_renewed(request, response, lease)
             elif self._request in sent and not (self._stopped or self.error):
                 self._replace_renewal()
                 if response.op == wire.RENEWED and now() < request.sent_at + lease * GUARANTEED:
+                    self.lease = lease
                     self._grant(grant, request.sent_at, granted_at)
                 elif self._wait_left():
                     self._queue_again()
@@ -338,7 +349,7 @@ class Hold:
     def _accept(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
         self.granted_at, self.place = granted_at, grant.place if self.claim.limit > 1 else 0
         self._confirmation = Confirmation.plan(self.claim, sent_at, granted_at)
-        self._extend(sent_at, self.claim.lease)
+        self._extend(sent_at, self.lease)
         self.token = grant.token
 
     def _grant(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
@@ -409,9 +420,9 @@ class Hold:
     def _new_own_renewal(self) -> Request:
         asked = 0.0  # by the latest try, which is the only one that can still be answered
 
-        def lease_of_try() -> float:
+        def lease_of_try(max_lease: float) -> float:
             nonlocal asked
-            asked = self._lease_to_ask()
+            asked = self._lease_to_ask(max_lease)
             return asked
 
         def on_answer(request: Request, response: wire.Response) -> None:
@@ -425,10 +436,10 @@ class Hold:
         request.origin = Origin.RENEWAL if self.claim.renews else Origin.BACKLOG
         return request
 
-    def _lease_to_ask(self) -> float:
+    def _lease_to_ask(self, max_lease: float) -> float:
         """Return 0 for a fixed lease that is only checked. That asks for the shortest lease, which shortens none."""
         if self.claim.renews:
-            return self.claim.lease
+            return self.claim.lease_under(max_lease)
         time = now()
         if self._confirmation and time >= self._confirmation.due_at:
             return self._confirmation.rest(time)
@@ -448,15 +459,15 @@ class Hold:
     def _new_renewal(
         self,
         token: bytes,
-        lease_of_try: Callable[[], float],
+        lease_of_try: Callable[[float], float],  # takes the limit of the try's connection
         on_answer: Callable[[Request, wire.Response], object],
         on_failure: Callable[[LockError], object],
         deadline: float,
     ) -> Request:
-        def next_try(_: Carrier) -> tuple[wire.Frame, float]:
-            return wire.renew(self._key, token, max(lease_of_try(), wire.MIN_LEASE)), 0
+        def next_try(connection: Carrier) -> tuple[wire.Frame, float]:
+            return wire.renew(self._key, token, max(lease_of_try(connection.max_lease), wire.MIN_LEASE)), 0
 
-        answer_time = min(max(self.claim.lease / 3, ANSWER_TIME_MIN), ANSWER_TIME)
+        answer_time = min(max(self.lease / 3, ANSWER_TIME_MIN), ANSWER_TIME)
         return Request(next_try, on_answer, on_failure, deadline, answer_time=answer_time)
 
     def _await_late(self, request: Request | None) -> None:
@@ -488,6 +499,7 @@ class Hold:
         elif request.sent_at >= self._confirmed_at or request.sent_at + lease * GUARANTEED > self._valid_until:
             self._replace_renewal()
             self._await_late(None)
+            self.lease = self.claim.lease_under(request.max_lease)
             self._extend(request.sent_at, lease)
             self._schedule(request.sent_at)
 
@@ -503,8 +515,8 @@ class Hold:
         if self._confirmation and until >= self.granted_at + self.claim.lease * GUARANTEED:
             self._confirmation = None  # any renewal can do that, also one that the program has asked for
         if self.claim.renews:  # a renewal falls due before the time to stop can
-            slack = min(self.claim.lease / 30, MAX_SLACK)
-            self.due_at = (sent_at + self.claim.lease / 3) // slack * slack
+            slack = min(self.lease / 30, MAX_SLACK)
+            self.due_at = (sent_at + self.lease / 3) // slack * slack
         else:
             self.due_at = min(self._next_notice(), self._confirmation_due_at())
 

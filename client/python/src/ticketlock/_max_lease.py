@@ -2,6 +2,7 @@
 
 It refuses a longer request as "busy" or "not held". The client does not refuse such a request by itself, because
 members may have different limits, and only the leader's counts. It uses the limit to explain the leader's refusal.
+Only a default lease that renews itself follows the limit: see Claim.lease_under.
 """
 
 from ._claim import DEFAULT_LEASE

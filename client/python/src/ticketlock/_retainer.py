@@ -4,8 +4,7 @@ A lease does not run while all servers are down, so they still have the lock whe
 lost by the clock, and stays lost. But code that was written for Redis never asks, and goes on working. So the lock is
 renewed by its token, until a server answers that it is not held.
 
-The application has not chosen the lease of such a lock, and cannot shorten it. So if a server has got a lower limit
-meanwhile, and the handle is lost for that, the lock is renewed within the limit.
+Such a lock has the default lease, so these renewals follow the server's limit as those of the handle did.
 """
 
 import functools
@@ -28,7 +27,7 @@ class Retainer:
 
     def __init__(self, hold: Hold) -> None:
         self._hold, self._router = hold, hold.router
-        self._lease = hold.claim.lease  # of the last confirmed renewal
+        self._lease = hold.lease  # of the last confirmed renewal
         hold.lost.then(functools.partial(self._router.keeper.post, self._begin))
         hold.finished.then(self.stop)  # a release of the handle itself may never reach a server
 
@@ -45,7 +44,7 @@ class Retainer:
             router.replace(self._request)
 
         def next_try(connection: Carrier) -> tuple[wire.Frame, float]:
-            return wire.renew(claim.keys[0], self._hold.token, min(claim.lease, connection.max_lease)), 0
+            return wire.renew(claim.keys[0], self._hold.token, claim.lease_under(connection.max_lease)), 0
 
         # The search is paced as for a lease that has most of its time left, since that is what the servers have.
         self._request = Request(next_try, self._on_answer, origin=Origin.RENEWAL, needed_by=time + self._lease)
@@ -74,7 +73,7 @@ class Retainer:
             self._router.forget_grant(claim.keys[0], self._hold.token)
             self._end()
             return
-        if (lease := min(claim.lease, request.max_lease)) != self._lease:
+        if (lease := claim.lease_under(request.max_lease)) != self._lease:
             self._lease = lease
             self._set_alarm(request.sent_at + lease / 3)
         if not self._confirmed:

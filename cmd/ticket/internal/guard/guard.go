@@ -129,6 +129,10 @@ func (g *guard) obey(m message) {
 	switch m.Kind {
 	case msgRenewed:
 		g.renew(time.Duration(m.Value))
+	case msgLease:
+		g.Lease = time.Duration(m.Value)
+	case msgStopBefore:
+		g.StopBefore = time.Duration(m.Value)
 	case msgRevoked:
 		g.revoke(Now())
 	case msgSignal:

@@ -16,6 +16,16 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// lockWith is a Lock for a job that never starts.
+type lockWith struct {
+	Lock
+	left time.Duration
+}
+
+func (lockWith) Lease() time.Duration { return time.Hour }
+
+func (l lockWith) Remaining() time.Duration { return l.left }
+
 func TestTheCommandDoesNotStartAfterASignalOrTooLate(t *testing.T) {
 	for _, c := range []struct {
 		signal, prevented syscall.Signal
@@ -29,7 +39,8 @@ func TestTheCommandDoesNotStartAfterASignalOrTooLate(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "ran")
 		j := Job{
 			Path: "/bin/sh", Args: []string{"sh", "-c", `: >"$0"`, file},
-			Timing: Timing{Deadline: Now() + c.left}, Signals: make(chan os.Signal, SignalBuffer),
+			Lock: lockWith{left: c.left}, StopBefore: func(time.Duration) time.Duration { return 0 },
+			Signals: make(chan os.Signal, SignalBuffer),
 		}
 		j.Signals <- c.signal
 		result, err := j.Run()

@@ -16,24 +16,22 @@ var (
 
 // Lock is the part of client.Lock that a Job watches.
 type Lock interface {
+	Lease() time.Duration
 	Remaining() time.Duration
 	Renewed() <-chan struct{}
 	RenewalErr() error
 	Lost() <-chan struct{}
 }
 
-// DeadlineOf reads the clock first, so that a delay makes the result early, not late.
-func DeadlineOf(lock Lock) time.Duration { return Now() + lock.Remaining() }
-
 // Job is a command to run under a guard. It inherits this process's environment
 // and descriptors.
 type Job struct {
-	Path string
-	Args []string
-	Timing
-	Lock    Lock
-	Signals chan os.Signal    // Run subscribes it to all that it forwards
-	Warn    func(text string) // must not block
+	Path       string
+	Args       []string
+	Lock       Lock
+	StopBefore func(lease time.Duration) time.Duration // see Timing; a renewal can change the lease
+	Signals    chan os.Signal                          // Run subscribes it to all that it forwards
+	Warn       func(text string)                       // must not block
 
 	guard, witness helper
 	tty            terminal
@@ -67,12 +65,20 @@ func (j *Job) Run() (Result, error) {
 			return Result{Prevented: s}, nil
 		}
 	}
-	j.guard.sendPlan(plan{settings{j.Timing, j.placement, int64(syscall.Getpgrp())}, j.Path, j.Args})
+	j.guard.sendPlan(plan{settings{j.timing(), j.placement, int64(syscall.Getpgrp())}, j.Path, j.Args})
 	if err := j.awaitStart(); err != nil {
 		return Result{}, err
 	}
 	err := j.relay()
 	return j.result, err
+}
+
+// timing reads the lease before the deadline. A renewal in between must not pair the notice
+// for a long lease with the deadline of a short one, which would stop the command.
+func (j *Job) timing() Timing {
+	lease := j.Lock.Lease()
+	now := Now() // before Remaining, so that a delay makes the deadline early, not late
+	return Timing{Deadline: now + j.Lock.Remaining(), Lease: lease, StopBefore: j.StopBefore(lease)}
 }
 
 func (j *Job) startHelpers() (err error) {
@@ -126,7 +132,10 @@ func (j *Job) relay() error {
 	for revoked, witnessed := j.Lock.Lost(), j.witness.reports; ; {
 		select {
 		case <-j.Lock.Renewed():
-			j.guard.send(msgRenewed, int64(DeadlineOf(j.Lock)))
+			renewed := j.timing()
+			j.guard.send(msgRenewed, int64(renewed.Deadline)) // first, for the reason that timing gives
+			j.guard.send(msgLease, int64(renewed.Lease))
+			j.guard.send(msgStopBefore, int64(renewed.StopBefore))
 		case <-revoked:
 			revoked = nil
 			j.guard.send(msgRevoked, 0)

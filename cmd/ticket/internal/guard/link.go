@@ -40,7 +40,9 @@ type kind int64
 // The comments name each message's value.
 const (
 	// From ticket.
-	msgRenewed kind = iota + 1 // the deadline
+	msgRenewed    kind = iota + 1 // the deadline
+	msgLease                      // of that renewal
+	msgStopBefore                 // for that lease
 	msgRevoked
 	msgSignal // a signal that ticket received
 	msgJoin   // the process group for the witness

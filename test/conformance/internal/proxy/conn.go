@@ -50,9 +50,10 @@ func (c *conn) serve(client net.Conn) {
 	if c.proxy.tls != nil {
 		client = tls.Server(client, c.proxy.tls)
 	}
+	limit := c.proxy.limit
 	c.proxy.mu.Unlock()
 
-	var frames codec = &wire2{proxy: c.proxy, older: c.proxy.config.Older[c.front]}
+	var frames codec = &wire2{proxy: c.proxy, older: c.proxy.config.Older[c.front], limit: limit}
 	if c.proxy.config.HTTP {
 		frames = newHTTPCalls()
 	}

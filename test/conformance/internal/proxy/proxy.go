@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Front is an address for clients, and the server behind it.
@@ -44,6 +45,7 @@ type Proxy struct {
 	tls     *tls.Config     // its connections can resume each other's sessions
 	granted map[uint64]bool // the tokens that have passed
 	conns   []*conn         // all so far
+	limit   time.Duration   // see AnnounceLimit
 }
 
 // codec splits the two directions of one connection into frames.
@@ -83,6 +85,14 @@ func (p *Proxy) SetRule(rule Rule) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.rule = rule
+}
+
+// AnnounceLimit makes new connections announce this limit on leases, or none if it is 0. The servers must have
+// none of their own, so nothing enforces it. Like Config.Older, it needs Config.Secret.
+func (p *Proxy) AnnounceLimit(limit time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.limit = limit
 }
 
 // SetCertificate makes new connections use TLS. The proxy is the other end of it, so that

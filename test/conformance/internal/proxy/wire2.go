@@ -43,7 +43,8 @@ const badFrame = "?\n"
 // wire2 is the codec of the lock protocol.
 type wire2 struct {
 	proxy                *Proxy
-	older                *Version // nil if the server appears as it is
+	older                *Version      // nil if the server appears as it is
+	limit                time.Duration // see Proxy.AnnounceLimit
 	challenged, answered bool
 	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.Older
 }
@@ -86,11 +87,11 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if !w.challenged {
 		line, err := in.ReadBytes('\n')
 		w.challenged = bytes.ContainsRune(line, ' ') // the challenge may follow a rejection
-		if w.older != nil {
+		if w.older != nil || w.limit != 0 {
 			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 			w.realDigest.Store(new(append(proto.Digest([]byte(w.proxy.config.Secret), nonce), '\n')))
 			plain, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte("."))
-			line = fmt.Appendf(nil, "%s%s\n", plain, w.older.nonceSuffix)
+			line = fmt.Appendf(nil, "%s%s\n", plain, w.nonceSuffix())
 		}
 		return Frame{Kind: Challenge, bytes: line}, err
 	}
@@ -104,6 +105,14 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 		}
 	}
 	return f, err
+}
+
+// nonceSuffix returns what the proxy announces in place of the server.
+func (w *wire2) nonceSuffix() string {
+	if w.older != nil {
+		return w.older.nonceSuffix
+	}
+	return fmt.Sprintf(".im%d.d.q", w.limit.Milliseconds())
 }
 
 // announcement is the frame in which a member names a new leader.

@@ -115,7 +115,7 @@ class Lock(shared.Translation, redis.lock.Lock):
         with self._redis_errors():
             chosen = shared.chosen_token(token)
             try:
-                held = self._take(wait)
+                held = ticketlock.acquire(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
             except ticketlock.LockTimeout as error:
                 warn_of_waiting_period(error)
                 return None
@@ -129,15 +129,6 @@ class Lock(shared.Translation, redis.lock.Lock):
                     held.release()
                 raise
         return self._note_grant(held, chosen)
-
-    def _take(self, wait: float | None) -> ticketlock.Lock:
-        try:
-            return ticketlock.acquire(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
-        except ticketlock.LeaseTooLong as error:
-            if self.timeout:
-                raise
-            lease = error.max_lease  # the application has asked for no lease, and has no way to choose one
-        return ticketlock.acquire(self._key, wait=wait, lease=lease)
 
     def _owner(self, token: Any) -> shared.Owner:
         return self._local_owner(token) or self._remote_owner(token, self.redis.get(self._record_name(token)))

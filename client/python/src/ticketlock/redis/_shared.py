@@ -20,6 +20,7 @@ from redis import exceptions
 
 import ticketlock
 
+from .._claim import DEFAULT_LEASE
 from .._client import default_client
 from .._hold import NOT_HELD
 from .._log import logger
@@ -27,7 +28,7 @@ from .._system import now
 from .._wire import MAX_SECONDS, MIN_LEASE, RULES_AND_INSPECT
 from ._retained import RetainedLock
 
-RENEWED_LEASE = 30.0  # of a lock without a timeout, unless the server's limit is lower
+RENEWED_LEASE: float = DEFAULT_LEASE  # of a lock without a timeout; as the default, it follows the server's limit
 # The server confirms a token only by renewing it. With this much time left, the shortest renewal changes nothing.
 CONFIRMABLE_TIME = 2 * MIN_LEASE
 

@@ -92,7 +92,7 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         with self._redis_errors():
             chosen = shared.chosen_token(token)
             try:
-                held = await self._take(wait)
+                held = await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
             except ticketlock.LockTimeout as error:
                 warn_of_waiting_period(error)
                 return None
@@ -106,15 +106,6 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
                     await held.release_async()
                 raise
         return self._note_grant(held, chosen)
-
-    async def _take(self, wait: float | None) -> ticketlock.Lock:
-        try:
-            return await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
-        except ticketlock.LeaseTooLong as error:
-            if self.timeout:
-                raise
-            lease = error.max_lease  # the application has asked for no lease, and has no way to choose one
-        return await ticketlock.acquire_async(self._key, wait=wait, lease=lease)
 
     async def _owner(self, token: Any) -> shared.Owner:
         return self._local_owner(token) or self._remote_owner(token, await self.redis.get(self._record_name(token)))

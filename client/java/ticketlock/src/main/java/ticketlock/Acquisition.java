@@ -122,6 +122,7 @@ final class Acquisition {
     private Request newRequest() {
         Request next = new Request(Request.Kind.ACQUIRE, options.keys, Request.NO_NUMBER, deadline());
         next.lease = options.lease;
+        next.lowestLimit = options.lowestLimit();
         next.limit = options.limit;
         next.note = options.note;
         next.wait = wait;
@@ -155,8 +156,8 @@ final class Acquisition {
         long wall = clock.wall();
         long waited = Math.max(now - granted.sentAt, wall - granted.sentAtWall);
         try {
-            if (waited > Confirmation.longWait(options)) {
-                return startLease(refresh(now), null, place, keptUntil, granted.connection);
+            if (waited > Confirmation.longWait(options, granted.lease)) {
+                return startLease(refresh(granted, now), null, place, keptUntil, granted.connection);
             }
             boolean hasWaited = wait > 0 && waited > Timers.FIXED_LEASE_WAIT_MAX;
             Confirmation confirmation = hasWaited && !options.automatic ? new Confirmation(options, now, wall) : null;
@@ -171,10 +172,10 @@ final class Acquisition {
      * Renews a grant before the caller gets it, and returns the call from which the lease then counts. The client must assume that the
      * lease began when the request was sent, so after a long wait the caller would get little or none of it.
      */
-    private Call refresh(long now) throws InterruptedException {
+    private Call refresh(Call granted, long now) throws InterruptedException {
         // A short leader timeout must not cost the grant while the caller's wait still has time left.
         long giveUpAt = now + Math.max(Timers.RETRY_TIME, router.settings.leaderTimeout());
-        Request renewal = Request.renewal(options.keys, reply.token(), options.lease, Math.min(giveUpAt, deadline()));
+        Request renewal = Request.renewal(options, reply.token(), granted.lease, Math.min(giveUpAt, deadline()));
         if (router.ask(renewal).op() == Reply.NOT_HELD) {
             throw new LockLostException(options.keys, Reason.NOT_HELD, null);
         }

@@ -8,7 +8,7 @@ final class Call {
     final long sentAt;
     final long sentAtWall;
     final long wait;
-    /** What this try asks for. Only for a fixed lease's own renewal is it not the request's. */
+    /** What this try asks for. It is the request's, except for a fixed lease's own renewal and under a lower limit. */
     final long lease;
     /** How many connections had broken before this one could. */
     final long breaks;
@@ -25,7 +25,7 @@ final class Call {
         this.sentAtWall = sentAtWall;
         this.breaks = breaks;
         wait = request.nextWait(connection.features, sentAt);
-        lease = request.nextLease(connection.features, sentAt, sentAtWall);
+        lease = request.nextLease(connection, sentAt, sentAtWall);
     }
 
     /** Reports whether it keeps its connection from being idle. Of late tries only the first does, so that a stall piles up none. */

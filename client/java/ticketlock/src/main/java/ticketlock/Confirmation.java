@@ -12,20 +12,20 @@ package ticketlock;
  */
 record Confirmation(Options options, long arrivedAt, long arrivedAtWall) {
     /**
-     * Returns the wait above which a grant is renewed before its caller gets it. With a time to stop, the work may have only a small part
-     * of the lease, and a confirmation must fit in before that ends.
+     * Returns the wait above which a grant with this lease is renewed before its caller gets it. With a time to stop, the work may have
+     * only a small part of the lease, and a confirmation must fit in before that ends.
      */
-    static long longWait(Options options) {
-        return Math.min(options.lease / 10, workTime(options) / 4);
+    static long longWait(Options options, long lease) {
+        return Math.min(lease / 10, workTime(options, lease) / 4);
     }
 
-    private static long workTime(Options options) {
-        return options.lease - options.stopBefore;
+    private static long workTime(Options options, long lease) {
+        return lease - options.stopBefore(lease);
     }
 
     /** Returns how long it is until the confirmation is due, which may be negative. */
     long dueIn(long now, long wall) {
-        return workTime(options) / 2 - age(now, wall);
+        return workTime(options, options.lease) / 2 - age(now, wall);
     }
 
     /** Returns the lease for a try that is sent at this time. An outage must not lengthen the lease. */

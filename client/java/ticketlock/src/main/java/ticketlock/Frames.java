@@ -68,12 +68,13 @@ final class Frames {
         boolean basic = features == Features.BASIC;
         switch (request.kind) {
             case ACQUIRE -> {
+                long lease = request.leaseUnder(maxLease, features);
                 if (!basic) {
                     // If "at least" is above the limit, the leader must refuse the acquire, and not the release after the work.
-                    writeExtendedAcquire(out, request, time, request.atLeast > maxLease ? request.atLeast : request.lease, features);
+                    writeExtendedAcquire(out, request, time, request.atLeast > maxLease ? request.atLeast : lease, features);
                     return;
                 }
-                out.put((byte) 'A').putShort(seconds(time)).putShort(seconds(request.lease)).putLong(request.id);
+                out.put((byte) 'A').putShort(seconds(time)).putShort(seconds(lease)).putLong(request.id);
             }
             case RENEW -> {
                 if (basic) {

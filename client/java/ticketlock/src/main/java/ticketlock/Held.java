@@ -200,7 +200,15 @@ public final class Held implements AutoCloseable {
      * @throws LeaseTooLongException if the length is above the server's limit; the same holds then
      */
     public void renew(Duration length) throws InterruptedException {
-        long nanos = Limits.checked("the lease", length, Limits.LEASE_MIN);
+        renewFor(Limits.checked("the lease", length, Limits.LEASE_MIN));
+    }
+
+    /** Is like {@link #renew(Duration)}, for the lock's own {@linkplain LockRequest#lease lease}. */
+    public void renew() throws InterruptedException {
+        renewFor(Options.UNSET);
+    }
+
+    private void renewFor(long nanos) throws InterruptedException {
         requireValid();
         if (Thread.interrupted()) {
             throw new InterruptedException();

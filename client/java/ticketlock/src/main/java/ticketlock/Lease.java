@@ -34,9 +34,12 @@ final class Lease {
     private final Router router;
     private final Clock clock;
     private final boolean automatic;
-    private final long length;
     private final Alarms.Alarm alarm;
 
+    // Of the try for the lock's own lease that was sent last, of those that a server has confirmed. The next renewal falls due by these.
+    // The server's limit may have shortened the default lease, and the deadline is later if an earlier try was under a higher limit.
+    private volatile long length;
+    private long lengthCountsFrom;
     /** The longest lease that a server may have granted. */
     private long longest;
     /** If an error has kept the holder from releasing the lock, this is the end of the delay that it wanted, or 0. */
@@ -75,9 +78,10 @@ final class Lease {
         exposed = options.exposed;
         clock = router.loop.clock;
         keys = confirmed.request.keys;
-        length = confirmed.request.lease;
+        length = confirmed.lease;
+        lengthCountsFrom = confirmed.sentAt;
         alarm = router.loop.newAlarm(this::advance);
-        longest = length;
+        longest = options.lease;
         extend(confirmed);
         this.confirmation = confirmation;
     }
@@ -99,7 +103,11 @@ final class Lease {
 
     /** Returns when a renewal would come too late for the work. */
     long renewBy() {
-        return stop == null ? until - options.stopBefore : until;
+        return stop == null ? until - stopBefore() : until;
+    }
+
+    private long stopBefore() {
+        return options.stopBefore(length);
     }
 
     /** Orders the renewals that wait for a connection. The check of a fixed lease comes last, since it saves no lock. */
@@ -109,7 +117,8 @@ final class Lease {
 
     /** Reports whether the lock is valid, and its time to stop has not come. It needs no mutex. */
     boolean mayGoOn() {
-        return left() > options.stopBefore && stop == null;
+        long stopBefore = stopBefore(); // first, or a renewal could pair that of a long lease with what is left of a short one
+        return left() > stopBefore && stop == null;
     }
 
     /** Returns how the lock has ended, or null. It first ends one whose time is up, so that no late answer can revive that. */
@@ -133,10 +142,10 @@ final class Lease {
 
     /** Tells the work to stop if the time for that has come. Returns when it will come, or Long.MAX_VALUE. */
     private long stopIfDue() {
-        if (options.stopBefore == 0 || stop != null || ending != null) {
+        if (stopBefore() == 0 || stop != null || ending != null) {
             return Long.MAX_VALUE;
         }
-        long spare = left() - options.stopBefore;
+        long spare = left() - stopBefore();
         if (spare > 0) {
             return clock.now() + spare;
         }
@@ -287,10 +296,13 @@ final class Lease {
         }
     }
 
-    /** Submits a renewal for which this thread will wait, or throws if the lock has ended. */
+    /** Submits a renewal for which this thread will wait, or throws if the lock has ended. Options.UNSET is the lock's own lease. */
     Request requestRenewal(long lease) {
         requireValid();
-        Request request = Request.renewal(keys, token, lease, Math.min(until, clock.now() + Timers.RETRY_TIME));
+        long deadline = Math.min(until, clock.now() + Timers.RETRY_TIME);
+        Request request = lease == Options.UNSET
+                ? Request.renewal(options, token, length, deadline)
+                : Request.renewal(keys, token, lease, deadline);
         request.waiter = Thread.currentThread();
         request.renewed = this;
         longest = Math.max(longest, lease);
@@ -372,7 +384,7 @@ final class Lease {
         long stopAt = stopIfDue();
         long due = Math.max(Math.min(renewalDue(), confirmationDue(now)), retryAt);
         if (renewal == null && now >= due) {
-            renewal = Request.renewal(keys, token, length, Limits.FOREVER);
+            renewal = Request.renewal(options, token, length, Limits.FOREVER);
             renewal.inBackground = true;
             renewal.renewed = this;
             renewal.then = this::renewalEnded;
@@ -393,7 +405,7 @@ final class Lease {
         }
         // A third of the lease, rounded down to a common beat. Locks of different ages then share a wake-up and a write.
         long beat = length / BEATS;
-        return (until - Limits.guaranteedPart(length) + length / 3) / beat * beat;
+        return (lengthCountsFrom + length / 3) / beat * beat;
     }
 
     /** A view's grant is confirmed even if it is not exposed, because its unlock throws once the deadline has passed. */
@@ -409,11 +421,8 @@ final class Lease {
         return confirmation != null && confirmation.dueIn(now, wall) <= 0;
     }
 
-    /** Returns the lease for a try of the client's own renewal. */
-    long leaseToAsk(Features features, long now, long wall) {
-        if (automatic) {
-            return length;
-        }
+    /** Returns the lease for a try of the client's own renewal of a fixed lease. */
+    long fixedLeaseToAsk(Features features, long now, long wall) {
         long shortest = Math.max(Limits.LEASE_MIN, features.unit);
         if (!confirmsAt(now, wall)) {
             return shortest; // a renewal never shortens a lease, so this only asks whether the lock is still held
@@ -477,6 +486,11 @@ final class Lease {
             until = call.sentAt + guaranteed;
         } else {
             untilWall = Math.max(untilWall, call.sentAtWall + guaranteed + WALL_TOLERANCE);
+        }
+        boolean isOwnLease = call.lease == options.lease || call.request.lowestLimit != 0;
+        if (isOwnLease && call.sentAt >= lengthCountsFrom) {
+            length = call.lease;
+            lengthCountsFrom = call.sentAt;
         }
         if (confirmation != null && confirmation.isCoveredBy(call)) {
             confirmation = null; // any renewal can do that, also one that the holder has asked for

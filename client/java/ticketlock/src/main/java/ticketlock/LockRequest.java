@@ -28,9 +28,15 @@ public final class LockRequest {
         return new LockRequest(router, changed);
     }
 
-    /** Sets how long the key stays taken after the last renewal, from 50 ms to 49 days. The default is 30 s. */
+    /**
+     * Sets how long the key stays taken after the last renewal, from 50 ms to 49 days. The default is 30 s, or the server's
+     * {@code --max-lease} if that is less and the lock renews itself.
+     */
     public LockRequest lease(Duration lease) {
-        return with(o -> o.lease = Limits.checked("the lease", lease, Limits.LEASE_MIN));
+        return with(o -> {
+            o.lease = Limits.checked("the lease", lease, Limits.LEASE_MIN);
+            o.choseLease = true;
+        });
     }
 
     /** Sets how long to wait for the key, including the time to connect. Zero tries once. */
@@ -78,7 +84,7 @@ public final class LockRequest {
         return with(o -> o.atLeast = Limits.checked("\"at least\"", time, 0));
     }
 
-    /** Lets the lock end with its lease unless {@link Held#renew} is called, so that work that hangs cannot keep the key. */
+    /** Lets the lock end with its lease unless {@link Held#renew(Duration)} is called, so that work that hangs cannot keep the key. */
     public LockRequest renewOnlyOnRequest() {
         return with(o -> o.automatic = false);
     }
@@ -97,7 +103,25 @@ public final class LockRequest {
      * {@link IllegalArgumentException} otherwise. The default is zero, which tells the work when the lock is lost.
      */
     public LockRequest stopBefore(Duration time) {
-        return with(o -> o.stopBefore = Limits.checked("stopBefore", time, 0));
+        return with(o -> {
+            o.stopBefore = Limits.checked("stopBefore", time, 0);
+            o.stopBeforeFraction = 0;
+        });
+    }
+
+    /**
+     * Is like {@link #stopBefore}, which it replaces, but takes a fraction of the lease, from 0 to 0.5. So it also fits a default lease
+     * that the server's {@code --max-lease} has shortened, where a time above half of that gives {@link LeaseTooLongException}.
+     */
+    public LockRequest stopBeforeFraction(double fraction) {
+        boolean isInRange = fraction >= 0 && fraction <= 0.5;
+        if (!isInRange) {
+            throw new IllegalArgumentException("stopBeforeFraction must be from 0 to 0.5, but is " + fraction);
+        }
+        return with(o -> {
+            o.stopBefore = 0;
+            o.stopBeforeFraction = fraction;
+        });
     }
 
     /**

@@ -7,9 +7,12 @@ final class Options {
 
     final Keys keys;
     long lease = DEFAULT_LEASE;
+    boolean choseLease;
     long wait = UNSET;
     long atLeast;
+    // At most one of these two is above 0.
     long stopBefore;
+    double stopBeforeFraction;
     /** 0 stands for a shared lock. */
     int limit = 1;
     byte[] note;
@@ -28,15 +31,27 @@ final class Options {
     Options(Options other) {
         keys = other.keys;
         lease = other.lease;
+        choseLease = other.choseLease;
         wait = other.wait;
         atLeast = other.atLeast;
         stopBefore = other.stopBefore;
+        stopBeforeFraction = other.stopBeforeFraction;
         limit = other.limit;
         note = other.note;
         automatic = other.automatic;
         interrupts = other.interrupts;
         awaitsReleaseAfterStop = other.awaitsReleaseAfterStop;
         exposed = other.exposed;
+    }
+
+    /** Returns how long before the end of a lease of this length the work is told to stop. */
+    long stopBefore(long length) {
+        return stopBefore + (long) (length * stopBeforeFraction);
+    }
+
+    /** See Request.lowestLimit. Only a default lease that renews itself follows the limit, since no caller counts on its length. */
+    long lowestLimit() {
+        return automatic && !choseLease ? Math.max(Limits.LEASE_MIN, 2 * stopBefore) : 0;
     }
 
     /** Checks what depends on several options, which may be set in any order. */

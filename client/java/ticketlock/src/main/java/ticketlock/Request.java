@@ -17,6 +17,10 @@ final class Request {
     /** The request number of an acquire, withdrawal or inspection, and otherwise the token. It may be NO_NUMBER until it is sent. */
     long id;
     long lease;
+    /** Unless this is 0, each try asks for the limit of its connection, if that is below the lease and no lower than this. */
+    long lowestLimit;
+    /** Of a renewal: the lease that is running, which such a limit may have shortened. */
+    private long heldLease;
     /** When to stop trying. */
     long deadline;
     /** Whether it is the client's own renewal, a probe or an entry of the backlog, which outlast every failure. */
@@ -111,6 +115,15 @@ final class Request {
     static Request renewal(Keys keys, long token, long lease, long deadline) {
         Request request = new Request(Kind.RENEW, keys, token, deadline);
         request.lease = lease;
+        request.heldLease = lease;
+        return request;
+    }
+
+    /** Returns a renewal for the lock's own lease, which at present has this length. */
+    static Request renewal(Options options, long token, long length, long deadline) {
+        Request request = renewal(options.keys, token, options.lease, deadline);
+        request.lowestLimit = options.lowestLimit();
+        request.heldLease = length;
         return request;
     }
 
@@ -165,9 +178,21 @@ final class Request {
     }
 
     /** Returns the lease of the next try. */
-    long nextLease(Features features, long now, long wall) {
-        boolean isOwnRenewal = inBackground && renewed != null;
-        return isOwnRenewal ? renewed.leaseToAsk(features, now, wall) : lease;
+    long nextLease(Connection connection, long now, long wall) {
+        boolean isForFixedLease = inBackground && renewed != null && !renewed.options.automatic;
+        if (isForFixedLease) {
+            return renewed.fixedLeaseToAsk(connection.features, now, wall);
+        }
+        return leaseUnder(connection.maxLease, connection.features);
+    }
+
+    /** Returns what it asks of a server with this limit. If that is too low for the work, the leader refuses the lease. */
+    long leaseUnder(long maxLease, Features features) {
+        if (lowestLimit == 0 || lease <= maxLease) {
+            return lease;
+        }
+        long usable = maxLease - maxLease % features.unit;
+        return usable >= lowestLimit ? usable : lease;
     }
 
     /** Returns how long an answer may take beyond the wait. The renewal of a short lease gets less, to leave time for a second try. */
@@ -175,7 +200,7 @@ final class Request {
         if (kind != Kind.RENEW) {
             return Timers.ANSWER_TIME;
         }
-        return Math.min(Timers.ANSWER_TIME, Math.max(lease / 3, Timers.ANSWER_TIME_MIN));
+        return Math.min(Timers.ANSWER_TIME, Math.max(heldLease / 3, Timers.ANSWER_TIME_MIN));
     }
 
     /** Returns the reply of a request that is done, or throws its failure with the caller's stack. */

@@ -48,6 +48,7 @@ final class LockedMethod {
     private final Client client;
     private final String prefix;
     private final KeyExpression key;
+    /** It is null for the client's default. */
     private final Duration lease;
     /** It is null for a wait without limit. */
     private final Duration wait;
@@ -83,7 +84,10 @@ final class LockedMethod {
     }
 
     private LockRequest request(Object name) {
-        LockRequest request = client.lock(LockNames.of(prefix, name)).lease(lease);
+        LockRequest request = client.lock(LockNames.of(prefix, name));
+        if (lease != null) {
+            request = request.lease(lease);
+        }
         return wait == null ? request : request.waitAtMost(wait);
     }
 

@@ -109,6 +109,9 @@ public class TicketLockAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(LockRegistry.class)
         TicketLockRegistry ticketlockRegistry(Client client, TicketLockProperties properties) {
+            if (properties.lease() == null) {
+                return new TicketLockRegistry(client, properties.prefix());
+            }
             return new TicketLockRegistry(client, properties.lease(), properties.prefix());
         }
     }

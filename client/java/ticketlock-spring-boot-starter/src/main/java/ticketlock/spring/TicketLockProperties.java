@@ -17,13 +17,14 @@ import ticketlock.Client;
  * @param tls Whether to connect over TLS although no CA is given, trusting the JVM's certificates.
  * @param caFile A PEM file with the CA certificates to trust. It turns TLS on.
  * @param leaderTimeout How long a call looks for a leader. The default is six seconds.
- * @param lease How long a dead holder blocks a lock of the annotation or the registry.
+ * @param lease How long a dead holder blocks a lock of the annotation or the registry. If it is not set, it is 30 seconds, or the
+ *     server's --max-lease if that is less.
  * @param prefix What comes before the name of each lock of the annotation, the registry and ShedLock, such as "billing/". Stop all
  *     instances before you change it.
  */
 @ConfigurationProperties(prefix = "ticketlock", ignoreUnknownFields = false) // a misspelt address must not lead to another server
 record TicketLockProperties(List<String> addresses, String secretsDir, String secret, String secretFile, boolean tls, String caFile,
-        Duration leaderTimeout, @DefaultValue("30s") Duration lease, @DefaultValue("") String prefix) {
+        Duration leaderTimeout, Duration lease, @DefaultValue("") String prefix) {
 
     Client.Builder clientBuilder() {
         Client.Builder builder = Client.builder();

@@ -2,10 +2,12 @@ package ticketlock.spring;
 
 import java.time.Duration;
 import java.util.Objects;
+import java.util.function.UnaryOperator;
 import org.springframework.dao.CannotAcquireLockException;
 import org.springframework.integration.support.locks.RenewableLockRegistry;
 import ticketlock.Client;
 import ticketlock.Held;
+import ticketlock.LockRequest;
 
 /**
  * Gives Spring Integration locks on the server. They are the same locks as those of {@link TicketLock} and
@@ -17,7 +19,8 @@ import ticketlock.Held;
  */
 public final class TicketLockRegistry implements RenewableLockRegistry {
     private final Client client;
-    private final Duration lease;
+    /** Gives a request the registry's lease. */
+    private final UnaryOperator<LockRequest> withLease;
     private final String prefix;
 
     /** Makes a registry whose locks renew themselves. The lease says how long a dead holder blocks one. */
@@ -27,10 +30,19 @@ public final class TicketLockRegistry implements RenewableLockRegistry {
 
     /** Makes a registry that puts the prefix before the name of each lock, as the property {@code ticketlock.prefix} does. */
     public TicketLockRegistry(Client client, Duration lease, String prefix) {
+        this(client, prefix, request -> request.lease(lease));
+    }
+
+    /** Makes a registry with a prefix, which may be empty, and with the client's {@linkplain LockRequest#lease default lease}. */
+    public TicketLockRegistry(Client client, String prefix) {
+        this(client, prefix, UnaryOperator.identity());
+    }
+
+    private TicketLockRegistry(Client client, String prefix, UnaryOperator<LockRequest> withLease) {
         this.client = Objects.requireNonNull(client, "client");
-        this.lease = lease;
+        this.withLease = withLease;
         this.prefix = Objects.requireNonNull(prefix, "prefix");
-        client.lock(prefix + "any").lease(lease); // refuses a bad prefix or lease now, and not at the first use
+        withLease.apply(client.lock(prefix + "any")); // refuses a bad prefix or lease now, and not at the first use
     }
 
     /**
@@ -40,14 +52,14 @@ public final class TicketLockRegistry implements RenewableLockRegistry {
      */
     @Override
     public TransactionalLock obtain(Object key) {
-        var request = client.lock(LockNames.of(prefix, key)).lease(lease).stopBefore(lease.dividedBy(3));
+        var request = withLease.apply(client.lock(LockNames.of(prefix, key))).stopBeforeFraction(1.0 / 3);
         return new TransactionalLock(request, false, true, () -> null);
     }
 
     /** Is like {@link #renewLock(Object, Duration)}, for the registry's lease. */
     @Override
     public void renewLock(Object key) {
-        renewLock(key, lease);
+        renew(key, Held::renew);
     }
 
     /**
@@ -60,10 +72,18 @@ public final class TicketLockRegistry implements RenewableLockRegistry {
      * @throws CannotAcquireLockException if the thread is interrupted, which it then stays
      */
     public void renewLock(Object key, Duration timeToLive) {
+        renew(key, held -> held.renew(timeToLive));
+    }
+
+    private interface Renewal {
+        void send(Held held) throws InterruptedException;
+    }
+
+    private void renew(Object key, Renewal renewal) {
         Held held = obtain(key).held();
         held.check();
         try {
-            held.renew(timeToLive);
+            renewal.send(held);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CannotAcquireLockException("interrupted while renewing the " + held, e);

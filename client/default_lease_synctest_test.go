@@ -1,0 +1,99 @@
+package client
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+// The conformance suite checks the deadline of a default lease under a limit. These tests have the calls that its
+// adapter does not make, and the exact times.
+
+const shortLimit = 6 * time.Second
+
+// withLimitedServer runs a test against a server that grants at once.
+func withLimitedServer(t *testing.T, limit time.Duration, test func(t *testing.T, env *testEnv, server *queueServer)) {
+	withQueueServer(t, func(t *testing.T, env *testEnv, server *queueServer) {
+		server.change(func() {
+			server.wait = 0
+			server.maxLease = limit
+		})
+		test(t, env, server)
+	})
+}
+
+func wantLease(t *testing.T, lock *Lock, lease, remaining time.Duration) {
+	t.Helper()
+	if lock.Lease() != lease || lock.Remaining() != remaining {
+		t.Errorf("got a lease of %v with %v left, want %v with %v left", lock.Lease(), lock.Remaining(), lease, remaining)
+	}
+}
+
+func TestKeepFollowsTheLimit(t *testing.T) {
+	withLimitedServer(t, shortLimit, func(t *testing.T, env *testEnv, server *queueServer) {
+		lock := env.mustAcquireWith(AutoRenew())
+		pass(time.Second)
+		if err := lock.Keep(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		wantLease(t, lock, shortLimit, guaranteedPart(shortLimit))
+		<-lock.Renewed() // that of Keep
+		<-lock.Renewed()
+		server.wantRenewals(renewalSeen{time.Second, shortLimit}, renewalSeen{3 * time.Second, shortLimit})
+	})
+}
+
+func TestAnElectionFollowsTheLimit(t *testing.T) {
+	withLimitedServer(t, shortLimit, func(t *testing.T, env *testEnv, server *queueServer) {
+		err := env.client.Elect(t.Context(), "k", func(ctx context.Context, _ uint64) error {
+			pass(5 * time.Second)
+			return ctx.Err()
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		server.wantRenewals(renewalSeen{2 * time.Second, shortLimit}, renewalSeen{4 * time.Second, shortLimit})
+	})
+}
+
+func TestALowerLimitMovesNoDeadlineBack(t *testing.T) {
+	withLimitedServer(t, 0, func(t *testing.T, env *testEnv, server *queueServer) {
+		lock := env.mustAcquireWith(AutoRenew())
+		server.change(func() { server.maxLease = shortLimit })
+		server.cut()
+		<-lock.Renewed()
+		wantLease(t, lock, shortLimit, guaranteedPart(DefaultLease)-env.elapsed())
+	})
+}
+
+func TestALongerTryIsLateAsSoonAsTheRunningLeaseNeedsIt(t *testing.T) {
+	const limit = 3 * time.Second
+	withLimitedServer(t, limit, func(t *testing.T, env *testEnv, server *queueServer) {
+		lock := env.mustAcquireWith(AutoRenew())
+		server.change(func() {
+			server.maxLease = 0
+			server.answerTime = 5 * time.Second
+		})
+		server.cut()
+		pass(limit / 6)
+		server.change(func() { server.answerTime = 0 })
+		select {
+		case <-lock.Renewed():
+		case <-lock.Lost():
+			t.Fatal(lock.Err())
+		}
+		wantLease(t, lock, DefaultLease, guaranteedPart(DefaultLease))
+		pass(5 * time.Second) // for the server's first answer
+	})
+}
+
+func TestALimitIsRoundedDownForAServerThatCountsInSeconds(t *testing.T) {
+	withLimitedServer(t, 0, func(t *testing.T, env *testEnv, server *queueServer) {
+		env.greet = func(s *session, _ string) bool {
+			s.extended = false
+			s.maxLease = shortLimit + 500*time.Millisecond
+			return s.handshake()
+		}
+		wantLease(t, env.mustAcquireWith(AutoRenew()), shortLimit, guaranteedPart(shortLimit))
+	})
+}

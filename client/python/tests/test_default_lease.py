@@ -1,0 +1,39 @@
+"""The default lease under a limit of 6 s, on a simulated cluster. The conformance suite checks its deadline."""
+
+import datetime
+
+from simulated import A, SimulatedCase
+
+LIMIT = 6
+
+
+class DefaultLease(SimulatedCase):
+    def set_limit(self, seconds):
+        self.world.members[A].max_lease_ms = seconds * 1000
+
+    def leases_of_renewals(self):
+        return [int.from_bytes(each.header[8:]) / 1000 for each in self.world.sent("P")]
+
+    def test_the_programs_own_short_renewal_asks_for_the_limit(self):
+        self.set_limit(LIMIT)
+        hold = self.hold()
+        self.wait(1)
+        self.begin(hold.renewal(0.05))._outcome()
+        self.assertEqual(self.leases_of_renewals(), [LIMIT])
+        self.assertAlmostEqual(hold.remaining(), LIMIT, delta=0.1)
+
+    def test_a_lower_limit_moves_no_deadline_back_but_sets_the_pace(self):
+        hold = self.hold()
+        self.set_limit(LIMIT)
+        self.world.cut()
+        self.wait(5)
+        self.assertEqual(self.leases_of_renewals(), [LIMIT] * 3)
+        self.assertGreater(hold.remaining(), 24)
+
+    def test_a_chosen_lease_of_the_default_length_is_not_shortened(self):
+        self.set_limit(LIMIT)
+        for lease in 30, 30.0, datetime.timedelta(seconds=30):
+            with self.subTest(lease):
+                self.ask(key=repr(lease), lease=lease)
+                self.wait(0.2)
+                self.assertEqual(int.from_bytes(self.world.sent("X")[-1].header[4:8]), 30_000)

@@ -189,13 +189,16 @@ func (s *serverStatus) verdict() (textStyle, string) {
 		return green, "OK: the standalone server is ready"
 	}
 	voters := len(api.Voters(s.Members))
-	if voters == 1 {
-		return green, fmt.Sprintf("OK: cluster %s is ready; it has only one voter, and stops if that is lost", s.Cluster)
-	}
 	verdict := fmt.Sprintf("OK: cluster %s has a leader, and all %d voters are up", s.Cluster, voters)
+	if voters == 1 {
+		verdict = fmt.Sprintf("OK: cluster %s is ready; it has only one voter, and stops if that is lost", s.Cluster)
+	}
 	// This is not DEGRADED, because scripts wait for OK on machines to which the leader's HTTP port is always closed.
 	if leader := s.unreachedLeader(); leader != nil {
 		return yellow, fmt.Sprintf("%s, but this machine has not reached the leader, node %d", verdict, leader.Node)
+	}
+	if voters == 1 {
+		return green, verdict
 	}
 	if s.hasUncheckedDisk {
 		return green, verdict + "; members of an older release do not check their disks"

@@ -49,3 +49,11 @@ func TestStatusSaysWhenItHasNotReachedTheLeader(t *testing.T) {
 		})
 	}
 }
+
+func TestASpareSaysWhenTheSoleVoterHasNotAnswered(t *testing.T) {
+	spare := `"ready":true,"role":"learner","members":[{"node":1,"up":true,"kind":"spare"},{"node":2,"up":true,"http":"n2:1","role":"leader"}]`
+	verdict, _, _ := strings.Cut(statusAmong(t, spare, ""), "\n")
+	if !strings.HasSuffix(verdict, "but this machine has not reached the leader, node 2") {
+		t.Errorf("the verdict is %q", verdict)
+	}
+}

@@ -62,9 +62,10 @@ func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, clientAddresse
 		return err
 	}
 	defer a.port.Close()
-	a.lookUpNeighbours()
 
+	neighbours := plan.Neighbours(clientAddresses())
 	for cfg.LacksStore() { // a disk that is mounted late brings its store along
+		a.lookUpNeighbours(neighbours) // in each pass, because their addresses may change during a long wait
 		reason, err := a.attempt(ctx)
 		if errors.Is(err, storage.ErrExists) { // it has been mounted during the attempt
 			return nil
@@ -201,8 +202,8 @@ func reportOf(m bootstrap.Machine, member transport.Joined) bootstrap.Report {
 }
 
 // lookUpNeighbours does not wait. A lookup can take longer than neighboursTimeout, and a running cluster would then be overlooked.
-func (a *applicant) lookUpNeighbours() {
-	for _, address := range a.plan.Neighbours(a.clientAddresses()) {
+func (a *applicant) lookUpNeighbours(neighbours []string) {
+	for _, address := range neighbours {
 		a.cfg.Names.Prepare(address)
 	}
 }

@@ -147,6 +147,16 @@ class Retaining(SimulatedCase):
         self.wait(30)
         self.assertEqual(self.keeper.ticking, set())
 
+    def test_the_search_is_paced_by_a_limit_that_came_after_the_grant(self):
+        for seconds in 4, 4.3, 4.6, 4.9, 5.2:
+            with self.subTest(outage=seconds):
+                self.setUp()
+                self.retain()
+                self.world.members[A].max_lease_ms = 1000
+                self.world.cut()
+                self.wait(33)
+                self.assertLess(self.outage(seconds), 0.5)
+
     def test_it_ends_when_the_lost_handle_is_released_during_the_outage(self):
         hold, _ = self.retain()
         self.world.kill(A, B, C)

@@ -60,6 +60,7 @@ class Retainer:
 
     def _begin(self) -> None:
         if not self._stopped and self._hold.loss is not NOT_HELD:
+            self._lease = self._hold.lease  # the limit may have changed since the grant
             self._router.calls.add(self)
             self.resume()
 

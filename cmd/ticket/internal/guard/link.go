@@ -38,11 +38,12 @@ type planHeader struct {
 type kind int64
 
 // The comments name each message's value.
+//
+// The numbers must stay, so add new kinds at the end. Without /proc, the guard is started from the program's path
+// after the grant. If the file has been upgraded during the wait, ticket and its guard are of different releases.
 const (
 	// From ticket.
-	msgRenewed    kind = iota + 1 // the deadline
-	msgLease                      // of that renewal
-	msgStopBefore                 // for that lease
+	msgRenewed kind = iota + 1 // the deadline
 	msgRevoked
 	msgSignal // a signal that ticket received
 	msgJoin   // the process group for the witness
@@ -58,6 +59,10 @@ const (
 	msgInterrupted
 	msgGotSIGINT
 	msgFinished // the wait status
+
+	// From ticket, after a renewal. A guard of release 1.4.0 ignores them.
+	msgLease      // of that renewal
+	msgStopBefore // for that lease
 )
 
 type message struct {

@@ -110,7 +110,7 @@ public class TicketLockAutoConfiguration {
         @ConditionalOnMissingBean(LockRegistry.class)
         TicketLockRegistry ticketlockRegistry(Client client, TicketLockProperties properties) {
             if (properties.lease() == null) {
-                return new TicketLockRegistry(client, properties.prefix());
+                return TicketLockRegistry.withDefaultLease(client, properties.prefix());
             }
             return new TicketLockRegistry(client, properties.lease(), properties.prefix());
         }

@@ -33,16 +33,17 @@ public final class TicketLockRegistry implements RenewableLockRegistry {
         this(client, prefix, request -> request.lease(lease));
     }
 
-    /** Makes a registry with a prefix, which may be empty, and with the client's {@linkplain LockRequest#lease default lease}. */
-    public TicketLockRegistry(Client client, String prefix) {
-        this(client, prefix, UnaryOperator.identity());
-    }
-
     private TicketLockRegistry(Client client, String prefix, UnaryOperator<LockRequest> withLease) {
         this.client = Objects.requireNonNull(client, "client");
         this.withLease = withLease;
         this.prefix = Objects.requireNonNull(prefix, "prefix");
         withLease.apply(client.lock(prefix + "any")); // refuses a bad prefix or lease now, and not at the first use
+    }
+
+    /** Makes a registry with a prefix, which may be empty, and with the client's {@linkplain LockRequest#lease default lease}. */
+    public static TicketLockRegistry withDefaultLease(Client client, String prefix) {
+        // As a constructor, this would take the "10s" of a bean that is defined in XML for a prefix, and so lock other keys.
+        return new TicketLockRegistry(client, prefix, UnaryOperator.identity());
     }
 
     /**

@@ -1,0 +1,15 @@
+package guard
+
+import "testing"
+
+func TestMessagesKeepTheNumbersOfTheReleases(t *testing.T) {
+	released := []kind{
+		msgRenewed, msgRevoked, msgSignal, msgJoin, msgReady, msgWitnessed, msgStarted,
+		msgFailed, msgSuspended, msgLost, msgDraining, msgInterrupted, msgGotSIGINT, msgFinished,
+	}
+	for i, k := range released {
+		if want := kind(i + 1); k != want {
+			t.Errorf("the message that has the number %d in release 1.4.0 now has %d", want, k)
+		}
+	}
+}

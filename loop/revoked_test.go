@@ -11,20 +11,20 @@ import (
 
 // siteRights may use every key until the site revokes its secret.
 type siteRights struct {
-	site   *site
-	secret string
+	account func(secret []byte) Account
+	secret  string
 }
 
 func (r siteRights) Name() string         { return r.secret }
 func (r siteRights) MayWrite([]byte) bool { return !r.Revoked() }
 func (r siteRights) MayRead([]byte) bool  { return !r.Revoked() }
-func (r siteRights) Revoked() bool        { return r.site.cfg.Account([]byte(r.secret)).Revoked }
+func (r siteRights) Revoked() bool        { return r.account([]byte(r.secret)).Revoked }
 
-func startSiteWithRights(t *testing.T) (s *site) {
-	s = startSite(t, 9, func(cfg *Config) {
-		cfg.Rights = func(secret []byte, _ string) edge.Rights { return siteRights{s, string(secret)} }
+func startSiteWithRights(t *testing.T) *site {
+	return startSite(t, 9, func(cfg *Config) {
+		account := cfg.Account
+		cfg.Rights = func(secret []byte, _ string) edge.Rights { return siteRights{account, string(secret)} }
 	})
-	return s
 }
 
 func (s *site) revoke(secret string) {

@@ -22,7 +22,7 @@ func memberTwo(t *testing.T) *server.Config {
 		t.Fatal(err)
 	}
 	m.Store = consensus.StoreID{2}
-	return &server.Config{Member: m, Listed: m.First(), DataDir: t.TempDir()}
+	return &server.Config{Member: m, Listed: m.First(), DataDir: t.TempDir(), Names: dial.NewNames(slog.New(slog.DiscardHandler))}
 }
 
 // startedWith returns the flags of a member that has read these values of --peer.

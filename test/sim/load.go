@@ -56,14 +56,13 @@ type loadRun struct {
 	electionsUntil Time             // the ballot may rise only before this
 
 	// The clients.
-	conns         []*loadConn
-	renewingFlows []*flow                // those that have declared renewals of held locks
-	gateway       *loadConn              // the connection that all HTTP callers share
-	tenants       map[string]*loadTenant // by the secret's name
-	holders       []*holder
-	starts        []func() // each starts a client, once the holders have their locks
-	finally       []func() // each checks a client at the end of the run
-	lastNumber    uint64   // see newNumber
+	conns      []*loadConn
+	gateway    *loadConn              // the connection that all HTTP callers share
+	tenants    map[string]*loadTenant // by the secret's name
+	holders    []*holder
+	starts     []func() // each starts a client, once the holders have their locks
+	finally    []func() // each checks a client at the end of the run
+	lastNumber uint64   // see newNumber
 
 	// For the Result.
 	clients []int

@@ -60,6 +60,17 @@ func (c *loadConn) flowOf(name string) *flow {
 	return c.flows[name]
 }
 
+// allFlows yields the flows in no fixed order, so only a sum or a set may depend on them.
+func (r *loadRun) allFlows(yield func(*flow) bool) {
+	for _, c := range r.conns {
+		for _, f := range c.flows {
+			if !yield(f) {
+				return
+			}
+		}
+	}
+}
+
 // declareRequests says that c will have up to so many more bytes unanswered, other than renewals of held locks.
 func (c *caller) declareRequests(bytes int) {
 	f := c.flow
@@ -71,11 +82,7 @@ func (c *caller) declareRequests(bytes int) {
 
 // declareRenewals says that c will have up to so many more bytes of renewals of held locks unanswered.
 func (c *caller) declareRenewals(bytes int) {
-	f := c.flow
-	if f.renewals.bytes == 0 {
-		c.run.renewingFlows = append(c.run.renewingFlows, f)
-	}
-	f.renewals.bytes += bytes
+	c.flow.renewals.bytes += bytes
 }
 
 // hasDeadline reports whether checkWait judges q. Holders judge their renewals by their leases, and waiters their turn.
@@ -128,7 +135,7 @@ func (r *loadRun) renewalTime(f *flow, timePerEntry Time) Time {
 	}
 	bytes := 0
 	names := map[*loadTenant]bool{f.tenant: true} // those that need a share
-	for _, other := range r.renewingFlows {
+	for other := range r.allFlows {
 		load := other.renewals
 		if load.flood || load.bytes >= turnBytes {
 			names[other.tenant] = true

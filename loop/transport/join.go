@@ -38,7 +38,10 @@ type JoinConfig struct {
 }
 
 func (c *JoinConfig) names() *dial.Names {
-	return cmp.Or(c.Names, dial.NewNames(slog.New(slog.DiscardHandler)))
+	if c.Names != nil {
+		return c.Names
+	}
+	return dial.NewNames(slog.New(slog.DiscardHandler))
 }
 
 // Joined describes a cluster.

@@ -72,7 +72,8 @@ func (s *turnScheduler) socketsPolled() { s.inARow = 0 }
 // begin and end are called around each turn.
 func (s *turnScheduler) begin() { s.state.Store(turnRunning) }
 
-// With pollFirst, the loop reads its sockets before the next turn.
+// With pollFirst, the loop reads its sockets before the next turn. An overloaded leader asks for that,
+// because a renewal cannot pass the queued commands while it waits in a socket.
 func (s *turnScheduler) end(pollFirst bool) {
 	if s.state.Swap(turnNone) != turnWanted {
 		return

@@ -58,6 +58,8 @@ func wait(format string, args ...any) Decision { return Decision{Wait: fmt.Sprin
 // Decide takes a report for each of p.Others, and the members that have lately dialled this
 // process. It remembers nothing, so call it with new reports after each attempt that has failed.
 func (p *Plan) Decide(reports []Report, diallers []peer.Dialler) Decision {
+	// A founder that has never had a vote is no member yet. Otherwise the first machine to create its store
+	// would make the others try to join, and none would ever lead.
 	members := slices.DeleteFunc(slices.Clone(reports), func(r Report) bool {
 		return r.Cluster != p.Cluster || !r.knowsStores() || r.Forming
 	})
@@ -67,7 +69,7 @@ func (p *Plan) Decide(reports []Report, diallers []peer.Dialler) Decision {
 	newest := slices.MaxFunc(members, func(a, b Report) int { return cmp.Compare(a.List.Slot, b.List.Slot) })
 	var via []string
 	for _, r := range members {
-		if !sameCluster(r, newest) {
+		if !sameCluster(r, newest) { // joining either could give the stray one a majority
 			return wait("%s and %s belong to two different clusters named %s: stop the stray one", r.Peer, newest.Peer, p.Cluster)
 		}
 		via = append(via, r.Peer)

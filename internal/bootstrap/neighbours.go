@@ -31,7 +31,7 @@ func (p *Plan) Neighbours(clientAddresses []string) (peers []string) {
 }
 
 // CheckNeighbours takes the reports of the neighbours that have a store. It returns the reason not to found, or "".
-// One name may lead to the founders too.
+// A shared DNS name may resolve to this cluster's own founders, which are ignored.
 func (p *Plan) CheckNeighbours(reports []Report) string {
 	for _, r := range reports {
 		if isFounder := r.Forming && r.Hash == p.Hash(); !isFounder {

@@ -59,6 +59,8 @@ const lossyLeaseMin = 3 * time.Second
 // grace is what the manual allows for the service to resume, beyond the leases, and for a vote to come back.
 const grace = 10 * time.Second
 
+// runAnyFaults mixes crashes and stops of any number, pauses, partitions, one-way cuts, stale names, wrong wall clocks and
+// requests to remove a member. Service must resume in time once a majority is sound, and all votes once all machines are.
 func (w *world) runAnyFaults() {
 	w.setMaxLease(pick(w, []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}))
 	w.addRival()

@@ -14,7 +14,8 @@ import (
 // machine holds up nothing, and the next answer arrives before a lost one is missed.
 type survey struct {
 	others []other
-	// round rises whenever the answers so far must not count any more, nor those that are still to come.
+	// round rises whenever the answers so far must not count any more, nor those that are still to come. That is so
+	// when this process enters or leaves a cluster, finds a leader, or wants to stop.
 	round uint64
 }
 

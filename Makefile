@@ -454,7 +454,7 @@ ci: test-programs ## what CI runs, and how long each part took
 # has only two lanes: beside race-tools, the processes of a third stand still for seconds.
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
-	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
+	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl haproxy /usr/bin/python3=python3
 	@.ci/parts --keep-going --only "$(PARTS)" SIM_SEED=$(TREE_SEED) "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test-full fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \

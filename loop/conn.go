@@ -129,6 +129,9 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	switch c.phase {
 	case phaseRejected, phaseChallenged, phaseQueued:
 	case phaseOpen:
+		if !c.protocol.gateway {
+			f.heard.inThisTurn = true
+		}
 		f.checkQuota(c)
 		n := f.edge.Receive(c.edge, b[used:])
 		if !c.isBusy() && c.edge.Inflight() > 0 { // keep-alives and denied requests are no activity

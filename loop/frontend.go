@@ -45,6 +45,7 @@ type frontend struct {
 	backlog   backlog
 	timing    turnTiming
 	closing   closing
+	heard     lastHeard
 
 	trafficDue consensus.MonotonicTime // see reportTraffic; 0 while the edge has none
 
@@ -75,6 +76,7 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 	}
 	f.timer.ack()
 	f.now = f.clock()
+	f.heard.stamp(f.now)
 	phase := f.drain.phase() // before the answers are fetched: see continueDrain
 	f.fetchAnswers()
 	f.timing.submitting(f.edge)

@@ -25,6 +25,9 @@ type Limits struct {
 	MaxDelayedRejections int
 	// KeepAlive is the time without output after which a keep-alive is sent.
 	KeepAlive time.Duration
+	// Silence is longer than a healthy client's machine stays silent in wire 2, where it acknowledges each keep-alive.
+	// SilenceWire3 is the same for wire 3, where it has only the kernel's probes to acknowledge (see clientTimeouts).
+	Silence, SilenceWire3 time.Duration
 	// Linger is how long a connection stays for its last answer to be read.
 	Linger time.Duration
 	// OutboundBytes of unread output mark a slow reader, which the next answer disconnects.
@@ -48,6 +51,8 @@ func DefaultLimits() Limits {
 		AuthFailureDelay:     time.Second,
 		MaxDelayedRejections: 1024,
 		KeepAlive:            10 * time.Second,
+		Silence:              13 * time.Second,
+		SilenceWire3:         17 * time.Second,
 		Linger:               time.Second,
 		OutboundBytes:        4 << 20,
 		Drain:                3 * time.Second,
@@ -105,6 +110,9 @@ const (
 
 	// deadlinesPerTurn bounds the deadlines of connections that one turn handles.
 	deadlinesPerTurn = 256
+
+	// silenceChecksPerTurn bounds the connections that ReachedByClients asks the kernel about between two turns.
+	silenceChecksPerTurn = 1024
 
 	// retriesPerTurn bounds the backlog that one turn looks at, and retryInterval is how
 	// soon the next follows while there is any.

@@ -91,6 +91,9 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 	n.stats.Busy += s.Counts.Busy
 	n.stats.Redirects += s.Counts.Redirects
 	n.countRedirects(s.Redirected)
+	if s.Counts.SentToLeader > 0 {
+		n.noteSentToLeader()
+	}
 	n.stats.GivenBack += s.Counts.GivenBack
 	s.Reset()
 }

@@ -85,7 +85,7 @@ func (n *Node) unfit(id consensus.NodeID) string {
 	if m == nil || n.reportOf(m) == nil {
 		return ""
 	}
-	switch c := n.reportOf(m)[id-1].condition; {
+	switch c := n.reportOf(m).members[id-1].condition; {
 	case c >= DiskHung:
 		return "has a failing disk"
 	case c == Stopping:
@@ -96,13 +96,14 @@ func (n *Node) unfit(id consensus.NodeID) string {
 
 // ownReport says what this node sees for itself. It passes on nothing that it was told.
 func (n *Node) ownReport() (r report) {
-	self := &r[n.cfg.Consensus.Node-1]
+	r.redirecting = n.keepsRedirecting()
+	self := &r.members[n.cfg.Consensus.Node-1]
 	self.reaches, self.condition = true, n.ownCondition()
 	for i := range n.others {
 		m := &n.others[i]
-		r[m.id-1].reaches = m.watchdog.up
+		r.members[m.id-1].reaches = m.watchdog.up
 		if f, leads := n.core.Follower(m.id); leads && m.watchdog.up {
-			r[m.id-1].condition = n.followerCondition(m, &f)
+			r.members[m.id-1].condition = n.followerCondition(m, &f)
 		}
 	}
 	return r
@@ -159,7 +160,8 @@ func (n *Node) clusterHealth() []MemberHealth {
 		reaches := slices.Repeat([]bool{true}, len(members))
 		for _, m := range n.list.Members {
 			i := m.Node - 1
-			reaches[i], members[i].Condition = r[i].reaches, max(members[i].Condition, r[i].condition)
+			reaches[i] = r.members[i].reaches
+			members[i].Condition = max(members[i].Condition, r.members[i].condition)
 		}
 		members[from-1].Reaches = reaches
 	}

@@ -107,7 +107,8 @@ func TestTheReportOfAMemberThatIsDownDoesNotCount(t *testing.T) {
 // Release 1.0.0 treats a ping as a pre-vote. It offers a snapshot if the commit index plus 1
 // is below its log, and campaigns if the promise is above its own.
 func TestAReportIsAHarmlessPingToAReleasedMember(t *testing.T) {
-	for _, r := range []report{{}, {{true, StoreLost}, {false, Behind}, {true, Healthy}, {true, Learner}, {true, DiskHung}}} {
+	members := [consensus.MaxMembers]memberReport{{true, StoreLost}, {false, Behind}, {true, Healthy}, {true, Learner}, {true, DiskHung}}
+	for _, r := range []report{{}, {members: members}, {members: members, redirecting: true}} {
 		m := r.ping(2)
 		if got, ok := reportIn(&m); !ok || got != r {
 			t.Errorf("%v arrives as %v, %v", r, got, ok)

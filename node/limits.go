@@ -76,6 +76,15 @@ const (
 	// command that is redirected to it arrives within that time, whatever the election timeout.
 	minTenure = second / 2
 
+	// redirectingSpan is how long a follower must have redirected clients before it tells the leader. By then
+	// the first of them has arrived there, if it can.
+	redirectingSpan = 2 * second
+	// makeWayTenure is how long clients get to find a new leader before it may make way.
+	makeWayTenure = 13 * second
+	// makeWayInterval is the least time between two attempts of one member to make way. If a client never
+	// follows a redirect, the leadership could otherwise keep moving.
+	makeWayInterval = 60 * second
+
 	// snapshotChunkBytes is about how much of a snapshot is encoded in one
 	// round.
 	snapshotChunkBytes = 256 << 10

@@ -142,7 +142,7 @@ func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
 		return Progress{WaitingFor: "other requests to reach the new leader"}, nil
 	}
 	for _, id := range candidates {
-		if f, _ := n.core.Follower(id); !f.Alive || !f.CaughtUp || !n.Up(id) || n.unfit(id) != "" {
+		if !n.canTakeOver(id) {
 			continue
 		}
 		if n.repeats(lastStep{successor: id}) {
@@ -156,6 +156,12 @@ func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
 		return Progress{WaitingFor: fmt.Sprintf("node %d to take over as the leader", id)}, nil
 	}
 	return Progress{WaitingFor: consensus.NameNodes(candidates) + " to catch up"}, nil
+}
+
+// canTakeOver reports whether a follower is well, and has enough of the log to lead at once.
+func (n *Node) canTakeOver(id consensus.NodeID) bool {
+	f, _ := n.core.Follower(id)
+	return f.Alive && f.CaughtUp && n.Up(id) && n.unfit(id) == ""
 }
 
 // stepDeadline returns when a step that begins now has succeeded or failed.

@@ -415,7 +415,7 @@ func TestOnlyALearnerThatHasCaughtUpAndReplacesNobodyIsASpare(t *testing.T) {
 	replacement := f.join(3)
 	replacement.fallback = true // which keeps it a learner
 	f.wait(noticeTime)
-	if own, seen := replacement.node.ownCondition(), leader.ownReport()[2].condition; own != Learner || seen != Learner {
+	if own, seen := replacement.node.ownCondition(), leader.ownReport().members[2].condition; own != Learner || seen != Learner {
 		t.Errorf("a replacement reports condition %d, and the leader %d", own, seen)
 	}
 }

@@ -73,12 +73,13 @@ type Node struct {
 	promoteAt    consensus.MonotonicTime // when the leader next looks at its learners
 	promotionErr error                   // why the core refused the last promotion
 
-	lead     leadership
-	drain    drain
-	expiry   expiry
-	upgrade  upgrade
-	snapshot snapshotter
-	stats    stats
+	lead      leadership
+	unreached unreached
+	drain     drain
+	expiry    expiry
+	upgrade   upgrade
+	snapshot  snapshotter
+	stats     stats
 
 	// fatalErr is why the log can't be followed any further; see Output.Err.
 	fatalErr error

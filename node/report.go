@@ -17,12 +17,19 @@ const (
 )
 
 // report is what one member tells the others about the cluster's health. It informs operators,
-// and holds back a change of the members. The safety of the log does not depend on it.
+// holds back a change of the members, and names the successor of a leader that no client reaches.
+// The safety of the log does not depend on it.
 //
 // Releases 1.0.0 and 1.1.0 reject unknown messages, so it travels in the commit index of a ping,
-// which they only require to be huge. From the top, that has the bits 0110 and, in the low seven
-// bytes, one byte for each member: reachesBit, and the condition below it.
-type report [consensus.MaxMembers]struct {
+// which they only require to be huge. From the top, that has the bits 0110, three unused bits, and
+// redirectingBit, which releases up to 1.4.0 ignore. Each of the low seven bytes is for one member:
+// reachesBit, and the condition below it.
+type report struct {
+	members     [consensus.MaxMembers]memberReport
+	redirecting bool // the sender keeps sending lock clients to the leader
+}
+
+type memberReport struct {
 	reaches   bool // the member answers the sender, or is the sender
 	condition Condition
 }
@@ -30,6 +37,7 @@ type report [consensus.MaxMembers]struct {
 const (
 	reportMark      = 0b0110
 	reportMarkShift = 60
+	redirectingBit  = 1 << 56
 	reachesBit      = 0x80
 )
 
@@ -37,7 +45,10 @@ const (
 func (r *report) ping(from consensus.NodeID) consensus.Message {
 	m := consensus.Ping(from)
 	m.Commit = reportMark << reportMarkShift
-	for i, member := range r {
+	if r.redirecting {
+		m.Commit |= redirectingBit
+	}
+	for i, member := range r.members {
 		b := consensus.Slot(member.condition)
 		if member.reaches {
 			b |= reachesBit
@@ -52,9 +63,10 @@ func reportIn(m *consensus.Message) (r report, ok bool) {
 	if !isPingWith(m, reportMark) {
 		return r, false
 	}
-	for i := range r {
+	r.redirecting = m.Commit&redirectingBit != 0
+	for i := range r.members {
 		b := byte(m.Commit >> (8 * i))
-		r[i].reaches, r[i].condition = b&reachesBit != 0, Condition(b&^reachesBit)
+		r.members[i] = memberReport{reaches: b&reachesBit != 0, condition: Condition(b &^ reachesBit)}
 	}
 	return r, true
 }

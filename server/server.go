@@ -77,6 +77,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	if cfg.Member != nil {
 		s.jobs.Go(func() { s.replica.cpu.run(ctx) })
+		s.jobs.Go(func() { s.makeWayWhenUnreached(ctx) })
 	}
 	return s, nil
 }

@@ -130,6 +130,16 @@ func (e *Edge) eachConn(f func(*Conn)) {
 	}
 }
 
+// VisitSlots calls f for the connections in n slots, beginning at the slot first. It reports whether more slots follow.
+func (e *Edge) VisitSlots(first, n int, f func(*Conn)) (more bool) {
+	for _, s := range e.slots[first:min(first+n, len(e.slots))] {
+		if s.conn != nil {
+			f(s.conn)
+		}
+	}
+	return first+n < len(e.slots)
+}
+
 // VisitRevoked calls f for each connection whose secret has been removed.
 func (e *Edge) VisitRevoked(f func(*Conn)) {
 	e.eachConn(func(c *Conn) {

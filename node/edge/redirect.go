@@ -103,9 +103,11 @@ func (e *Edge) sendRedirect(c *Conn, id uint64, why refusal) (result lock.Result
 	if result == exchange.Moved || result == exchange.NoLeader {
 		e.submission.Counts.Redirects++
 	}
-	// A gateway knows every member, and healthy clients probe the followers to which they keep spare connections.
-	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway && !c.probed {
-		e.submission.AddRedirected(c.client.Address)
+	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway { // a gateway knows every member
+		e.submission.Counts.SentToLeader++
+		if !c.probed { // healthy clients probe the followers to which they keep spare connections
+			e.submission.AddRedirected(c.client.Address)
+		}
 	}
 	e.refuse(c, id, result, nil)
 	return result

@@ -53,6 +53,8 @@ type Origin struct {
 type Counts struct {
 	Conns                                int // opened less closed
 	Requests, Busy, Redirects, GivenBack uint64
+	// SentToLeader counts the Redirects that named a leader to a lock client. Probes count, and the gateway does not.
+	SentToLeader uint64
 }
 
 // Extend replaces Commands by commands, which has one more.
@@ -99,6 +101,7 @@ func (s *Submission) MoveTo(dst *Submission) {
 	dst.Counts.Requests += s.Counts.Requests
 	dst.Counts.Busy += s.Counts.Busy
 	dst.Counts.Redirects += s.Counts.Redirects
+	dst.Counts.SentToLeader += s.Counts.SentToLeader
 	dst.Counts.GivenBack += s.Counts.GivenBack
 	if s.Draining {
 		dst.Draining, dst.Answered = true, s.Answered

@@ -2,13 +2,20 @@
 
 package socket
 
-import "golang.org/x/sys/unix"
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
 
 // Send writes as much of b as the socket, which must not block, takes at once.
 func Send(fd int, b []byte) (int, error) {
 	n, err := unix.Write(fd, b)
 	return max(n, 0), err
 }
+
+// SilentFor returns 0, because only Linux tells how long the other machine has been silent.
+func SilentFor(int) time.Duration { return 0 }
 
 // tcpOptions returns those socket options at the level of TCP that macOS shares with Linux. Without
 // the others, the kernel takes its default time to notice that the other machine has vanished.

@@ -47,7 +47,7 @@ type serveFlags struct {
 	AllowPlainHTTP bool   `group:"security" name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
 
 	DataDir       string        `group:"store" default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
-	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but a restart loses every lock. A cluster loses them only if a majority ends at once, and then repairs itself; it requires --members and --max-lease."`
+	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but all locks are lost when the server ends, or a majority of a cluster at once. A cluster then repairs itself; it requires --members and --max-lease."`
 	RequireStore  bool          `group:"store" help:"Fail if --data-dir contains no store instead of creating one."`
 	TokenFloor    uint64        `group:"store" placeholder:"N" help:"Lowest token for a new cluster, which takes the highest that any founder has, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
 	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, or a server or cluster with --memory starts afresh, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use; if --max-lease is longer, that counts instead. It does nothing to a store that has been used, so it can stay set, except with --memory. A new cluster takes the longest that any founder has (default: no wait)."`
@@ -59,7 +59,7 @@ type serveFlags struct {
 	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
 	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. Once the list gives N another address, that comes first. May be repeated (default: none)."`
 	ClusterSecretFile string        `group:"cluster" type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`
-	PeerTLSCert       string        `group:"cluster" name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"PEM certificate chain for connections between members. Enables mutual TLS; set it on all members or on none. Must be valid for server and client authentication (default: no TLS)."`
+	PeerTLSCert       string        `group:"cluster" name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"PEM certificate chain for connections between members, which enables mutual TLS. Set it on all members or on none. Must be valid for server and client authentication (default: no TLS)."`
 	PeerTLSKey        string        `group:"cluster" name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`
 	PeerTLSCA         string        `group:"cluster" name:"peer-tls-ca" type:"path" placeholder:"FILE" help:"PEM certificates of the CAs that sign the members' certificates."`
 	Heartbeat         time.Duration `group:"cluster" default:"100ms" placeholder:"DURATION" help:"Interval between leader heartbeats (default ${default})."`
@@ -69,7 +69,7 @@ type serveFlags struct {
 	HTTPHost       []string `group:"proxies" name:"http-host" placeholder:"NAME" help:"Further host names under which HTTP requests reach this server, such as a proxy's (default: none)."`
 
 	WaitZero            string `group:"locks" enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
-	ReleaseOnDisconnect bool   `group:"locks" help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`
+	ReleaseOnDisconnect bool   `group:"locks" help:"Release locks when their connection closes, so the next holder may start before the last one notices. This voids the clients' promise that a lock is valid until its deadline. Third-party clients sometimes close healthy connections."`
 
 	MaxLease time.Duration `group:"limits" placeholder:"DURATION" help:"Refuse every lease, renewal and delayed release that is longer than this. Shorten the clients' leases first: their default is 30s. A new store grants nothing for this long, as with --grant-after, and so does a server or cluster with --memory that starts afresh. In a cluster, set it on all members (default: no limit)."`
 

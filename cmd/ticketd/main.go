@@ -32,19 +32,10 @@ func usage(format string, args ...any) error { return usageError{fmt.Errorf(form
 func run(args []string, stdout, rawStderr io.Writer, cfg server.Config) int {
 	stderr := logqueue.NewWriter(rawStderr)
 	defer stderr.Flush()
-	var flags cli
 	exited := -1
-	parser := kong.Must(&flags,
-		kong.Name("ticketd"),
-		kong.Description("A distributed lock server with leases, fencing tokens and fair queues."),
-		kong.DefaultEnvars("TICKETD"),
-		kong.Vars{"version": versionLine()},
-		headings,
-		rawargs.Option(),
-		octal.Option(),
+	parser := newParser(
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.Bind(&output{stdout, stderr}, &cfg),
 	)
 	command, err := parser.Parse(args)
@@ -56,6 +47,21 @@ func run(args []string, stdout, rawStderr io.Writer, cfg server.Config) int {
 		return exitUsage
 	}
 	return exitCode(command.Run(), stderr)
+}
+
+// newParser defines the command line, from which the help, the man page and docs/FLAGS.md are made.
+func newParser(further ...kong.Option) *kong.Kong {
+	options := []kong.Option{
+		kong.Name("ticketd"),
+		kong.Description("A distributed lock server with leases, fencing tokens and fair queues."),
+		kong.DefaultEnvars("TICKETD"),
+		kong.Vars{"version": versionLine()},
+		headings,
+		rawargs.Option(),
+		octal.Option(),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+	}
+	return kong.Must(new(cli), append(options, further...)...)
 }
 
 func exitCode(err error, stderr io.Writer) int {

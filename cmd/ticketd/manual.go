@@ -18,6 +18,7 @@ var manual = help.Manual{
 		{Term: "0", Text: "Success, or a requested stop."},
 		{Term: fmt.Sprint(exitFailure), Text: "Failure, such as an address in use or a missing or damaged store."},
 		{Term: fmt.Sprint(exitUsage), Text: "An invalid option, an unusable secret, certificate or rights file, or a crash."},
+		{Term: fmt.Sprint(exitRetired), Text: "This member is no longer part of its cluster. Do not start it again."},
 	},
 	Files: []help.Item{
 		{Term: "/etc/default/ticketd", Text: "Environment variables of the systemd service."},

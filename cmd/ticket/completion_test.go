@@ -52,7 +52,7 @@ func TestShellCompletions(t *testing.T) {
 		line string
 		want []string
 	}{
-		{"ticket ", []string{"acquire", "completion", "doctor", "force-release", "help", "history", "key", "locks", "man", "member", "release", "renew", "replace-store", "run", "status", "top", "upgrade", "version", "waiters", "watch"}},
+		{"ticket ", []string{"acquire", "completion", "doctor", "force-release", "help", "history", "inspect", "key", "locks", "man", "member", "release", "renew", "replace-store", "run", "status", "top", "upgrade", "version", "waiters", "watch"}},
 		{"ticket re", []string{"release", "renew", "replace-store"}},
 		{"ticket --json re", []string{"release", "renew", "replace-store"}},
 		{"ticket run k --no-", []string{"--no-keep"}},

@@ -23,6 +23,7 @@ type cli struct {
 	Acquire acquireFlags `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
 	Renew   renewFlags   `cmd:"" help:"Renew the lease of a lock."`
 	Release releaseFlags `cmd:"" help:"Release a lock."`
+	Inspect inspectFlags `cmd:"" help:"Show who holds a key. This needs only the client secret."`
 	Key     keyFlags     `cmd:"" help:"Print the key for a name, which may be long or contain spaces."`
 	Status  statusFlags  `cmd:"" help:"Show whether a server or cluster is healthy."`
 	Doctor  doctorFlags  `cmd:"" help:"Look for problems on all members, and say what to do about them."`

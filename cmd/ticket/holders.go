@@ -52,6 +52,11 @@ func (l heldLock) listed() string {
 
 // inTheWayOf returns the error of a request for keys that l has kept out.
 func (l heldLock) inTheWayOf(keys keyList) error {
+	return fmt.Errorf("%w %s", client.ErrTimeout, l.byWhom(keys))
+}
+
+// byWhom completes "the key is held", for somebody who has asked about keys.
+func (l heldLock) byWhom(keys keyList) string {
 	text := "by " + l.holder()
 	if l.Holders > 1 {
 		text += fmt.Sprintf(" and %d more", l.Holders-1)
@@ -66,7 +71,7 @@ func (l heldLock) inTheWayOf(keys keyList) error {
 	if l.Done {
 		text += "; that holder is done, and its lock ends in " + shortDuration(l.RemainingS)
 	}
-	return fmt.Errorf("%w %s", client.ErrTimeout, text)
+	return text
 }
 
 func shortDuration(seconds float64) string {

@@ -76,7 +76,7 @@ func TestTheErrorForANameLeadsToTicketKey(t *testing.T) {
 		}
 	}
 	long := strings.Repeat("x", 129)
-	for _, command := range []string{"force-release", "locks", "waiters", "history", "watch"} {
+	for _, command := range []string{"force-release", "inspect", "locks", "waiters", "history", "watch"} {
 		check(exitUsage, true, command, "monthly report")
 	}
 	for _, name := range []string{long, "two\nlines", "two  spaces", "bye bye", "a b c d e f g h i j k l m n o p q"} {

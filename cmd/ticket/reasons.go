@@ -58,7 +58,7 @@ func diagnose(err error) (reason, advice string) {
 	case errors.Is(err, client.ErrAuth):
 		return reasonRefused, "pass the server's secret with --auth-token-file, or none if it has none"
 	case errors.Is(err, client.ErrDenied):
-		return reasonRefused, "check the write prefixes of this secret in the server's --rights-file"
+		return reasonRefused, "check the prefixes of this secret in the server's --rights-file"
 	case errors.Is(err, client.ErrLeaseTooLong):
 		return reasonRefused, "give a shorter --lease, --at-least or --after"
 	case errors.Is(err, client.ErrProtocol):
@@ -66,7 +66,8 @@ func diagnose(err error) (reason, advice string) {
 	case response.TakesClientSecrets:
 		return reasonRefused, "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
 	case response.Code == http.StatusUnauthorized:
-		return reasonRefused, "pass the server's admin secret with --admin-token-file, or a host's directory with --secrets-dir"
+		return reasonRefused, "pass the server's admin secret with --admin-token-file, or a host's directory with --secrets-dir; " +
+			`to see who holds one key, "ticket inspect KEY" needs only the client secret`
 	case response.Code == http.StatusBadRequest && strings.Contains(response.Body, "to an HTTPS server"): // the words of net/http
 		return reasonRefused, "pass --secrets-dir, or an https:// address in --http"
 	case response.Code == http.StatusMisdirectedRequest:

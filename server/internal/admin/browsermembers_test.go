@@ -29,6 +29,8 @@ func TestAChangeOfMembersInABrowser(t *testing.T) {
 	p, server := open(t, s, wide)
 	awaitText(p, ".node:nth-child(2)", "48,200 entries behind")
 	awaitText(p, ".node:nth-child(2)", "Waits for node 2 to catch up.")
+	awaitText(p, ".node:nth-child(2)", "e.example:5225 for clients")
+	awaitText(p, ".node:nth-child(2)", "e.example:5226 for members")
 	awaitText(p, ".node:nth-child(5) .role", "spare")
 	awaitText(p, "#pulse", "live") // neither is an alarm
 	picture(p, "learners")

@@ -5,11 +5,12 @@ const cards = new Map(); // by node
 
 function newCard(node) {
   const c = { item: make("li", "node"), name: make("a", "name", "Node " + node), role: make("span", "role"), dot: make("i", "dot"),
-    health: make("span"), client: make("span", "mono soft"), lag: make("span", "lag soft"), remark: make("p", "remark soft") };
+    health: make("span"), client: make("span", "address soft"), peer: make("span", "address soft"),
+    lag: make("span", "lag soft"), remark: make("p", "remark soft") };
   c.name.rel = "noreferrer";
   c.item.append(
     make("div", "line", c.name, c.role, make("span", "health", c.dot, c.health)),
-    make("div", "line", c.client, c.lag),
+    make("div", "line", make("div", "", c.client, c.peer), c.lag),
     c.remark,
   );
   cards.set(node, c);
@@ -55,7 +56,8 @@ export function showNodes(status) {
     if (self || !m.http) c.name.removeAttribute("href");
     else c.name.href = pageOf(m.http, status);
     c.name.title = self ? "this page" : m.http ? "its page" : "";
-    put(c.client, m.client);
+    put(c.client, m.client ? m.client + " for clients" : "");
+    put(c.peer, m.peer ? m.peer + " for members" : "");
     c.dot.className = "dot " + kind;
     put(c.health, state);
     put(c.lag, lag(m));

@@ -28,8 +28,9 @@ import javax.net.ssl.SSLContext;
  * when it has been idle for 20 s. It logs warnings to the {@link System.Logger} named {@code ticketlock}. A handler that blocks loses
  * lines, but delays no renewal.
  *
- * <p>To notice that the leader's machine has vanished, it keeps an idle connection to a second member. While its name has only one
- * address, it looks the name up once a minute, so it notices when a server has grown into a cluster.
+ * <p>It keeps an idle connection to every member other than the leader, so it learns of a new leader even if the old one's machine has
+ * vanished, and needs no handshake then. While its name has only one address, it looks the name up once a minute, so it notices when a
+ * server has grown into a cluster.
  *
  * <p>It outlasts an {@link OutOfMemoryError}. A call that meets one throws it, and the client gives back that call's grant or finishes its
  * release. Other locks are lost only if the heap stays full until their leases end. If the error strikes in the middle of a read or write,

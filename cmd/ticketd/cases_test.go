@@ -54,7 +54,7 @@ func (q *queue) release(a *actor) {
 // reset ends a connection with RST.
 func reset(c *net.TCPConn) error { return errors.Join(c.SetLinger(0), c.Close()) }
 
-// docs/internals/TESTING.md A1: a waiter leaves the queue however it disconnects.
+// A waiter leaves the queue however it disconnects.
 func deadWaiter(p *scenarioRun) {
 	q := newQueue(p, 4, long)
 	for i, end := range []func(*net.TCPConn) error{(*net.TCPConn).Close, (*net.TCPConn).CloseWrite, reset} {
@@ -66,7 +66,7 @@ func deadWaiter(p *scenarioRun) {
 	q.release(q.waiters[3])
 }
 
-// docs/internals/TESTING.md A3: half of the waiters disconnect just before their turn, and all others still get the
+// Half of the waiters disconnect just before their turn, and all others still get the
 // key. A grant that has reached a closing socket lasts for its lease of one second (decision
 // 13).
 func halfOfACrowd(p *scenarioRun) {
@@ -106,7 +106,7 @@ func halfOfACrowd(p *scenarioRun) {
 	p.waits(q.key, 0)
 }
 
-// docs/internals/TESTING.md A4: bytes sent after a waiting acquire do not hide a disconnect.
+// Bytes sent after a waiting acquire do not hide a disconnect.
 func mebibyte(p *scenarioRun) {
 	q := newQueue(p, 1, long)
 	flood := q.join(2).conn
@@ -123,7 +123,7 @@ func mebibyte(p *scenarioRun) {
 	q.release(q.waiters[0])
 }
 
-// docs/internals/TESTING.md A6: a connection that waits for two keys and holds a third leaves both queues at once.
+// A connection that waits for two keys and holds a third leaves both queues at once.
 // Its lock depends on --release-on-disconnect; own is the reply to another client's acquire of
 // it.
 func leavesAll(own byte) func(*scenarioRun) {
@@ -147,7 +147,7 @@ func leavesAll(own byte) func(*scenarioRun) {
 	}
 }
 
-// docs/internals/TESTING.md A7: a client that reconnects does not wait behind its own earlier request, and gets one
+// A client that reconnects does not wait behind its own earlier request, and gets one
 // token.
 func reconnectingWaiter(p *scenarioRun) {
 	const owner = 7
@@ -158,9 +158,9 @@ func reconnectingWaiter(p *scenarioRun) {
 	q.holder.findsHeld(1, q.key)
 }
 
-// docs/internals/TESTING.md A9: the holder and the leader die together. The next leader frees the key when the
+// The holder and the leader die together. The next leader frees the key when the
 // lease expires.
-func TestHolderAndLeaderEndTogether_CaseA9(t *testing.T) {
+func TestHolderAndLeaderEndTogether(t *testing.T) {
 	t.Parallel()
 	c := servingTrio(t)
 	leader := c.leader()
@@ -178,7 +178,7 @@ func TestHolderAndLeaderEndTogether_CaseA9(t *testing.T) {
 	})
 }
 
-// docs/internals/TESTING.md A10: the last remaining waiter gets the key at once.
+// The last remaining waiter gets the key at once.
 func survivor(p *scenarioRun) {
 	q := newQueue(p, 50, long)
 	const left = 31
@@ -193,7 +193,7 @@ func survivor(p *scenarioRun) {
 	q.release(q.waiters[left])
 }
 
-// docs/internals/TESTING.md D7: no client input crashes the server.
+// No client input crashes the server.
 func anything(p *scenarioRun) {
 	addr := p.addr
 	if p.first != "" {

@@ -284,7 +284,7 @@ func TestKillInTheMiddleOfLoad(t *testing.T) {
 	}
 }
 
-// docs/internals/SPEC.md D21, docs/internals/TESTING.md E8: a full disk stops the server with exit code 1 and names the file.
+// docs/internals/SPEC.md D21: a full disk stops the server with exit code 1 and names the file.
 // Acknowledged state is intact. A file size limit stands in for the full disk.
 func TestDiskThatIsFull(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")

@@ -62,7 +62,7 @@ func TestInitOfAReplacement(t *testing.T) {
 	}
 }
 
-// docs/internals/SPEC.md D24: a store never changes its mode or its cluster, and a member never creates one.
+// docs/internals/SPEC.md D24: a store never changes its mode or its cluster, and without --members a member creates none.
 func TestStoresThatAMemberRefuses(t *testing.T) {
 	for _, tc := range []struct {
 		name string

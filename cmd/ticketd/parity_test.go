@@ -67,13 +67,13 @@ var suites = []suite{{
 		{"too much in flight", "", tooMuchInFlight},
 		{"a grant outlives its connection", "", grantOutlives},
 		{"what came before the end of a connection takes effect", "", releasesBeforeDisconnect},
-		{"case A1: a disconnected waiter keeps no place", "", deadWaiter},
-		{"case A3: a crowd half of which leaves", "", halfOfACrowd},
-		{"case A4: a mebibyte behind a wait hides no end", "", mebibyte},
-		{"case A6: all queues are left at once", "", leavesAll('T')},
-		{"case A7: the ghost of a lost request", "", reconnectingWaiter},
-		{"case A10: the survivor of a crowd", "", survivor},
-		{"case D7: nothing that a client sends ends the server", "", anything},
+		{"a disconnected waiter keeps no place", "", deadWaiter},
+		{"a crowd half of which leaves", "", halfOfACrowd},
+		{"a mebibyte behind a wait hides no end", "", mebibyte},
+		{"all queues are left at once", "", leavesAll('T')},
+		{"the ghost of a lost request", "", reconnectingWaiter},
+		{"the survivor of a crowd", "", survivor},
+		{"nothing that a client sends ends the server", "", anything},
 	},
 	quiet: []scenario{
 		{"the cap on keys", expiredUnwanted, fullTable},
@@ -84,7 +84,7 @@ var suites = []suite{{
 	scenarios: []scenario{
 		{"tokens begin above a floor", "", aboveFloor},
 		{"a wait of 0 has no end", "", waitsForEver},
-		{"case A6: all queues are left at once, and what it holds", "", leavesAll('A')},
+		{"all queues are left at once, and what it holds", "", leavesAll('A')},
 	},
 }}
 
@@ -109,7 +109,7 @@ var differences = []struct {
 	{brokenStream, TestParity},
 	{notLeading, TestParity},
 	{changeOfLeader, TestHandOverRedirectsWaitersAndNotifiesOthers},
-	{lostGrant, TestHolderAndLeaderEndTogether_CaseA9},
+	{lostGrant, TestHolderAndLeaderEndTogether},
 	{inMemory, TestWrongUsage},
 }
 

@@ -273,7 +273,7 @@ func keepAlives(p *scenarioRun) {
 	a.releases(a.acquires(long, 1, k), k)
 }
 
-// docs/internals/TESTING.md D1: immediate decisions are answered in request order, however the bytes are segmented.
+// Immediate decisions are answered in request order, however the bytes are segmented.
 func pipelined(p *scenarioRun) {
 	const each = 100
 	rng := rand.New(rand.NewPCG(1, 0)) // any cuts will do

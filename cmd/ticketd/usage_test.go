@@ -150,7 +150,7 @@ func wantUsageErrors(t *testing.T, cases []usageCase) {
 	}
 }
 
-// Every flag has an environment variable, which is validated alike. The flag wins (case D9).
+// Every flag has an environment variable, which is validated alike. The flag wins.
 func TestEnvironmentVariables(t *testing.T) {
 	code, _, stderr := outcome(t, withEnv(command("serve"), "TICKETD_MAX_KEYS=many", "TICKETD_MEMORY=true"))
 	if code != exitUsage || !strings.Contains(stderr, "max-keys") {

@@ -165,3 +165,20 @@ func TestAMachineThatHasTakenOverANameIsToldToStopTheEarlierOne(t *testing.T) {
 		}
 	}
 }
+
+// docs/internals/SPEC.md M5. The random runs never let a stop wait for its limit.
+func TestAMemberThatTheQuorumNeedsStopsAfterThirtySeconds(t *testing.T) {
+	w := newWorld(need.Seed(t), 3)
+	w.addClients()
+	w.begin(time.Second)
+	w.kill(w.hosts[0])
+	needed := w.hosts[1].process
+	w.terminate(needed.host)
+	drains := func() bool { return needed.exits }
+	if w.await(29*time.Second, drains) {
+		t.Fatalf("it has stopped early: %q", w.trace)
+	}
+	if !w.await(2*time.Second, drains) {
+		t.Errorf("it still holds its stop back: %q", w.trace)
+	}
+}

@@ -19,9 +19,16 @@ var specRows = slices.Concat(
 	numbered("A", 9),  // acquire
 	numbered("R", 4),  // release
 	numbered("E", 3),  // expiry
-	numbered("S", 10), // sets of keys
+	numbered("K", 4),  // renewal, and the limit on leases
+	numbered("S", 11), // sets of keys
 	numbered("Q", 14), // sharing, repeats, detached waiters
-	numbered("D", 29), // decisions
+	numbered("F", 18), // release later, refusals and bounds
+	numbered("I", 5),  // inspect
+	numbered("D", 33), // decisions
+	numbered("N", 6),  // rights and quotas
+	numbered("O", 6),  // overload
+	numbered("C", 3),  // changes of the members
+	numbered("M", 6),  // a cluster in memory
 	numbered("L", 6),  // leader changes
 )
 

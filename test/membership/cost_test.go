@@ -27,6 +27,12 @@ const afterStep = time.Second
 // is compared with a restart among about as many processes. And since the machine itself delays a
 // call now and then, the longest call grows with the time that one watches. So a step is compared
 // with an equally long time that begins with the restart.
+// A procedure of two steps is compared with two restarts.
+//
+// Set TMPDIR=/dev/shm, so that one member's syncs do not delay another's. Compare the medians of the
+// ratios, because single rounds often differ by a factor of two: the scheduler delays calls while a
+// process starts beside the leader, and so does a new member that fetches a large snapshot. Allow two
+// minutes for a round with a million keys.
 func BenchmarkChange(b *testing.B) {
 	for _, keys := range []int{0, 1_000_000} {
 		b.Run(fmt.Sprint("held=", keys), func(b *testing.B) {

@@ -4,6 +4,15 @@ import "ticketing/consensus"
 
 // alwaysCalm checks that a cluster which nothing disturbs keeps its leader, and sends clients
 // there. The simulator has no noise, so every election needs a cause.
+//
+// Each of these causes excuses the five seconds that follow it. Stopping a follower excuses nothing.
+//   - The leader or its majority is stopped or killed.
+//   - A member needs a higher ballot, because its store is new or it has promised more.
+//   - A network that keeps no order lets a vote overtake a hello.
+//   - The operator asks for a change, or the leader promotes a learner.
+//
+// The check ignores the redirects and campaigns of a process whose store is not a member, and those
+// in the five seconds after its start or admission.
 type alwaysCalm struct {
 	excusedUntil Time
 	newSince     map[*host]Time // set by started and by admitted

@@ -3,6 +3,8 @@ package sim
 import "ticketing/consensus"
 
 // A change takes a few milliseconds, so faults at random times rarely hit one. These wait for it.
+// When a list is proposed, the leader may reach only the old voters, only the new ones or a random part, or its
+// term is cut short. When one is chosen, a member is cut off for long, or the leader or all members are killed.
 
 func (sim *Simulation) ambushes() bool {
 	return sim.faulty && sim.changeRand.chance(sim.params.Changes.Ambush)

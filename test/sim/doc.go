@@ -11,4 +11,13 @@
 // property must hold: always_, eventually_, finally_. narrator.go, explain.go and timeline.go
 // explain a failure, and shrink.go makes it smaller. load.go begins another kind of run, with many
 // requests and no model.
+//
+// The simulator has to avoid three ways of failing a correct cluster:
+//
+//   - The linearizability search can time out if it tries every order of the inspects and of the
+//     acquires that timed out. It therefore leaves out those that cannot affect the result.
+//   - A learner never becomes a voter if a clogged link goes on delaying hellos long after the faults
+//     have ended. A real server would close such a connection, so the simulated link must not outlast it.
+//   - A slow run looks stuck. The simulator therefore waits while a member is catching up, and allows
+//     30 simulated minutes for the requests.
 package sim

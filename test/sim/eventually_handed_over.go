@@ -8,7 +8,8 @@ type eventuallyHandedOver struct {
 }
 
 // excuse is called when a connection between members ends although the faults have. The leader
-// may be without a majority until it is dialled again, and then need an election.
+// may be without a majority until it is dialled again, and then need an election. A member's rejected
+// hello does that on a network that keeps no order.
 func (e *eventuallyHandedOver) excuse(sim *Simulation) {
 	clear(e.since)
 	e.excusedUntil = sim.now + 2*redialAfter + 3*sim.params.ElectionTimeout

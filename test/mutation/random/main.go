@@ -1,5 +1,16 @@
 // Command random makes random small changes to the product, runs the tests and the simulator on
 // each, and lists the changes that nothing noticed. docs/internals/TESTING.md says how to use it.
+//
+// The whole sample is compiled into one test binary for each package, and an environment variable
+// enables mutants. The tests run cheapest first, each on the living mutants whose line it reaches, and
+// up to 32 at a time. Only a group that fails is split.
+//
+// A kill takes two failures with that mutant alone, and then a pass without it. A test also fails if it
+// takes about six times its usual processor time and 5 s more, six times its usual sleep and 15 s more, or
+// six times its memory and 1 GB more. Wall time does not count, so a busy machine kills nothing.
+//
+// Gremlins, go-mutesting and Ooze do not fit. They compile and run the tests anew for each mutant, and
+// here one such run takes most of a minute.
 package main
 
 import (

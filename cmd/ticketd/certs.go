@@ -17,7 +17,7 @@ type certsFlags struct {
 	Dir       string   `env:"-" default:"ticketd-secrets" placeholder:"DIR" help:"Where the directories are (default ./${default})."`
 	Renew     bool     `env:"-" help:"Replace the certificates of the hosts that are named, or else of all, even if they are not about to expire."`
 	Days      int      `env:"-" default:"730" placeholder:"N" help:"How long a new certificate is valid (default ${default})."`
-	Remove    []string `env:"-" placeholder:"NAME" help:"Forget a host, or one name. May be repeated (default: none)."`
+	Remove    []string `env:"-" placeholder:"NAME" help:"Forget a host, or one name; a directory that was made for it stays valid. May be repeated (default: none)."`
 	Overwrite bool     `env:"-" help:"After you have changed a secret or ca.crt in DIR/ca: replace the copies in the other directories."`
 }
 
@@ -26,6 +26,10 @@ func (*certsFlags) Help() string {
 	return `The first run creates DIR/ca, with a CA and three secrets, and later runs never change those. Keep that folder off the servers. Copy DIR/HOST to its server, for "ticketd serve --secrets-dir", and DIR/clients to the clients, for TICKET_SECRETS_DIR. Hosts and names are remembered, so a later run needs only the new ones. If clients reach a host at another port than 5225, write HOST:PORT.
 
 The command can be repeated. Each run renews the certificates that have less than 30 days left, or less than about a third of --days if that is shorter, and writes nothing if nothing is due. --days is not remembered. The CA is never renewed; the command warns in its last 30 days.
+
+A later run also restores missing files, and replaces a certificate that is unusable or has other names. It makes no new CA beside the directories of an old one. It warns of names that some clients refuse, of a skipped step of a rotation, and of a copy of a secret or of ca.crt that differs from the file in DIR/ca, which only --overwrite replaces.
+
+The first name of a host names its directory, and further names may begin with "*.". A name's final dot is kept only in the file "addresses". Directories get the mode 700, and keys and secrets 600. A replaced file keeps its owner, and its group's right to read.
 
 Examples:
 

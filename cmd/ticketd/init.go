@@ -20,8 +20,8 @@ type initFlags struct {
 	DataDir string   `required:"" type:"path" placeholder:"DIR" help:"Data directory to create; must be empty or not exist, except with --convert."`
 	Cluster string   `required:"" placeholder:"NAME" help:"The cluster's name, the same on all members."`
 	Address string   `placeholder:"HOST|CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Begin a cluster with this member alone; others come with \"ticketd join\". Never repeat this on a machine that has lost its store. A bare host implies the ports 5225 for clients, 5226 for members and 5280 for HTTP."`
-	Convert bool     `help:"With --address: make a member of the stopped standalone server whose store is in --data-dir. Its locks stay held."`
-	Member  []string `sep:" " placeholder:"N=CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Instead of --address: a member and its client and peer addresses. Repeat for each of the three or five members, with the same list on all of them."`
+	Convert bool     `help:"With --address: make a member of the stopped standalone server whose store is in --data-dir. Its locks stay held. Until it is started, it can be converted again with another name or address."`
+	Member  []string `sep:" " placeholder:"N=CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Instead of --address: a member and its client and peer addresses. Repeat for each of the three or five members, with the same list on all of them. They elect a leader once all have connected."`
 	Node    *int     `placeholder:"N" help:"With --member: the number of this member, starting at 1."`
 	Join    bool     `help:"With --member: create a replacement for a lost or retired store; activate it with \"ticket replace-store\"."`
 

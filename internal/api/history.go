@@ -49,7 +49,8 @@ const (
 	ObstacleWaitingPeriod = "waiting period" // of a new log
 )
 
-// Obstacle is what was in the way of an acquire.
+// Obstacle is what was in the way of an acquire. Only a holder, done or not, and a waiter come with
+// a Client, Since and the number of Holders, and only a holder with a Token.
 type Obstacle struct {
 	Kind string `json:"kind"`
 	// Key is the other key, if the caller may read it.

@@ -29,7 +29,7 @@ var specRows = slices.Concat(
 	numbered("O", 6),  // overload
 	numbered("C", 3),  // changes of the members
 	numbered("M", 6),  // a cluster in memory
-	numbered("L", 6),  // leader changes
+	numbered("L", 7),  // leader changes
 )
 
 const fixRow = "Keep one row for each id, and name its tests in the last column, as `folder.TestName` or as a file."

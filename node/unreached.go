@@ -7,8 +7,11 @@ import "ticketing/consensus"
 //
 // So a follower says in its report that it keeps redirecting clients. That alone proves nothing, because a host
 // that runs many short commands looks the same. But if the leader has heard from no client in all that time, the
-// redirected ones have not arrived, and it serves nobody whom a hand-over could harm. It then makes way for that
-// follower. Only the driver knows whether clients are heard, so it is the driver that calls MakeWay.
+// redirected ones have not arrived, and it is serving nobody. It then makes way for that follower. Only the driver
+// knows whether clients are heard, so it is the driver that calls MakeWay.
+//
+// The leader cannot know of a client that has no connection at the time, such as a cron job. If that one does not
+// reach the successor, it loses its service, as it would in any other change of leader.
 
 // unreached is the state of that rule.
 type unreached struct {

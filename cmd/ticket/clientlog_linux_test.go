@@ -14,6 +14,8 @@ import (
 
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 func TestAWaitWithOnlyAFollowersAddressSaysWhereTheLeaderIs(t *testing.T) {
@@ -24,6 +26,9 @@ func TestAWaitWithOnlyAFollowersAddressSaysWhereTheLeaderIs(t *testing.T) {
 		var s serverStatus
 		return json.Unmarshal([]byte(status), &s) == nil && s.Role == "leader"
 	})
+	other, err := rawclient.Dial(members.Addrs()[leader], "") // a leader without clients would make way
+	require.NoError(t, err)
+	defer other.Close()
 	cmd := ticket(t, &cluster.Server{Addr: members.Addrs()[(leader+1)%3]}, "run", "k", "--wait=forever", "--", "true")
 	stderr, err := cmd.StderrPipe()
 	if err != nil || cmd.Start() != nil {

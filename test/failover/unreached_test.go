@@ -166,5 +166,9 @@ func (c *calmCluster) startBalancer() string {
 	haproxy := exec.CommandContext(c.t.Context(), need.Program(c.t, "haproxy"), "-n", "100", "-f", file)
 	require.NoError(c.t, haproxy.Start())
 	c.t.Cleanup(func() { _ = haproxy.Wait() })
+	require.Eventually(c.t, "HAProxy listens", func() bool {
+		probe, err := net.Dial("tcp", address)
+		return err == nil && probe.Close() == nil
+	})
 	return address
 }

@@ -279,6 +279,9 @@ func (d *planner) fault(k Kind, window span) Fault {
 		if k == KindSlowLinks {
 			f.Delay = d.between(linkDelay)
 		}
+	case KindLostPackets:
+		f.Shape = AllLinks // a link between two followers may carry too few packets to lose one
+		f.LossPercent = lossPercents[d.IntN(len(lossPercents))]
 	case KindClock:
 		f = d.at(f, 1)
 		f.Rate = 1 + d.limits.Drift*(2*d.Float64()-1)

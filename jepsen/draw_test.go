@@ -134,8 +134,10 @@ func wrong(f Fault, nodes int) string {
 		return "beyond what servers promise to live with"
 	case f.Kind == KindWallClock && f.Jump.Abs() < time.Minute:
 		return "a wall clock that is right"
-	case (f.Shape != "") != slices.Contains([]Kind{KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop}, f.Kind):
+	case (f.Shape != "") != slices.Contains([]Kind{KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop, KindLostPackets}, f.Kind):
 		return "shape and kind"
+	case (f.LossPercent > 0) != (f.Kind == KindLostPackets):
+		return "loss and kind"
 	case (f.Change != "") != (f.Kind == KindMembers):
 		return "change and kind"
 	case f.Kind == KindKillMajority && (hits != nodes/2+1 || f.Late < 0 || f.Late >= hits):

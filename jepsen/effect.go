@@ -66,6 +66,14 @@ func (m *nemesis) countedByProxies(k Kind) func() string {
 	}
 }
 
+func (m *nemesis) lostPackets() string {
+	lost, err := m.cluster.LostPackets()
+	if err != nil {
+		m.failed("count the lost packets", err)
+	}
+	return sayIf(lost > 0, "packets dropped: %d", lost)
+}
+
 // statuses has an entry for each node that answers.
 func (m *nemesis) statuses(ctx context.Context) map[int]api.Status {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)

@@ -29,6 +29,8 @@ type Fault struct {
 	Seed   uint64 // chooses the follower and the byte to corrupt, and the details of a change
 	Late   int    // so many of a killed majority stay down until the others grant without them
 
+	LossPercent int // of the packets in each direction
+
 	Change       Change       // of the members
 	Interruption Interruption // of each step of that change
 }
@@ -120,6 +122,8 @@ func (f Fault) String() string {
 		return fmt.Sprintf("%s %s", f.Kind, f.where())
 	case KindSlowLinks:
 		return fmt.Sprintf("%s %s, delayed by %v", f.Kind, f.where(), f.Delay)
+	case KindLostPackets:
+		return fmt.Sprintf("%s %s, %d %%", f.Kind, f.where(), f.LossPercent)
 	case KindClock:
 		return fmt.Sprintf("clock of %s at rate %.6f, %v ahead", f.whom(), f.Rate, f.Jump)
 	case KindWallClock:

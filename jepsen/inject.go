@@ -40,6 +40,8 @@ func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
 		return injection{each(nodes, m.cluster.FreezeDisk), late, m.repair(nodes, m.cluster.ThawDisk)}
 	case KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop:
 		return m.disturbLinks(ctx, f, f.Cuts(nodes[0], m.cluster.Size()))
+	case KindLostPackets:
+		return injection{m.cluster.LosePackets(f.LossPercent), m.lostPackets, func() error { return m.cluster.LosePackets(0) }}
 	case KindWipe:
 		return finished(fmt.Sprintf("node %d rejoined with an empty store", nodes[0]), m.wipe(ctx, nodes[0]))
 	case KindCorrupt:

@@ -36,12 +36,14 @@ const (
 
 	KindKillMajority Kind = "kill-majority" // the smallest majority of the processes is killed, then started: Fault.Late
 	KindStop         Kind = "stop"          // processes get SIGTERM at once, and each is started as soon as it has exited
+
+	KindLostPackets Kind = "lost-packets" // packets between all nodes are dropped at random: Fault.LossPercent
 )
 
 // Kinds lists every kind of fault.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
 	KindWipe, KindCorrupt, KindCopy, KindRevert, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks,
-	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock, KindKillMajority, KindStop}
+	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock, KindKillMajority, KindStop, KindLostPackets}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -82,7 +84,7 @@ func (k Kind) takesNode() bool {
 
 // onLinks reports whether a fault of this kind is done to links between nodes.
 func (k Kind) onLinks() bool {
-	return k == KindPartition || k == KindSlowLinks || k == KindResetLinks || k == KindSilentHop
+	return k == KindPartition || k == KindSlowLinks || k == KindResetLinks || k == KindSilentHop || k == KindLostPackets
 }
 
 func (k Kind) is(f Fault) bool { return f.Kind == k }

@@ -126,6 +126,9 @@ var stallBefore = span{20 * time.Millisecond, 150 * time.Millisecond}
 // longer than an election time-out.
 var linkDelay = span{10 * time.Millisecond, 300 * time.Millisecond}
 
+// lossPercents are the shares of packets that are lost: from what TCP hides to what causes elections.
+var lossPercents = []int{1, 2, 5, 10, 20}
+
 // interruptionDelay is how long after the leader has taken up a command, or a new member has
 // started, an interruption comes. A step takes some milliseconds on an idle machine.
 var interruptionDelay = span{0, 20 * time.Millisecond}
@@ -158,4 +161,6 @@ var lengths = map[Kind]span{
 
 	KindKillMajority: {2 * time.Second, 3 * time.Second}, // short, so that leases outlast the founding
 	KindStop:         {2 * time.Second, 2 * time.Second}, // or as long as the nodes wait for each other
+
+	KindLostPackets: {6 * time.Second, 9 * time.Second},
 }

@@ -9,6 +9,8 @@ import (
 const (
 	NeedNodes      = "nodes" // the harness starts the servers itself
 	NeedProxies    = "proxies"
+	NeedNamespaces = "netns"
+	NeedNftables   = "nftables"
 	NeedDisks      = "disks"
 	NeedWallClock  = "wall-clock" // permission to set it
 	NeedOldProgram = "old-program"
@@ -46,6 +48,8 @@ var needs = map[Kind][]string{
 
 	KindKillMajority: {NeedNodes, NeedMemory},
 	KindStop:         {NeedNodes, NeedMemory},
+
+	KindLostPackets: {NeedNodes, NeedNamespaces, NeedNftables}, // a proxy sees bytes, and no packets
 }
 
 // Missing names the first unmet need of each kind. missing describes what a need

@@ -15,13 +15,13 @@ func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
 	}
 	lacksByColumn := [][]string{
 		{NeedProxies},
-		{},
-		{NeedDisks, NeedWallClock},
+		{NeedNamespaces},
+		{NeedNamespaces, NeedDisks, NeedWallClock},
 		{NeedNodes},
 		{NeedStores},
 	}
 	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build, also as `--old-program` ",
-		NeedMemory: "`--memory` ", NeedOperator: "Release 1.2.0, also as `--old-program` "}
+		NeedNftables: "nftables ", NeedMemory: "`--memory` ", NeedOperator: "Release 1.2.0, also as `--old-program` "}
 	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | With `--memory` | Also requires |\n" +
 		"|---|---|---|---|---|---|---|\n"
 	for _, k := range Kinds {

@@ -118,6 +118,9 @@ func (f *fake) Disturbed() (delayed, discarded, reset int64) {
 	return f.times("delay"), f.times("silence"), f.times("reset")
 }
 
+func (f *fake) LosePackets(percent int) error { return f.did("lose %d", percent) }
+func (f *fake) LostPackets() (int64, error)   { return f.times("lose"), nil }
+
 func (f *fake) Snapshot(n int) error   { return f.did("snapshot %d", n) }
 func (f *fake) Revert(n int) error     { f.setDown(n, true); return f.did("revert %d", n) }
 func (f *fake) StartCopy(n int) error  { return f.did("copy %d", n) }
@@ -250,6 +253,7 @@ func TestEachFaultIsMadeAndUndone(t *testing.T) {
 		{Fault{Kind: KindClock, Nodes: []int{1}, Rate: 1.5, Jump: time.Second}, "2s bend 1 1.5 1s|4s bend 1 1 0s"},
 		{Fault{Kind: KindClient, Client: 7}, "2s blackhole 7 true|4s blackhole 7 false"},
 		{Fault{Kind: KindSilentHop, AtLeader: true, Shape: LeaderOneLink}, "2s silence 2>3"},
+		{Fault{Kind: KindLostPackets, Shape: AllLinks, LossPercent: 5}, "2s lose 5|4s lose 0"},
 		{Fault{Kind: KindCorrupt, Seed: 1}, "2s flip 3|2s wipe 3"},
 		{Fault{Kind: KindCopy, Nodes: []int{1, 3}}, "2s copy 1|2s copy 3|2s snapshot 1|2s snapshot 3|4s remove copy 1|4s remove copy 3"},
 		{Fault{Kind: KindClientPause}, "2s stop client|4s continue client"},

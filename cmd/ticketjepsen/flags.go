@@ -22,7 +22,7 @@ type flags struct {
 	Clients   int           `default:"28" placeholder:"N" help:"Number of clients, half for each of wire 2 and wire 3 (default ${default})."`
 	Seed      uint64        `placeholder:"N" help:"Random seed for faults and client operations (default: random)."`
 	Proxy     bool          `xor:"links" help:"Route traffic between nodes through in-process proxies."`
-	Netns     bool          `xor:"links" help:"Run each node in its own network namespace. Requires Linux and root, and is then the default."`
+	Netns     bool          `xor:"links" help:"Run each node in its own network namespace. Requires Linux and root, and is then the default. The fault lost-packets requires this, and nftables."`
 	Bug       string        `placeholder:"NAME" help:"Enable this mutation, which the checks should catch; --program must be a mutant build (make mutants)."`
 	Out       string        `type:"path" placeholder:"DIR" help:"Empty or new directory for the history, the report and the nodes' logs (default: a new temporary directory)."`
 	Program   string        `type:"path" placeholder:"FILE" help:"Server binary (default: ticketd next to this program)."`

@@ -66,6 +66,7 @@ func TestWrongUsage(t *testing.T) {
 		"--proxy --netns":                          "can't be used together",
 		"--program /none/of/this":                  "--program",
 		"--faults script":                          "requires --fault-script",
+		"--proxy --faults lost-packets":            "requires network namespaces",
 		"--faults upgrade":                         "requires --old-program",
 		"--faults members --program /bin/true":     "requires a server of release 1.2.0",
 		attach + " --faults members":               "no --attach",

@@ -115,6 +115,8 @@ func (s *settings) missing(what string) string {
 		return when(!s.Memory, "a cluster in memory (--memory)")
 	case jepsen.NeedProxies:
 		return when(!s.Proxy, "proxies between the nodes (--proxy)")
+	case jepsen.NeedNamespaces:
+		return when(!s.Netns, "network namespaces (--netns, as root)")
 	case jepsen.NeedOldProgram:
 		return when(s.OldProgram == "", "--old-program")
 	case jepsen.NeedClocks:

@@ -114,6 +114,10 @@ type links interface {
 	Move(n int, ip string) error
 	// Disturbed counts the bytes delayed, bytes discarded and connections reset so far.
 	Disturbed() (delayed, discarded, reset int64)
+	// LosePackets drops that share of the packets on all links at random, and 0 ends that. It requires namespaces.
+	LosePackets(percent int) error
+	// LostPackets counts those that were dropped since the last call of LosePackets.
+	LostPackets() (int64, error)
 	close() error
 }
 
@@ -256,12 +260,14 @@ func (g *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// Missing says what this process lacks for "netns", "disks" or "wall-clock"; ""
+// Missing says what this process lacks for "netns", "nftables", "disks" or "wall-clock"; ""
 // if it lacks nothing.
 func Missing(what string) string {
 	switch what {
 	case "netns":
 		return missingForNamespaces()
+	case "nftables":
+		return missingForLosses()
 	case "disks":
 		return cluster.DiskMissing()
 	case "wall-clock":

@@ -181,6 +181,12 @@ func (p *proxies) Disturbed() (delayed, discarded, reset int64) {
 	return delayed, discarded, reset
 }
 
+var errNoNamespaces = errors.New("this fault requires network namespaces")
+
+func (p *proxies) LosePackets(int) error { return errNoNamespaces }
+
+func (p *proxies) LostPackets() (int64, error) { return 0, errNoNamespaces }
+
 func (p *proxies) close() error {
 	p.end()
 	var errs []error

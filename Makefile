@@ -51,7 +51,7 @@ MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
-TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock
+TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock,together
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -63,6 +63,8 @@ SEEDS       ?= 1000
 MUTANTS     ?= 300
 # How many programs `make jpa` runs on each database. If it is empty, 30, or 500 with NIGHTLY=1.
 JPA_PROGRAMS ?=
+# How many seeds `make together` runs side by side.
+TOGETHER_SEEDS ?= 2
 # CI's sample of seeds changes with every change, and is the same when it is run again.
 TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
 # What `make bench` measures: see benchmarks/README.md.
@@ -422,6 +424,13 @@ proxies: need-go ## follow docs/PROXIES.md with HAProxy and nginx, and print how
 	@[ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || .ci/install libnginx-mod-stream
 	NIGHTLY=1 $(TEST) -count=1 -tags proxies -v -run TestProxies ./test/procedures
 
+# The higher priority keeps other work on this computer from costing a lock.
+.PHONY: together
+together: need-go ## rotations, restarts and cuts on a lossy network, while the four libraries hold locks (root; SEED=1 TOGETHER_SEEDS=2)
+	@.ci/install ip=iproute2 nft=nftables curl node=nodejs npm javac=default-jdk-headless mvn=maven
+	NIGHTLY=1 $(TEST) -count=1 -parallel $(TOGETHER_SEEDS) -tags together -exec 'nice -n -10' -v ./test/procedures \
+	  -run TestFeaturesTogether -seed $(SIM_SEED) -seeds $(TOGETHER_SEEDS)
+
 .PHONY: image-check
 image-check: need-go ## run the container image, alone and with Compose (Debian, root)
 	deploy/trials/container
@@ -439,7 +448,7 @@ kubernetes-check: need-go ## check the Kubernetes files against a real API serve
 
 .PHONY: test-programs
 test-programs:
-	@.ci/install openssl redis-server ip=iproute2 mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
+	@.ci/install openssl redis-server ip=iproute2 nft=nftables mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
 	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium
 
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
@@ -459,5 +468,5 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 test-full fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
+	  "conformance-full portable installed proxies together shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
 	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes compat race race-tools lint-other actionlint fuzz-clients random-mutants"

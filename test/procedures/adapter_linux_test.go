@@ -1,4 +1,4 @@
-//go:build proxies
+//go:build proxies || together
 
 package procedures
 
@@ -11,8 +11,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"time"
 )
+
+// languages are those of the shipped libraries.
+var languages = []string{"go", "python", "typescript", "java"}
 
 // adapter is a client that takes commands, as test/conformance/README.md describes them.
 type adapter struct {
@@ -27,9 +31,13 @@ type adapter struct {
 type event struct {
 	Event, Message string
 	Call           int
+	Token          uint64 `json:",string"`
 	Errors         []string
 	at             time.Time
 }
+
+// builds has a function for each adapter that builds it once. A second build would replace the files of a running adapter.
+var builds sync.Map
 
 // startAdapter builds a client's adapter, and runs it on the machine after the lines of shell.
 func (m *machine) startAdapter(name, shell string) *adapter {
@@ -39,7 +47,8 @@ func (m *machine) startAdapter(name, shell string) *adapter {
 	dir := filepath.Join(repository, "test/conformance/adapters", name)
 	prepare := exec.Command(dir + "/prepare")
 	prepare.Dir = repository
-	if out, err := prepare.CombinedOutput(); err != nil {
+	build, _ := builds.LoadOrStore(name, sync.OnceValues(prepare.CombinedOutput))
+	if out, err := build.(func() ([]byte, error))(); err != nil {
 		s.t.Fatalf("%s: %v\n%s", prepare, err, out)
 	}
 	cmd := m.command(context.Background(), root, fmt.Sprintf(`%sTICKET_SECRETS_DIR=$(realpath "$TICKET_SECRETS_DIR") PATH=%q

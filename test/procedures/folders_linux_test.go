@@ -23,25 +23,45 @@ func (r *reader) copyToHomes(hosts []string) {
 }
 
 func (r *reader) copyToServices(hosts []string) {
+	r.asService = true
 	for _, host := range hosts {
 		r.copyFolder(host, root, serviceSecrets)
 	}
 }
 
+// copyToClients replaces one file of the clients' folder. The clients in the operator's shell
+// need no copy, because they use the folder where it was made.
+func (r *reader) copyToClients(file string) {
+	for _, m := range r.clientMachines {
+		path := m.path(filepath.Join(clientSecrets, file))
+		r.write(path+".new", r.network.read(madeSecrets, "clients", file), 0o600)
+		r.must(os.Rename(path+".new", path))
+	}
+}
+
+// serverFolder says who owns the folder that the servers read, and where it is.
+func (r *reader) serverFolder() (user, dir string) {
+	if r.asService {
+		return serviceUser, serviceSecrets
+	}
+	return operator, filepath.Join(operatorHome, homeSecrets)
+}
+
 // copyAndAwaitReload waits for the secret that has changed, or else for the certificate between members, which is
 // reloaded for a new CA too. A server reloads the one for clients just before it.
 func (r *reader) copyAndAwaitReload(hosts []string) {
+	user, dir := r.serverFolder()
 	for _, host := range hosts {
 		reloaded := "--peer-tls-ca: reloaded"
 		for file, flag := range map[string]string{
 			"client-secret": "--auth-token-file", "admin-secret": "--admin-token-file", "cluster-secret": "--cluster-secret-file",
 		} {
-			if r.machine(host).run(operator, "cat %s/%s", homeSecrets, file) != r.network.run(operator, "cat ticketd-secrets/%s.example/%s", host, file) {
+			if r.machine(host).read(dir, file) != r.network.read(madeSecrets, host+".example", file) {
 				reloaded = flag + ": reloaded"
 			}
 		}
 		before := strings.Count(r.logOf(host), reloaded)
-		r.copyFolder(host, operator, homeSecrets)
+		r.copyFolder(host, user, dir)
 		r.awaitLog(host, reloaded, before+1)
 	}
 }

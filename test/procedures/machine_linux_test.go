@@ -25,6 +25,8 @@ const (
 	serviceID, operatorID = 61001, 61002
 )
 
+const operatorHome = "/run/home/" + operator
+
 // patience bounds one line of a procedure. The longest sits out the waiting period of a minute.
 const patience = 3 * time.Minute
 
@@ -83,6 +85,14 @@ func (m *machine) pid() string { return strconv.Itoa(m.init.Process.Pid) }
 
 // path is how the test reaches a file of the machine. Outside the machine's own directories, that is the host's file.
 func (m *machine) path(name string) string { return filepath.Join("/proc", m.pid(), "root", name) }
+
+// read returns a file of the machine, for far less than a shell costs.
+func (m *machine) read(path ...string) string {
+	m.site.t.Helper()
+	content, err := os.ReadFile(m.path(filepath.Join(path...)))
+	m.site.must(err)
+	return string(content)
+}
 
 // inNetwork calls f, whose new sockets belong to the machine's network.
 func (m *machine) inNetwork(f func() error) error {

@@ -101,7 +101,7 @@ func eachSite(t *testing.T, test func(r *reader)) {
 // give the leadership to the member that is least convenient.
 func eachWay(t *testing.T, test func(r *reader, h *holder, awkward bool)) {
 	eachSite(t, func(r *reader) {
-		r.share("a", "b", "c")
+		r.share(memberHosts...)
 		r.follow(withShortWait(readBlocks(r.t, setupPage)[serviceHeading][0]))
 		r.follow([]string{awaitThreeVoters})
 		test(r, r.hold(), r.runsTicketd != root)

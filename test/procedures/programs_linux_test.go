@@ -71,7 +71,8 @@ func startService() error {
 		}
 	}
 	server.Stderr = log
-	server.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Uid: serviceID, Gid: serviceID}}
+	// Linux shares the processors among sessions first. With one each, the servers of many sites would starve their clients.
+	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: &syscall.Credential{Uid: serviceID, Gid: serviceID}}
 	if err := server.Start(); err != nil {
 		return err
 	}

@@ -29,8 +29,6 @@ const (
 	favoured = "nice -n -10"
 )
 
-var memberHosts = []string{"a", "b", "c"}
-
 // balanced is the cluster of docs/PROXIES.md, its balancer, and a user who can reach only that.
 type balanced struct {
 	*site
@@ -178,7 +176,7 @@ func (b *balanced) checkPage(url string) {
 // ask for another at that moment.
 func (b *balanced) checkClients() {
 	var clients []*adapter
-	for _, language := range []string{"go", "python", "typescript", "java"} {
+	for _, language := range languages {
 		c := b.user.startAdapter(language, b.shell)
 		clients = append(clients, c)
 		c.await(c.call("held-by-"+language), "working")

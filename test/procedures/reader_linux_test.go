@@ -73,6 +73,10 @@ type reader struct {
 	changes *strings.Replacer
 	exports string // the lines that have set up the operator's shell
 	printed string // by the commands so far
+	// asService is set once the folders have been copied to where the service reads them.
+	asService bool
+	// clientMachines have a copy of the clients' folder.
+	clientMachines []*machine
 }
 
 // prompt has the machines, # for root or $ for the operator, and the command. A comment has no machine.
@@ -168,9 +172,8 @@ func actions() []action {
 		{regexp.MustCompile(`^# Copy ticketd-secrets/HOST to ~/` + homeSecrets + ` on (.+)\.$`), (*reader).copyToHomes},
 		{regexp.MustCompile(`^# Copy ticketd-secrets/HOST to ` + serviceSecrets + ` on (.+)\.$`), (*reader).copyToServices},
 		{regexp.MustCompile(`^# Copy the changed files to (.+), and wait until they log "reloaded"\.$`), (*reader).copyAndAwaitReload},
-		// The only client uses its folder where it was made.
-		{regexp.MustCompile(`^# Copy clients/ca\.crt to (every client)\.$`), func(*reader, []string) {}},
-		{regexp.MustCompile(`^# Give the new secret to (everybody) who sends it\.$`), func(*reader, []string) {}},
+		{regexp.MustCompile(`^# Copy clients/ca\.crt to (every client)\.$`), func(r *reader, _ []string) { r.copyToClients("ca.crt") }},
+		{regexp.MustCompile(`^# Give the new secret to (everybody) who sends it\.$`), func(r *reader, _ []string) { r.copyToClients("client-secret") }},
 		{regexp.MustCompile(`^# Add (.+) to locks\.example\.$`), func(r *reader, hosts []string) { r.share(append(r.shared, hosts...)...) }},
 		{regexp.MustCompile(`^# Take (.+) out of locks\.example\.$`), func(r *reader, hosts []string) {
 			r.share(slices.DeleteFunc(r.shared, func(host string) bool { return slices.Contains(hosts, host) })...)

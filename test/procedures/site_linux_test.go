@@ -16,23 +16,28 @@ import (
 )
 
 const (
-	sharedName   = "locks.example"
-	nameServerIP = "192.0.2.254"
+	sharedName         = "locks.example"
+	nameServerIP       = "192.0.2.254"
+	secondNameServerIP = "192.0.2.253"
 	// serviceSecrets is where the service has its folder from "ticketd certs".
 	serviceSecrets = "/etc/ticketd/secrets"
 	// homeSecrets is where the operator has it, to start a server from a shell.
 	homeSecrets = "secrets"
+	// madeSecrets is where the operator has made all folders.
+	madeSecrets = operatorHome + "/ticketd-secrets"
+	// clientSecrets is where a machine for clients has the folder "clients".
+	clientSecrets = "/etc/ticketd/clients"
 )
 
 // site is the machines of one test, and their network.
 type site struct {
 	t   *testing.T
 	dir string
-	// network has the bridge and the name server. The clients and the operator's shell run there too.
+	// network has the bridge and the name servers. The clients and the operator's shell run there too.
 	network  *machine
 	machines map[string]*machine
 	shared   []string // the hosts that sharedName leads to, such as "a" and "c.new"
-	names    *nameserver.Server
+	names    []*nameserver.Server
 	equip    func(*machine) // is called for each machine that has booted, and first for network
 }
 
@@ -62,19 +67,28 @@ func newSite(t *testing.T, equip func(*machine)) *site {
 	s.network = s.boot("network")
 	// Left to itself, a bridge takes the address of one of its ports, and changes it when that machine is destroyed.
 	s.network.run(root, "ip link add name switch address 02:00:00:00:00:fe type bridge; ip address add %s/24 dev switch; ip link set switch up", nameServerIP)
-	s.startNameServer()
+	s.network.run(root, "ip address add %s/24 dev switch", secondNameServerIP)
+	s.startNameServers()
 	equip(s.network)
 	return s
 }
 
-var allHosts = []string{"a", "b", "c", "d", "e"}
+var (
+	allHosts = []string{"a", "b", "c", "d", "e"}
+	// memberHosts found the cluster.
+	memberHosts = []string{"a", "b", "c"}
+)
 
-func (s *site) startNameServer() {
-	s.must(s.network.inNetwork(func() (err error) {
-		s.names, err = nameserver.Start(nameServerIP + ":53")
-		return err
-	}))
-	s.t.Cleanup(s.names.Close)
+func (s *site) startNameServers() {
+	for _, ip := range []string{nameServerIP, secondNameServerIP} {
+		var server *nameserver.Server
+		s.must(s.network.inNetwork(func() (err error) {
+			server, err = nameserver.Start(ip + ":53")
+			return err
+		}))
+		s.t.Cleanup(server.Close)
+		s.names = append(s.names, server)
+	}
 	for _, host := range allHosts {
 		s.publish(host+".example", host)
 		s.publish(host+".new.example", host+".new")
@@ -87,7 +101,9 @@ func (s *site) publish(name string, hosts ...string) {
 	for _, host := range hosts {
 		record.Addresses = append(record.Addresses, netip.MustParseAddr(addressOf(host)))
 	}
-	s.names.Set(name, record)
+	for _, server := range s.names {
+		server.Set(name, record)
+	}
 }
 
 // layOutFiles writes what bootScript installs.
@@ -108,7 +124,7 @@ func (s *site) layOutFiles() {
 	for name, text := range map[string]string{
 		"passwd": fmt.Sprintf("root:x:0:0::/:\n%s:x:%d:%[2]d::/:\n%s:x:%d:%[4]d::/:\n", serviceUser, serviceID, operator, operatorID),
 		"group":  fmt.Sprintf("root:x:0:\n%s:x:%d:%s\n%[3]s:x:%d:\n", serviceUser, serviceID, operator, operatorID),
-		"hosts":  "127.0.0.1 localhost\n", "resolv.conf": "nameserver " + nameServerIP + "\n",
+		"hosts":  "127.0.0.1 localhost\n", "resolv.conf": "nameserver " + nameServerIP + "\nnameserver " + secondNameServerIP + "\n",
 		"nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n",
 	} {
 		s.write(filepath.Join(s.dir, "root/etc", name), text, 0o644)

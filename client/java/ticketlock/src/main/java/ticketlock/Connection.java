@@ -72,6 +72,8 @@ final class Connection {
     long arrivedAt;
     /** When the server last decided a request, or -1. */
     long decidedAt = -1;
+    /** When the server first decided a request, if it has. */
+    long firstDecidedAt;
     /** When a call other than a probe was last sent or answered, or else when the connection opened. */
     long usedAt;
     /** Since when it has been in doubt, or NEVER. */
@@ -433,6 +435,9 @@ final class Connection {
         }
         unanswered--;
         markUsed(call, arrivedAt);
+        if (!hasAnswered()) {
+            firstDecidedAt = arrivedAt;
+        }
         decidedAt = arrivedAt;
         doubtedAt = NEVER;
         losesAt = NEVER;

@@ -307,7 +307,8 @@ final class Router implements Loop.Owner {
             send(request, connection, loop.clock.now());
         } else if (!connection.hasAnswered()) { // this may be a member that lags behind, and only the leader's features count
             connection.probe(request.keys, Timers.ANSWER_TIME, now);
-        } else if (connection.featuresCheckedAt < request.submittedAt) { // the handshake may predate an upgrade
+        } else if (connection.featuresCheckedAt < Math.max(request.submittedAt, connection.firstDecidedAt)) {
+            // The handshake may predate an upgrade, or be from before this member caught up and came to lead.
             routing.setNoLaterThan(pool.checkFeatures(now));
         } else {
             request.backlogEndsAt = 0; // trying again cannot help

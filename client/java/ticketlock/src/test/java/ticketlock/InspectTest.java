@@ -68,4 +68,19 @@ class InspectTest extends Scene {
         assertEquals(0, caller.get().holders());
         upgraded.hangUp();
     }
+
+    /** The members of a cluster that has just been founded offer nothing until they have applied its first entry. */
+    @Test
+    void aHandshakeFromBeforeTheElectionDoesNotMakeTheLeaderTooOld() throws Exception {
+        a.nonceSuffix = "";
+        Caller<Inspection> caller = new Caller<>(() -> client.inspect("k"));
+        Frame probe = a.expect('R');
+        pass(MILLISECOND);
+        a.nonceSuffix = INSPECTING;
+        a.answer(probe, 'N');
+        FakeServer elected = a.another();
+        elected.describe(elected.expect('I'), 0, 0, 0);
+        assertEquals(0, caller.get().holders());
+        elected.hangUp();
+    }
 }

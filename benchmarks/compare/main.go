@@ -42,12 +42,17 @@ func run(args []string) error {
 	var err error
 	switch {
 	case slices.Equal(args, []string{"draw"}):
-		action = func() error { return draw(home, readme) }
+		action = func() error { return errors.Join(draw(home, readme), drawFaults()) }
 	case take("guard"):
 		var plan guardPlan
 		plan, err = planGuard(args, buildNamed)
 		parts = c.guardParts(plan)
 		action = func() error { return c.guard(plan) }
+	case take("faults"):
+		var plan faultPlan
+		plan, err = planFaults(args)
+		parts = plan.parts()
+		action = func() error { return c.compareFaults(plan) }
 	case slices.Equal(args, []string{"prune"}):
 		action = func() error { return prune(home, readme) }
 	case take("figure"):
@@ -158,7 +163,7 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, prune, guard, or some of %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, prune, guard, faults, or some of %s", name, strings.Join(known, ", "))
 		}
 	}
 	return chosen, nil

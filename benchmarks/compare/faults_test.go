@@ -1,0 +1,76 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func faultRecord(target, system, fault string, overlaps, lost, gap float64) record {
+	return record{Target: target, Variant: system, Load: fault, Trial: map[string]any{"overlaps": overlaps, "lost": lost, "gap_s": gap}}
+}
+
+func TestFaultsAreJudgedByOurPromisesAndTheControl(t *testing.T) {
+	for name, c := range map[string]struct {
+		trial record
+		fails bool
+	}{
+		"no harm on disk":                    {faultRecord("ticketd", "disk", "kill", 0, 0, 1), false},
+		"an overlap on disk":                 {faultRecord("ticketd", "disk", "kill", 1, 0, 1), true},
+		"an overlap in memory":               {faultRecord("ticketd", "memory", "restart", 1, 0, 1), true},
+		"a loss on disk beside the majority": {faultRecord("ticketd", "disk", "partition", 0, 1, 1), true},
+		"losses in memory":                   {faultRecord("ticketd", "memory", "restart", 0, 20, 1), false},
+		"harm to a rival":                    {faultRecord("etcd", "etcd", "freeze", 5, 5, 1), false},
+		"the control overlaps":               {faultRecord("redis", "redis-defaults", "partition", 10, 0, 1), false},
+		"the control is blind":               {faultRecord("redis", "redis-defaults", "partition", 0, 10, 1), true},
+		"the control under a mild fault":     {faultRecord("redis", "redis-defaults", "loss", 0, 0, 1), false},
+	} {
+		if err := judgeFaultTrial(c.trial); (err != nil) != c.fails {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestFaultsAndSystemsAreChosenByName(t *testing.T) {
+	for names, cells := range map[string]int{"": 30, "etcd": 6, "freeze": 5, "kill disk redis": 2} {
+		if plan, err := planFaults(strings.Fields(names)); err != nil || len(plan.systems)*len(plan.faults) != cells {
+			t.Errorf("%q: got %v, error %v", names, plan, err)
+		}
+	}
+	if _, err := planFaults([]string{"etcd", "flood"}); err == nil || !strings.Contains(err.Error(), `"flood"`) {
+		t.Errorf("an unknown name: got %v", err)
+	}
+}
+
+func TestTheFaultTableShowsTheRangeOfTheRuns(t *testing.T) {
+	got := faultPlan{faultSystems[:3], faultKinds[:1]}.table(results{
+		faultRecord("ticketd", "disk", "kill", 0, 0, 0.81), faultRecord("ticketd", "disk", "kill", 0, 0, 0.84),
+		faultRecord("ticketd", "disk", "loss", 9, 9, 9),
+		faultRecord("etcd", "etcd", "kill", 3, 4, 12.4), faultRecord("etcd", "etcd", "kill", 0, 4, 2),
+	})
+	if want := "| The leader is killed | 0/0/0.8 | not measured | **0–3**/**4**/2.0–12 |\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestOnlyTheFaultRunsOfTheLatestCommitAreKept(t *testing.T) {
+	home := t.TempDir()
+	for _, m := range []machine{{Time: "1", Commit: "old"}, {Time: "2", Commit: "new"}, {Time: "3", Commit: "new-dirty"}} {
+		if err := recordFaults(results{{machine: m}}, home); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if kept, err := readResults(home); err != nil || len(kept) != 2 || kept[0].Time != "2" {
+		t.Errorf("got %+v, error %v", kept, err)
+	}
+}
+
+func TestTheComparisonShowsTheRecordedFaults(t *testing.T) {
+	t.Chdir("../..")
+	all, err := readResults(faultHome)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := contents(t, faultPage); generated(t, updateFaultTable, all, text) != text {
+		t.Errorf("%s is out of date: run benchmarks/run draw", faultPage)
+	}
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+const (
+	// faultHome is apart from the other results, where only the latest of each figure counts. Here every run of a commit does.
+	faultHome = "benchmarks/faults"
+	faultPage = "docs/COMPARISON.md"
+)
+
+// recordFaults adds a run to the earlier ones of its commit, and deletes those of other commits.
+func recordFaults(measured results, home string) error {
+	if err := measured.appendTo(home); err != nil {
+		return err
+	}
+	all, err := readResults(home)
+	if err != nil {
+		return err
+	}
+	// The first run changes the page, which makes the tree dirty for the second.
+	commit := func(run results) string { return strings.TrimSuffix(run[0].Commit, "-dirty") }
+	for _, run := range all.comparisons() {
+		if commit(run) == commit(measured) {
+			continue
+		}
+		if err := os.Remove(run[0].file(home)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func drawFaults() error {
+	all, err := readResults(faultHome)
+	if err != nil {
+		return err
+	}
+	return updateFaultTable(all, faultPage)
+}
+
+const faultTableBegin = "<!-- Generated from benchmarks/faults by `benchmarks/run draw`. -->\n"
+
+// updateFaultTable replaces the text between the two markers in a file.
+func updateFaultTable(all results, file string) error {
+	page, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	head, rest, _ := strings.Cut(string(page), faultTableBegin)
+	_, tail, found := strings.Cut(rest, summaryEnd)
+	if !found {
+		return fmt.Errorf("%s lacks the lines %q and %q", file, faultTableBegin, summaryEnd)
+	}
+	runs := "One run"
+	if count := len(all.comparisons()); count > 1 {
+		runs = fmt.Sprintf("The range of %d runs", count)
+	}
+	m := all[0].machine
+	caption := fmt.Sprintf("\n%s on %d processors, with commit %s, etcd %s and Redis %s.\n", runs, m.CPUs, m.Commit, m.Etcd, m.Redis)
+	table := faultPlan{faultSystems, faultKinds}.table(all)
+	return os.WriteFile(file, []byte(head+faultTableBegin+table+caption+summaryEnd+tail), 0o644)
+}
+
+func (plan faultPlan) table(all results) string {
+	var text strings.Builder
+	text.WriteString("| Overlaps / locks lost / seconds without a grant |")
+	for _, s := range plan.systems {
+		fmt.Fprintf(&text, " %s |", s.title)
+	}
+	fmt.Fprintf(&text, "\n|---|%s\n", strings.Repeat("---|", len(plan.systems)))
+	for _, f := range plan.faults {
+		fmt.Fprintf(&text, "| %s |", f.title)
+		for _, s := range plan.systems {
+			trials := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Load != f.name || r.Variant != s.name })
+			fmt.Fprintf(&text, " %s |", faultCell(trials))
+		}
+		text.WriteString("\n")
+	}
+	return text.String()
+}
+
+// faultCell shows harm in bold.
+func faultCell(trials results) string {
+	if len(trials) == 0 {
+		return "not measured"
+	}
+	harm := func(name string) string {
+		text := figureRange(trials, name, thousands)
+		if text == "0" {
+			return text
+		}
+		return "**" + text + "**"
+	}
+	seconds := func(s float64) string {
+		if s < 9.95 {
+			return fmt.Sprintf("%.1f", s)
+		}
+		return fmt.Sprintf("%.0f", s)
+	}
+	return harm("overlaps") + "/" + harm("lost") + "/" + figureRange(trials, "gap_s", seconds)
+}
+
+func figureRange(trials results, name string, format func(float64) string) string {
+	var values []float64
+	for _, r := range trials {
+		value, _ := r.figure(name)
+		values = append(values, value)
+	}
+	s := spreadOf(values)
+	return strings.Join(slices.Compact([]string{format(s.Low), format(s.High)}), "–")
+}

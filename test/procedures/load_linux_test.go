@@ -27,6 +27,9 @@ const (
 	// manual's promise for the worst of the steps, in which no client reaches the leader.
 	outageMax = 20 * time.Second
 
+	// reportSkewMax is how much later than another library's report an earlier one may be handled.
+	reportSkewMax = time.Second
+
 	pollEvery = 100 * time.Millisecond
 )
 
@@ -49,7 +52,7 @@ type load struct {
 
 	lossesPostponed bool
 	lost            []*job    // whose loss is still to be judged
-	excusedBefore   time.Time // a lock that was granted before this time may be lost
+	excusedBefore   time.Time // a lock that was asked for before this time may be lost
 }
 
 // job is one call of a library. A time is zero until that has happened.
@@ -61,6 +64,7 @@ type job struct {
 	message string // of its error
 
 	asked, granted, finished time.Time
+	overtaken                time.Time // when another job got its key, although it had not finished
 }
 
 // fate is what the manual promises for the locks that are held during a step.
@@ -132,6 +136,10 @@ func (l *load) finishWork(j *job) {
 	if j.finished.IsZero() {
 		j.finished = time.Now()
 		l.send(j, fmt.Sprintf(`{"do":"finish","call":%d}`, j.call))
+		// No step excuses two holders, not even one that may cost locks.
+		if overlap := j.finished.Sub(j.overtaken); !j.overtaken.IsZero() && overlap > reportSkewMax {
+			l.fail(j, "it has worked beside the next holder for %.1f s", overlap.Seconds())
+		}
 	}
 }
 
@@ -189,6 +197,7 @@ func (l *load) noteGrant(j *job, e event) {
 			l.fail(j, "its token %d comes after %d", j.token, last.token)
 		}
 		if last.finished.IsZero() {
+			last.overtaken = time.Now()
 			last.message = j.library.name + " has got the key"
 			l.lost = append(l.lost, last)
 			l.judgeLosses()
@@ -217,7 +226,7 @@ func (l *load) judgeLosses() {
 		return
 	}
 	for _, j := range l.lost {
-		if j.granted.After(l.excusedBefore) {
+		if j.asked.After(l.excusedBefore) {
 			l.fail(j, "the lock is lost: %s", j.message)
 		}
 	}
@@ -225,16 +234,17 @@ func (l *load) judgeLosses() {
 }
 
 // postponeLosses keeps the losses of locks for judge, since a step may know only afterwards what was promised.
-func (l *load) postponeLosses() (judge func(fate)) {
+// Only locks from before the fault can be excused, or the next step could lose the later ones unnoticed.
+func (l *load) postponeLosses() (judge func(promised fate, faultAt time.Time)) {
 	began := time.Now()
 	l.locked(func() { l.lossesPostponed = true })
-	return func(promised fate) {
+	return func(promised fate, faultAt time.Time) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.t.Logf("%d locks were lost in %.0f s; the manual allows losses: %v", len(l.lost), time.Since(began).Seconds(), promised == mayBeLost)
 		l.lossesPostponed = false
 		if promised == mayBeLost {
-			l.excusedBefore = time.Now()
+			l.excusedBefore = faultAt
 		}
 		l.judgeLosses()
 	}

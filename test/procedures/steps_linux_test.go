@@ -170,12 +170,16 @@ func (tr *trial) crashMajority(early, late []string) {
 	if tr.inMemory {
 		promised := tr.repairTime(len(late) > 0)
 		tr.t.Logf("repair, of %v promised: %s", promised, tr.load.awaitGrants(running, promised))
-		judgeLosses(mayBeLost)
+		judgeLosses(mayBeLost, crashed)
 	} else {
 		tr.leaderAmong(membersBut(late...))
 		outage := time.Since(crashed)
-		tr.t.Logf("no leader for %.1f s, and from then to a grant: %s", outage.Seconds(), tr.load.awaitGrants(time.Now(), outageMax))
-		judgeLosses(tr.fateAfter(outage))
+		promised := outageMax
+		if tr.step.nameServerDown {
+			promised += 2 * slowLookup
+		}
+		tr.t.Logf("no leader for %.1f s, and from the start to a grant: %s", outage.Seconds(), tr.load.awaitGrants(running, promised))
+		judgeLosses(tr.fateAfter(outage), crashed)
 	}
 	resumeDeadlines()
 	tr.revive(late...)
@@ -236,11 +240,11 @@ func (tr *trial) cutOff(host string, how cut) (heal func()) {
 
 // cutOffLeader checks "A leader that clients cannot reach" in docs/FAILURES.md.
 func (tr *trial) cutOffLeader(how cut) {
-	if tr.lease() < client.DefaultLease {
-		defer tr.load.postponeLosses()(mayBeLost)
-	}
 	heal := tr.cutOff(tr.leaderAmong(memberHosts), how)
 	began := time.Now()
+	if tr.lease() < client.DefaultLease {
+		defer tr.load.postponeLosses()(mayBeLost, began)
+	}
 	tr.t.Log("from the cut to a grant:", tr.load.awaitGrants(began, outageMax))
 	pass(tr.t, tr.lease()-time.Since(began)) // so that no lock is saved by the end of the cut
 	heal()

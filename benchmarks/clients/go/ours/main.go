@@ -20,6 +20,9 @@ func repeat(pair func(context.Context, *client.Client, string, func()) error) fu
 		if r.CAFile != "" {
 			options = []client.Option{client.WithCAFile(r.CAFile), client.WithSecretFile(r.SecretFile)}
 		}
+		if len(r.Proxies) > 0 {
+			options = append(options, client.WithDialer(r.DialProxy))
+		}
 		clients := make([]*client.Client, r.Clients)
 		for i := range clients {
 			c, err := client.Dial(context.Background(), r.Addrs, options...)

@@ -7,6 +7,7 @@ replace ticketing => ../../../..
 require (
 	github.com/bsm/redislock v0.10.0
 	github.com/redis/go-redis/v9 v9.24.1
+	github.com/redis/rueidis v1.0.80
 	go.etcd.io/etcd/api/v3 v3.7.3
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/zap v1.27.1

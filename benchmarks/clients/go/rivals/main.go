@@ -7,8 +7,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/bsm/redislock"
-	"github.com/redis/go-redis/v9"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -19,29 +17,20 @@ import (
 const lease = 30 * time.Second
 
 func main() {
-	load.Main(map[string]func(load.Run) (load.Figures, error){"redislock": redisPairs, "etcd": etcdPairs})
-}
-
-func redisPairs(r load.Run) (load.Figures, error) {
-	clients := make([]*redislock.Client, r.Clients)
-	for i := range clients {
-		c := redis.NewClient(&redis.Options{Addr: r.Addrs[0]})
-		defer c.Close()
-		clients[i] = redislock.New(c)
-	}
-	return r.Pairs(func(ctx context.Context, goroutine int, key string, granted func()) error {
-		lock, err := clients[goroutine%len(clients)].Obtain(ctx, key, lease, nil)
-		if err != nil {
-			return err
-		}
-		granted()
-		return lock.Release(ctx)
+	load.Main(map[string]func(load.Run) (load.Figures, error){
+		"redislock":  redislockPairs,
+		"replicated": replicatedPairs,
+		"rueidis":    rueidisPairs,
+		"etcd":       etcdPairs,
 	})
 }
 
 // etcdPairs gives each goroutine a session, because the mutexes of one do not exclude each other.
 // Making the sessions is not measured.
 func etcdPairs(r load.Run) (load.Figures, error) {
+	if len(r.Proxies) > 0 {
+		return load.Figures{}, errors.New("the workload etcd cannot use proxies")
+	}
 	c, err := etcd.New(etcd.Config{Endpoints: r.Addrs})
 	if err != nil {
 		return load.Figures{}, err

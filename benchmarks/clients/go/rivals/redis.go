@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"strconv"
+
+	"github.com/bsm/redislock"
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/rueidis"
+
+	"ticketing/benchmarks/clients/go/load"
+)
+
+// replicaTimeoutMillis bounds a WAIT. It is below go-redis's timeout for a reply, so that the error names the cause.
+const replicaTimeoutMillis = 2000
+
+const compareAndDelete = `if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end`
+
+// newGoRedis makes a client for the first address, which is the primary's.
+func newGoRedis(r load.Run) *redis.Client {
+	options := &redis.Options{Addr: r.Addrs[0]}
+	if len(r.Proxies) > 0 {
+		options.Dialer = func(ctx context.Context, _, addr string) (net.Conn, error) { return r.DialProxy(ctx, addr) }
+	}
+	return redis.NewClient(options)
+}
+
+func redislockPairs(r load.Run) (load.Figures, error) {
+	clients := make([]*redislock.Client, r.Clients)
+	for i := range clients {
+		c := newGoRedis(r)
+		defer c.Close()
+		clients[i] = redislock.New(c)
+	}
+	return r.Pairs(func(ctx context.Context, goroutine int, key string, granted func()) error {
+		lock, err := clients[goroutine%len(clients)].Obtain(ctx, key, lease, nil)
+		if err != nil {
+			return err
+		}
+		granted()
+		return lock.Release(ctx)
+	})
+}
+
+// replicatedPairs counts a command as done when one replica has it. WAIT goes in the same write as
+// the command, so that it costs the client no further round trip.
+func replicatedPairs(r load.Run) (load.Figures, error) {
+	clients := make([]*redis.Client, r.Clients)
+	for i := range clients {
+		clients[i] = newGoRedis(r)
+		defer clients[i].Close()
+	}
+	return commandPairs(r, func(ctx context.Context, goroutine int, command ...string) (any, error) {
+		words := make([]any, len(command))
+		for i, word := range command {
+			words[i] = word
+		}
+		pipeline := clients[goroutine%len(clients)].Pipeline()
+		reply := pipeline.Do(ctx, words...)
+		replicas := pipeline.Do(ctx, "WAIT", 1, replicaTimeoutMillis)
+		if _, err := pipeline.Exec(ctx); err != nil {
+			return nil, err
+		}
+		if replicas.Val() == int64(0) {
+			return nil, fmt.Errorf("no replica has confirmed %s within %d ms", command[0], replicaTimeoutMillis)
+		}
+		return reply.Val(), nil
+	})
+}
+
+// rueidisPairs uses a client that, like ours, sends the commands of concurrent callers together.
+func rueidisPairs(r load.Run) (load.Figures, error) {
+	if len(r.Proxies) > 0 {
+		return load.Figures{}, errors.New("the workload rueidis cannot use proxies")
+	}
+	clients := make([]rueidis.Client, r.Clients)
+	for i := range clients {
+		c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: r.Addrs[:1]})
+		if err != nil {
+			return load.Figures{}, err
+		}
+		defer c.Close()
+		clients[i] = c
+	}
+	return commandPairs(r, func(ctx context.Context, goroutine int, command ...string) (any, error) {
+		c := clients[goroutine%len(clients)]
+		return c.Do(ctx, c.B().Arbitrary(command[0]).Args(command[1:]...).Build()).ToAny()
+	})
+}
+
+// sendFunc sends a command through the client of a goroutine, and returns the reply. A null reply is an error.
+type sendFunc func(ctx context.Context, goroutine int, command ...string) (reply any, err error)
+
+// commandPairs takes the cheapest lock that Redis has, without a lock library.
+func commandPairs(r load.Run, send sendFunc) (load.Figures, error) {
+	releaseCommand, err := chooseRelease(r)
+	if err != nil {
+		return load.Figures{}, err
+	}
+	leaseMillis := strconv.FormatInt(lease.Milliseconds(), 10)
+	return r.Pairs(func(ctx context.Context, goroutine int, key string, granted func()) error {
+		owner := strconv.FormatUint(rand.Uint64(), 16)
+		if _, err := send(ctx, goroutine, "SET", key, owner, "NX", "PX", leaseMillis); err != nil {
+			return fmt.Errorf("acquire %s: %w", key, err)
+		}
+		granted()
+		deleted, err := send(ctx, goroutine, releaseCommand(key, owner)...)
+		if err != nil {
+			return fmt.Errorf("release %s: %w", key, err)
+		}
+		if deleted != int64(1) {
+			return fmt.Errorf("release %s: it was not held", key)
+		}
+		return nil
+	})
+}
+
+// chooseRelease prefers DELEX, which is faster than a script, but which older servers lack.
+func chooseRelease(r load.Run) (command func(key, owner string) []string, err error) {
+	ctx := context.Background()
+	c := newGoRedis(r)
+	defer c.Close()
+	if c.Do(ctx, "DELEX", load.Key(0), "IFEQ", "nobody").Err() == nil {
+		return func(key, owner string) []string { return []string{"DELEX", key, "IFEQ", owner} }, nil
+	}
+	digest, err := c.ScriptLoad(ctx, compareAndDelete).Result()
+	if err != nil {
+		return nil, fmt.Errorf("load the script that releases a lock: %w", err)
+	}
+	return func(key, owner string) []string { return []string{"EVALSHA", digest, "1", key, owner} }, nil
+}

@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/internal/release"
 )
 
 // machine is what the figures of one comparison have in common.
 type machine struct {
 	Time      string  `json:"time"`
+	Release   string  `json:"release"` // that the commit is, or leads up to
 	Commit    string  `json:"commit"`
 	CPU       string  `json:"cpu"`
 	CPUs      int     `json:"cpus"`
@@ -38,7 +40,7 @@ func (c *comparison) inspectMachine(parts []part) (err error) {
 	c.machine = machine{
 		Time: time.Now().UTC().Format(time.RFC3339), Commit: cmp.Or(commit, "unknown"), Go: runtime.Version(),
 		CPU: cmp.Or(procValue("cpuinfo", "model name"), runtime.GOARCH), CPUs: runtime.NumCPU(),
-		Kernel: "Linux " + procValue("sys/kernel/osrelease", ""), Short: c.machine.Short,
+		Kernel: "Linux " + procValue("sys/kernel/osrelease", ""), Short: c.machine.Short, Release: release.Number(),
 	}
 	if _, err := fmt.Sscan(procValue("loadavg", ""), &c.machine.Busy); err != nil {
 		return fmt.Errorf("read the load average: %w", err)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,7 +76,7 @@ func newReport(all results) *report {
 }
 
 // source says which code a comparison has measured.
-type source struct{ Day, Commit, CPU, Parts string }
+type source struct{ Day, Release, Commit, CPU, Parts string }
 
 func (all results) sources() (sources []source) {
 	for _, records := range all.comparisons() {
@@ -84,9 +85,27 @@ func (all results) sources() (sources []source) {
 			parts = append(parts, "`"+ofPart[0].Part+"`")
 		}
 		day, _, _ := strings.Cut(records[0].Time, "T")
-		sources = append(sources, source{day, records[0].Commit, records[0].CPU, strings.Join(parts, ", ")})
+		sources = append(sources, source{day, records[0].Release, records[0].Commit, records[0].CPU, strings.Join(parts, ", ")})
 	}
 	return sources
+}
+
+// CodeOf is a sentence that names the releases of the latest figures of some parts. A pattern may have a "*".
+func (r *report) CodeOf(patterns ...string) (string, error) {
+	releaseOfPart := map[string]string{}
+	for _, pattern := range patterns {
+		for _, record := range r.all {
+			matches, err := path.Match(pattern, record.Part)
+			if err != nil {
+				return "", err
+			}
+			if matches {
+				releaseOfPart[record.Part] = record.Release
+			}
+		}
+	}
+	releases := slices.Compact(slices.Sorted(maps.Values(releaseOfPart)))
+	return "*Measured with the code for " + strings.Join(releases, " and ") + ".*", nil
 }
 
 // addMachine notes the hardware and the versions of a comparison, unless they are known.

@@ -88,6 +88,18 @@ func TestReportLeavesOutTheBaselineAndWhatWasNotMeasured(t *testing.T) {
 	}
 }
 
+func TestASectionNamesTheReleaseOfItsLatestFigures(t *testing.T) {
+	measured := func(time, release, part string) record {
+		return record{machine: machine{Time: time, Release: release}, Part: part, Target: "ticketd"}
+	}
+	got := generated(t, writeReport, results{measured("1", "7.0.0", "loops"), measured("1", "7.0.0", "latency"), measured("2", "7.1.0", "loops")}, "")
+	for _, want := range []string{"I/O loops\n\n*Measured with the code for 7.1.0.*", "bare echo\n\n*Measured with the code for 7.0.0.*"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}
+
 func contents(t *testing.T, file string) string {
 	t.Helper()
 	b, err := os.ReadFile(file)

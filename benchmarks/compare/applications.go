@@ -34,6 +34,8 @@ const (
 var applications = []application{
 	{name: "go", client: "Go", rival: "redislock on Redis", peer: "redis", language: "go", warmUps: 1,
 		ours: "bin/ours -keys=unique pairs", theirs: "bin/rivals -keys=unique redislock", loads: []load{callers(1), callers(64)}},
+	{name: "go-rueidis", client: "Go", rival: "rueidis on Redis", peer: "redis", language: "go", warmUps: 1,
+		ours: "bin/ours -keys=unique pairs", theirs: "bin/rivals -keys=unique rueidis", loads: []load{callers(64)}},
 	{name: "python", client: "Python", rival: "redis-py's `Lock` on Redis", peer: "redis", language: "python", warmUps: 1,
 		ours: pythonLoad + "ticketlock", theirs: pythonLoad + "redis-py", loads: []load{callers(1), callers(16)}},
 	{name: "typescript", client: "TypeScript", rival: "redlock on Redis", peer: "redis", language: "typescript", warmUps: 3,

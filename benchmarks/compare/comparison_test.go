@@ -31,7 +31,7 @@ func TestARecordTakesTheMedians(t *testing.T) {
 func TestPartsAreChosenByName(t *testing.T) {
 	var c comparison
 	if got, err := c.choose(usualGroups); err != nil ||
-		len(got) != len(c.ordinaryParts(goals))+len(c.recommendedParts())+len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts(1)) {
+		len(got) != len(c.rivalParts())+len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts(1)) {
 		t.Errorf("got %v, error %v", got, err)
 	}
 	if got, err := c.choose([]string{"idle", "hot"}); err != nil || len(got) != 2 || got[0].name != "hot" || got[1].name != "idle" {

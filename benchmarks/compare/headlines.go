@@ -1,43 +1,27 @@
 package main
 
-import "slices"
-
-// headline selects a line of the recommended setup for README.md.
-type headline struct {
-	load  load
-	rival rival
+// headlines are the rows of README.md. They are few, so that a newcomer reads them all, and of one part, so that they
+// share their rounds. The loads at which ticketd is slower belong here as much as the others.
+var headlines = []matchup{
+	{rivalsGo, membersOnDisk, goAlone, syncedReplicas},
+	{rivalsGo, membersOnDisk, goSeparate, syncedReplicas},
+	{rivalsGo, membersOnDisk, goSeparate, redislock},
+	{rivalsGo, membersOnDisk, goMany, etcdMutex},
+	{rivalsGo, membersInMemory, goAlone, memoryReplicas},
+	{rivalsGo, membersInMemory, goMany, rueidis},
 }
 
-// headlines are few, so that a newcomer reads them all. The single caller comes first, because most applications are one.
-// The loads at which ticketd is slower belong here as much as the others.
-var headlines = []headline{
-	{goAlone, redislock},
-	{goMany, redislock},
-	{goSeparate, redislock},
-	{javaOneKey, redisson},
-	{goPlain, etcdMutex},
-	{javaMany, curator},
-}
+// headlineTable has the headlines that were measured. README.md names the dropped ones without their figures.
+type headlineTable struct{ Shown, Dropped []rivalRow }
 
-// Headlines returns those of the headlines that were measured.
-func (r *report) Headlines() (lines []recommendedLine) {
-	for _, h := range headlines {
-		i := slices.IndexFunc(r.Recommended, func(l recommendedLine) bool {
-			return l.Ours.Load == h.load.name && l.Rival == h.rival.title
-		})
-		if i >= 0 {
-			lines = append(lines, r.Recommended[i])
+// Headlines drops a lead that the rounds do not bear out. A row in which ticketd is behind always stays, so that noise cannot hide a loss.
+func (r *report) Headlines() (table headlineTable) {
+	for _, row := range r.all.rivalRows(headlines) {
+		if row.Inconclusive() && row.Ratio() >= 1 {
+			table.Dropped = append(table.Dropped, row)
+		} else {
+			table.Shown = append(table.Shown, row)
 		}
 	}
-	return lines
-}
-
-// InMemoryLike returns the line of the cluster in memory that has the same load and rival, or nil.
-func (r *report) InMemoryLike(onDisk recommendedLine) *recommendedLine {
-	for _, l := range r.OrdinaryInMemory {
-		if l.Ours.Load == onDisk.Ours.Load && l.Rival == onDisk.Rival {
-			return &l
-		}
-	}
-	return nil
+	return table
 }

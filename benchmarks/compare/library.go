@@ -56,9 +56,9 @@ func (s *server) libraryArgs() []string {
 	case s.library.http:
 		return []string{s.HTTP(1)}
 	case s.secretFile != "":
-		return []string{strings.Join(s.nodes.(*cluster.Cluster).AddrsTLS(), ","), s.caFile, s.secretFile}
+		return []string{s.clientProxies.addrList(s.nodes.(*cluster.Cluster).AddrsTLS()), s.caFile, s.secretFile}
 	}
-	return []string{strings.Join(s.Addrs(), ",")}
+	return []string{s.clientProxies.addrList(s.Addrs())}
 }
 
 // loadedBy gives s the library that loads it, and returns s.

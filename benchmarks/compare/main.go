@@ -57,13 +57,13 @@ func run(args []string) error {
 		action = func() error { return prune(home, readme) }
 	case take("figure"):
 		parts, err = c.chooseFigure(args)
-		action = func() error { return c.runAndPrint(parts, goalsNamed(args)) }
+		action = func() error { return c.run(parts, printRatios) }
 	default:
 		if len(args) == 0 {
 			args = usualGroups
 		}
 		parts, err = c.choose(args)
-		action = func() error { return c.runAndDraw(parts, goalsNamed(args), home, readme) }
+		action = func() error { return c.runAndDraw(parts, home, readme) }
 	}
 	if err != nil {
 		return err
@@ -92,21 +92,7 @@ func needs(parts []part) (names []string) {
 	return slices.Compact(names)
 }
 
-// runAndPrint prints the verdict on each of goals or, if there are none, each ratio.
-func (c *comparison) runAndPrint(parts []part, goals []goal) error {
-	if len(goals) == 0 {
-		return c.run(parts, printRatios)
-	}
-	var measured results
-	err := c.run(parts, func(records results) error {
-		measured = append(measured, records...)
-		return nil
-	})
-	fmt.Println(strings.Join(measured.verdicts(goals), "\n"))
-	return err
-}
-
-func (c *comparison) runAndDraw(parts []part, goals []goal, home, readme string) error {
+func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 	var saved results
 	err := c.run(parts, func(records results) error {
 		saved = append(saved, records...)
@@ -115,7 +101,7 @@ func (c *comparison) runAndDraw(parts []part, goals []goal, home, readme string)
 	if len(saved) == 0 {
 		return err
 	}
-	for _, line := range slices.Concat(saved.againstBaseline(), saved.verdicts(goals)) {
+	for _, line := range saved.againstBaseline() {
 		c.logf("%s", line)
 	}
 	err = errors.Join(err, draw(home, readme))
@@ -127,26 +113,43 @@ func (c *comparison) runAndDraw(parts []part, goals []goal, home, readme string)
 }
 
 // usualGroups are those that the pages need most.
-var usualGroups = []string{"ordinary", "recommended", "peers", "applications", "fleet", "fleet-costs"}
+var usualGroups = []string{"rivals", "peers", "applications", "fleet", "fleet-costs"}
 
-// choose returns the named parts and groups, and the parts of the named goals.
+// formerNames are those under which earlier releases measured the loads of a part or group.
+var formerNames = map[string][]string{
+	"mass-expiry": {"storm"},
+	"rivals":      {"ordinary", "recommended"},
+	rivalsGo: {"recommended-go", "ordinary-go", "ordinary-disk", "go-alone", "go-relay", "go-separate", "go-shared",
+		"disk-switches", "disk-alone", "disk-separate", "disk-separate-redis"},
+	rivalsJava:   {"recommended-java", "ordinary-java", "java-one-key"},
+	rivalsPython: {"ordinary-python", "python-processes"},
+}
+
+func presentNames(names []string) []string {
+	names = slices.Clone(names)
+	for i, name := range names {
+		for present, former := range formerNames {
+			if slices.Contains(former, name) {
+				names[i] = present
+			}
+		}
+	}
+	return names
+}
+
+// choose returns the named parts and groups.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
 	runs, err := fleetRuns()
 	if err != nil {
 		return nil, err
 	}
-	names = slices.Clone(names)
-	for i, name := range names {
-		if name == "storm" { // release 1.1.0 also measured mass expiry under this name
-			names[i] = "mass-expiry"
-		}
-	}
-	chosen, known := c.ordinaryParts(goalsNamed(names)), goalNames()
+	names = presentNames(names)
+	var known []string
 	for _, group := range []struct {
 		name  string
 		parts []part
 	}{
-		{"recommended", c.recommendedParts()},
+		{"rivals", c.rivalParts()},
 		{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()},
 		{"fleet", c.fleetParts(fleetRows, runs)}, {"fleet-large", c.fleetParts(largeFleetRows, runs)}, {"fleet-costs", c.fleetCostParts(runs)},
 		{"neighbours", c.neighbourParts()},
@@ -169,17 +172,15 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	return chosen, nil
 }
 
-// chooseFigure returns the parts of some goals, another whole part, or one of throughputParts with only one of its loads.
+// chooseFigure returns some whole parts, or one of throughputParts with only one of its loads.
 func (c *comparison) chooseFigure(args []string) ([]part, error) {
-	names := goalNames()
-	if len(args) > 0 && !slices.ContainsFunc(args, func(arg string) bool { return !slices.Contains(names, arg) }) {
-		return c.ordinaryParts(goalsNamed(args)), nil
-	}
-	for _, p := range slices.Concat(c.recommendedParts(), c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
-		if slices.Equal(args, []string{p.name}) {
-			return []part{p}, nil
-		}
+	names := []string{"rivals"}
+	for _, p := range slices.Concat(c.rivalParts(), c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
 		names = append(names, p.name)
+	}
+	isUnknown := func(name string) bool { return !slices.Contains(names, name) }
+	if len(args) > 0 && !slices.ContainsFunc(presentNames(args), isUnknown) {
+		return c.choose(args)
 	}
 	for _, p := range c.throughputParts() {
 		for _, l := range shapes {
@@ -200,6 +201,15 @@ func (c *comparison) narrow(p part, loads ...load) part {
 }
 
 func printRatios(records results) error {
+	if rows := records.rivalRows(allMatchups); rows != nil {
+		for _, row := range rows {
+			fmt.Println(row.lines())
+		}
+		for _, line := range records.againstBaseline() {
+			fmt.Println(line)
+		}
+		return nil
+	}
 	for _, r := range records {
 		if p := records.against(r.key()); p != nil && r.Target != "ticketd" && p.Peer.Variant == r.Variant {
 			fmt.Println(p.line())

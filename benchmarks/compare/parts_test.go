@@ -19,7 +19,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	need.Program(t, "redis-server")
 	bin := t.TempDir()
 	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver",
-		"../httpserver", "../syncserver", "../clients/go/httpload", "../clients/go/ours", "../clients/go/fleet")
+		"../httpserver", "../clients/go/httpload", "../clients/go/ours", "../clients/go/fleet")
 	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
 	_, err3 := output("go", "build", "-C", "../clients/go/rivals", "-o", bin, "./...")
 	asBaseline := func(program string) error { return os.Symlink(program, filepath.Join(bin, program+"-baseline")) }
@@ -31,7 +31,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 8, "latency": 3, "hot": 6, "timeouts": 4, "held": 9, "idle": 3,
 		"failover": 2, "expiry": 1, "sizing": 7, "cpu-tls": 2,
-		"go-wire": 2, "http": 2, "recommended-go": 19, "disk-alone": 2, "fleet-go": 1, "handshakes": 3, "holders": 4,
+		"go-wire": 2, "http": 2, "go-rueidis": 2, rivalsGo: 27, rivalsDistant: 6, "fleet-go": 1, "handshakes": 3, "holders": 4,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -65,11 +65,16 @@ func checkRecord(t *testing.T, r record) {
 	if name, ok := map[string]string{"fleet-go": "kill.handshakes", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
 		_, complete = r.figure(name)
 	}
-	if r.Part == ordinaryDisk && r.Target == "ticketd" {
-		complete = r.AcquireP50 > 0 && r.LeaderCPU > 0 && r.Switches > 0
+	if r.Part == rivalsGo {
+		complete = r.PairsPerSec > 0 && r.AcquireP50 > 0 && r.LeaderCPU > 0
 	}
-	if r.Part == recommendedGo {
-		complete = r.PairsPerSec > 0
+	if r.Part == rivalsDistant {
+		// An acquire that takes less than its round trips has gone past a proxy, or has not waited for a replica.
+		least := 2 * distantRoundTrip
+		if r.Target == "redis" {
+			least = distantRoundTrip
+		}
+		complete = r.AcquireP50 >= float64(least.Microseconds())
 	}
 	if r.Part == "sizing" || r.Part == "cpu-tls" {
 		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil

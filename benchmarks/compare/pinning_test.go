@@ -81,13 +81,13 @@ func TestServersAndGeneratorsStartOnTheirOwnProcessors(t *testing.T) {
 
 func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
 	var got []string
-	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "recommended"})
+	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "rivals"})
 	for _, p := range parts {
 		if slices.ContainsFunc(p.servers, func(s *server) bool { return s.pinned }) {
 			got = append(got, p.name)
 		}
 	}
-	const want = "recommended-go recommended-java memory disk three tls latency hot timeouts go python typescript java go-wire http"
+	const want = "rivals-go rivals-distant rivals-java rivals-python memory disk three tls latency hot timeouts go go-rueidis python typescript java go-wire http"
 	if err != nil || strings.Join(got, " ") != want {
 		t.Errorf("got %v, error %v", got, err)
 	}

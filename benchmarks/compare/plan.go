@@ -114,7 +114,7 @@ const (
 	onDisk     = "on disk: synced before the answer"
 	threeNodes = "three nodes, on one disk"
 
-	threeInMemory = "three nodes, in memory"
+	besideRivals = "each server with its own durability"
 )
 
 // part is a measurement on servers that run at the same time.

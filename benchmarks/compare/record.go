@@ -45,6 +45,8 @@ type record struct {
 	Errors      uint64       `json:"errors"`
 	Retries     uint64       `json:"retries"`
 	costs
+	// AcquireP99Runs has the p99 of an acquire in each round, if the library measures it.
+	AcquireP99Runs []float64 `json:"acquire_p99_runs_us,omitempty"`
 	// GeneratorLimited is the number of rounds in which the generator was the limit.
 	GeneratorLimited int `json:"generator_limited,omitempty"`
 	// Repeated is how many runs failed and were made again.
@@ -102,8 +104,9 @@ var (
 	serverNames = map[string]string{
 		"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone",
 		"wire": "ticketd under ticketbench", "http": "bare net/http handler", oldRelease: "ticketd 1.2.0",
-		"plain": "ticketd without TLS", "sync": "bare synced writes", "zookeeper": "ZooKeeper",
-		"relay": "bare relayed round trips", release130: "ticketd 1.3.0",
+		"plain": "ticketd without TLS", "zookeeper": "ZooKeeper",
+		membersInMemory: "ticketd in memory", pipelinedRedis: "rueidis on Redis",
+		threeRedisSynced: "three synced Redis", threeRedisInMemory: "three unsynced Redis",
 	}
 )
 
@@ -111,12 +114,14 @@ var (
 
 func (r record) Name() string              { return strings.TrimSpace(serverNames[r.Target] + " " + r.Variant) }
 func (r record) ResidentMB() float64       { return float64(r.ResidentBytes) / 1e6 }
-func (r record) MaxMillis() float64        { return r.Max / 1000 }
 func (r record) EmptyMB() float64          { return float64(r.EmptyBytes) / 1e6 }
 func (r record) TimeoutsPerRound() float64 { return float64(r.TimedOut) / float64(len(r.Runs)) }
 
 // P99Spread is the range of the rounds' p99.
 func (r record) P99Spread() spread { return spreadOf(r.P99Runs) }
+
+// AcquireP99Spread is the same for the acquires of a library.
+func (r record) AcquireP99Spread() spread { return spreadOf(r.AcquireP99Runs) }
 
 // BytesEach is the memory per held key or idle connection.
 func (r record) BytesEach() float64 {

@@ -17,7 +17,7 @@ import (
 //go:embed report.tmpl
 var templateText string
 
-var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "rough": rough, "typical": results.typical}).Parse(templateText))
+var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "rough": rough, "millis": millis, "typical": results.typical}).Parse(templateText))
 
 // report is the latest of each figure, arranged for the tables and charts.
 type report struct {
@@ -26,7 +26,6 @@ type report struct {
 	Machines     []string
 	Versions     []string
 	Throughput   []section
-	Recommended  []recommendedLine
 	Relative     []section // of parts whose rates would invite a comparison with those of another part
 	Holders      []results
 	Applications []applicationRow
@@ -34,7 +33,7 @@ type report struct {
 	Errors       uint64
 	Sources      []source
 
-	OrdinaryInMemory, OrdinaryOnDisk []recommendedLine
+	AgainstReplicated, AgainstOneRedis, WithPauses []rivalRow
 
 	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing, Handshakes results
 	Expiry, MillionKeys, Sequencer                                     []reading
@@ -46,8 +45,10 @@ type section struct {
 }
 
 func newReport(all results) *report {
-	r := &report{all: all, Recommended: all.recommendedLines(), Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
-	r.OrdinaryInMemory, r.OrdinaryOnDisk = all.ordinaryLines()
+	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r.AgainstReplicated = all.rivalRows(againstReplicated)
+	r.AgainstOneRedis = all.rivalRows(againstOneRedis)
+	r.WithPauses = all.rivalRows(withPauses)
 	r.Sources = all.sources()
 	r.Fleets, r.Handshakes, r.Holders = all.fleetLines(), all.ofPart("handshakes"), all.holderRuns()
 	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
@@ -132,17 +133,6 @@ func (r *report) SyncTimes() string {
 	return fmt.Sprintf("%.0f to %.0f µs", low, high)
 }
 
-// SingleServer lists each client's ratio to its Redis lock, with the most callers.
-func (r *report) SingleServer() string {
-	var ratios []string
-	for _, row := range r.Applications {
-		if p := row.Pairings[len(row.Pairings)-1]; p.Peer.Target == "redis" {
-			ratios = append(ratios, rough(p.Ratio())+"× in "+row.Client)
-		}
-	}
-	return strings.Join(ratios, ", ")
-}
-
 // sections has one section with the pairings of a part, or none if the part was never measured.
 func (all results) sections(title, part string, held int) []section {
 	var pairings []*pairing
@@ -218,6 +208,9 @@ func rough(ratio float64) string {
 	}
 	return fmt.Sprintf("%.0f", ratio)
 }
+
+// millis formats microseconds as milliseconds.
+func millis(micros float64) string { return rough(micros / 1000) }
 
 // thousands rounds a number and groups its digits. Below 10 it keeps one decimal.
 func thousands(v float64) string {

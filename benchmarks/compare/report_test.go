@@ -184,8 +184,8 @@ func TestTheSummaryGoesBetweenTheMarkers(t *testing.T) {
 			t.Errorf("%q passes", text)
 		}
 	}
-	got := generated(t, updateSummary, recommendedRun("1", 50, rivals), "before\n"+summaryBegin+"stale\n"+summaryEnd+"after\n")
-	for _, want := range []string{"before\n" + summaryBegin + "\nThis is", "|\n\n" + summaryEnd + "after\n", "| 50 | redislock on Redis | 100 | 0.50× (0.50 to 0.50) |"} {
+	got := generated(t, updateSummary, rivalsRun("1", 50), "before\n"+summaryBegin+"stale\n"+summaryEnd+"after\n")
+	for _, want := range []string{"before\n" + summaryBegin + "\n| Our", ".\n\n" + summaryEnd + "after\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
 		}

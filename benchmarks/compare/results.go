@@ -167,10 +167,24 @@ func (p pairing) Spread() spread {
 	return spreadOf(ratios)
 }
 
+// levelSpread is the most that the highest ratio may be of the lowest, if a spread around 1 is to show that two servers are about level.
+const levelSpread = 1.5
+
+// Inconclusive reports whether the rounds show neither which side is faster, nor that the two are about level.
+func (p pairing) Inconclusive() bool {
+	s := p.Spread()
+	eachSideWon := s.Low < 1 && s.High > 1
+	return eachSideWon && s.High > levelSpread*s.Low
+}
+
 // String is the ratio with its spread.
 func (p pairing) String() string {
 	s := p.Spread()
-	return fmt.Sprintf("%.2f (%.2f to %.2f)", p.Ratio(), s.Low, s.High)
+	text := fmt.Sprintf("%.2f (%.2f to %.2f)", p.Ratio(), s.Low, s.High)
+	if p.Inconclusive() {
+		text += ", inconclusive"
+	}
+	return text
 }
 
 // line is for the terminal.

@@ -94,6 +94,13 @@ func (c *comparison) runOnce(s *server, l load, length time.Duration, warmUp boo
 		result.Result, command, err = c.bench(s, length, l.args())
 		return result, command, err
 	}
+	if l == goStalling {
+		stop, stallErr := s.stallFollowers()
+		if stallErr != nil {
+			return result, "", stallErr
+		}
+		defer func() { err = errors.Join(err, stop()) }()
+	}
 	var before []nodeUsage
 	var beforeErr error
 	result, command, err = s.library.run(s.libraryArgs(), l, length, warmUp, func() { before, beforeErr = s.usageOfNodes() })
@@ -126,6 +133,9 @@ func (c *comparison) runCell(cell *cell, warmUp bool) error {
 	if result.Pairs+result.TimedOut == 0 {
 		c.logf("omitting a run in which no pair finished: %s", command)
 		return nil
+	}
+	if result.AcquireP99 > 0 {
+		cell.AcquireP99Runs = append(cell.AcquireP99Runs, result.AcquireP99)
 	}
 	cell.Command, cell.runs, cell.runCosts = command, append(cell.runs, result.Result), append(cell.runCosts, result.costs)
 	return nil

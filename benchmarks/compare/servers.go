@@ -20,9 +20,6 @@ import (
 // oldRelease is the target of the last release whose servers did not queue TLS handshakes.
 const oldRelease = "ticketd-1.2.0"
 
-// release130 is the target of the release with which the goals on disk compare.
-const release130 = "ticketd-1.3.0"
-
 // server is a server, cluster or disk that takes part in a comparison.
 type server struct {
 	target  string // a key of serverNames
@@ -39,6 +36,8 @@ type server struct {
 	proxy              string // the program that its part puts in front of it, if any
 	adminSecret        string
 	caFile, secretFile string // for the clients of a secure cluster
+
+	clientProxies, peerProxies nodeProxies // see putBehindProxies
 }
 
 // nodes are a server's processes, numbered from 1: a *cluster.Cluster or *processes.
@@ -75,6 +74,7 @@ func (s *server) stop() error {
 	if s.library != nil {
 		s.library.stop()
 	}
+	defer s.closeProxies()
 	return s.Close()
 }
 
@@ -83,8 +83,6 @@ func (s *server) protocol() string {
 	switch s.target {
 	case "baseline", "wire", "plain":
 		return "ticketd"
-	case "sync", "relay":
-		return "echo"
 	}
 	return s.target
 }
@@ -147,7 +145,7 @@ func (c *comparison) secureCluster(target string) *server {
 
 // secureClusterInMemory is secureCluster without disks. It grants nothing for the first libraryLease.
 func (c *comparison) secureClusterInMemory() *server {
-	s := &server{target: "ticketd", adminSecret: rand.Text(),
+	s := &server{target: membersInMemory, adminSecret: rand.Text(),
 		command: fmt.Sprintf("three nodes of ticketd serve --cluster=NAME --members=LIST --memory --max-lease=%v, with secrets, and TLS", libraryLease)}
 	s.create = func() (nodes, error) {
 		options, err := c.secureOptions(s)
@@ -172,7 +170,7 @@ func (c *comparison) secureOptions(s *server) (_ cluster.Options, err error) {
 		"--tls-cert", c.tls.cert, "--tls-key", c.tls.key, "--peer-tls-cert", c.tls.cert, "--peer-tls-key", c.tls.key, "--peer-tls-ca", c.tls.ca,
 		"--auth-token-file", file("client"), "--cluster-secret-file", file("cluster"), "--admin-token-file", file("admin"),
 	}}}, 3)
-	return cluster.Options{Commands: commands, Nodes: len(commands), Dir: dir, TLS: true, AdminSecret: s.adminSecret}, err
+	return cluster.Options{Commands: commands, Nodes: len(commands), Dir: dir, TLS: true, AdminSecret: s.adminSecret, ProxyAddrs: s.peerProxies.addrs()}, err
 }
 
 // besideRedis returns ours, and each Redis with and without I/O threads. They use TLS
@@ -238,25 +236,6 @@ func (c *comparison) zooKeeper() *server {
 				return exec.Command("java", args...)
 			})()
 		}}
-}
-
-// syncedEcho shows the least that a replicated write costs.
-func (c *comparison) syncedEcho() *server {
-	return c.behindRelay("sync", "write", filepath.Join(c.scratch, "synced"))
-}
-
-// relayedEcho shows the least that replication in memory costs.
-func (c *comparison) relayedEcho() *server { return c.behindRelay("relay", "echo") }
-
-// behindRelay has a first process that stands for a leader, and a second for a follower, which gets mode and args.
-func (c *comparison) behindRelay(target, mode string, args ...string) *server {
-	return &server{target: target, command: "syncserver relay, in front of syncserver " + mode + " (benchmarks/syncserver)",
-		create: newProcesses(2, func(p *processes, i int) *exec.Cmd {
-			if i == 0 {
-				return exec.Command(c.program("syncserver"), "relay", p.addrs[0], p.addrs[1])
-			}
-			return exec.Command(c.program("syncserver"), append([]string{mode, p.addrs[1]}, args...)...)
-		})}
 }
 
 // echo shows what the sockets cost alone.

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// redisPrimary is the number of the node that the other two follow.
+const redisPrimary = 1
+
+// threeRedis is a primary with two replicas. They run the same program as oneRedis.
+func (c *comparison) threeRedis(target string, args ...string) *server {
+	const count = 3
+	programs := redisPrograms()
+	program := programs[len(programs)-1]
+	version, _ := redisVersion(program) // inspectMachine reports a missing program
+	args = slices.Concat(args, []string{"--save", "", "--repl-diskless-sync-delay", "0"})
+	s := &server{target: target, variant: version, command: fmt.Sprintf("a primary and two replicas of redis-server %q", args)}
+
+	dir := func(i int) string { return filepath.Join(c.scratch, fmt.Sprint(target, i)) }
+	command := func(p *processes, i int) *exec.Cmd {
+		host, port, _ := net.SplitHostPort(p.addrs[i])
+		own := []string{"--bind", host, "--port", port, "--dir", dir(i)}
+		if i+1 != redisPrimary {
+			peerAddrs := p.addrs
+			if s.peerProxies != nil {
+				peerAddrs = s.peerProxies.addrs()
+			}
+			primaryHost, primaryPort, _ := net.SplitHostPort(peerAddrs[redisPrimary-1])
+			own = append(own, "--replicaof", primaryHost, primaryPort)
+		}
+		return exec.Command(program, slices.Concat(own, args)...)
+	}
+	s.create = func() (nodes, error) {
+		for i := range count {
+			if err := os.MkdirAll(dir(i), 0o755); err != nil {
+				return nil, err
+			}
+		}
+		all, err := newProcesses(count, command)()
+		return replicatedRedis{all}, err
+	}
+	return s
+}
+
+// replicatedRedis are the nodes of threeRedis.
+type replicatedRedis struct{ nodes }
+
+// StartAll returns when both replicas have confirmed a write. The load waits for only one, and so would not miss the other.
+func (r replicatedRedis) StartAll() error {
+	if err := r.nodes.StartAll(); err != nil {
+		return err
+	}
+	conn, err := net.Dial("tcp", r.Addrs()[redisPrimary-1])
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+		return err
+	}
+	if _, err := fmt.Fprint(conn, "SET started yes\r\nWAIT 2 0\r\n"); err != nil {
+		return err
+	}
+	replies := bufio.NewReader(conn)
+	for _, want := range []string{"+OK\r\n", ":2\r\n"} {
+		got, err := replies.ReadString('\n')
+		if err != nil {
+			return fmt.Errorf("wait for the replicas of Redis: %w", err)
+		}
+		if got != want {
+			return fmt.Errorf("wait for the replicas of Redis: the primary answered %q", got)
+		}
+	}
+	return nil
+}

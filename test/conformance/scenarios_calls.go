@@ -249,6 +249,14 @@ var whoHoldsIt = []scenario{
 				s.poll("a warning about "+key, func() bool { return len(a.said(key)) > 0 })
 			}
 		}},
+	// The members of a cluster that has just been founded offer no features until they have applied its first entry.
+	{name: "a handshake from before the election does not make the leader too old", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		s.startProxy(proxy.Config{Older: map[int]*proxy.Version{0: proxy.Version100}, OlderAtFirst: true, Secret: clientSecret}, s.targets())
+		a := s.start()
+		holder := a.hold(ask{lease: longLease})
+		expectInspection(s, a.answer(inspect(s.key)), s.key, 1, 0)
+		holder.succeed()
+	}},
 	{name: tooOldToInspect, needs: needs(lockProtocol), play: func(s *scene) {
 		s.poseAs(proxy.Version120)
 		name := s.key + " of March"

@@ -53,7 +53,11 @@ func (c *conn) serve(client net.Conn) {
 	limit := c.proxy.limit
 	c.proxy.mu.Unlock()
 
-	var frames codec = &wire2{proxy: c.proxy, older: c.proxy.config.Older[c.front], limit: limit}
+	older := c.proxy.config.Older[c.front]
+	if c.proxy.config.OlderAtFirst && c.number > 1 {
+		older = nil
+	}
+	var frames codec = &wire2{proxy: c.proxy, older: older, limit: limit}
 	if c.proxy.config.HTTP {
 		frames = newHTTPCalls()
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	// changes the challenge, so the proxy has to answer the real one with Secret.
 	Older  map[int]*Version
 	Secret string
+	// OlderAtFirst limits Older to the first connection.
+	OlderAtFirst bool
 	// Observe is told of each frame before the action is taken, one frame at a time.
 	Observe func(Frame, Action)
 }

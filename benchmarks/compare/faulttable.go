@@ -45,17 +45,8 @@ func drawFaults() error {
 
 const faultTableBegin = "<!-- Generated from benchmarks/faults by `benchmarks/run draw`. -->\n"
 
-// updateFaultTable replaces the text between the two markers in a file.
+// updateFaultTable writes the table and its caption into a page.
 func updateFaultTable(all results, file string) error {
-	page, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	head, rest, _ := strings.Cut(string(page), faultTableBegin)
-	_, tail, found := strings.Cut(rest, summaryEnd)
-	if !found {
-		return fmt.Errorf("%s lacks the lines %q and %q", file, faultTableBegin, summaryEnd)
-	}
 	runs := "One run"
 	if count := len(all.comparisons()); count > 1 {
 		runs = fmt.Sprintf("The range of %d runs", count)
@@ -63,7 +54,7 @@ func updateFaultTable(all results, file string) error {
 	m := all[0].machine
 	caption := fmt.Sprintf("\n%s on %d processors, with commit %s, etcd %s and Redis %s.\n", runs, m.CPUs, m.Commit, m.Etcd, m.Redis)
 	table := faultPlan{faultSystems, faultKinds}.table(all)
-	return os.WriteFile(file, []byte(head+faultTableBegin+table+caption+summaryEnd+tail), 0o644)
+	return replaceGenerated(file, faultTableBegin, table+caption)
 }
 
 func (plan faultPlan) table(all results) string {

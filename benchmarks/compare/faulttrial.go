@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"ticketing/internal/sleep"
 	"ticketing/jepsen/testbed"
 	"ticketing/test/cluster"
 )
@@ -239,10 +240,7 @@ func killProcesses(all []*faultProcess) (err error) {
 }
 
 func letPass(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	sleep.For(ctx, d)
 	return ctx.Err()
 }
 

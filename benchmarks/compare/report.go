@@ -162,22 +162,27 @@ const (
 	summaryEnd   = "<!-- End of generated text. -->\n"
 )
 
-// updateSummary replaces the text between the two markers in a file.
+// updateSummary writes the headline figures into a page.
 func updateSummary(all results, file string) error {
-	page, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	head, rest, _ := strings.Cut(string(page), summaryBegin)
-	_, tail, found := strings.Cut(rest, summaryEnd)
-	if !found {
-		return fmt.Errorf("%s lacks the lines %q and %q", file, summaryBegin, summaryEnd)
-	}
 	var summary strings.Builder
 	if err := templates.ExecuteTemplate(&summary, "summary", newReport(all)); err != nil {
 		return err
 	}
-	return os.WriteFile(file, []byte(head+summaryBegin+summary.String()+summaryEnd+tail), 0o644)
+	return replaceGenerated(file, summaryBegin, summary.String())
+}
+
+// replaceGenerated replaces what a file has between the lines begin and summaryEnd.
+func replaceGenerated(file, begin, text string) error {
+	page, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	head, rest, _ := strings.Cut(string(page), begin)
+	_, tail, found := strings.Cut(rest, summaryEnd)
+	if !found {
+		return fmt.Errorf("%s lacks the lines %q and %q", file, begin, summaryEnd)
+	}
+	return os.WriteFile(file, []byte(head+begin+text+summaryEnd+tail), 0o644)
 }
 
 // figures formats a trial's result without its lists.

@@ -122,13 +122,7 @@ func (e *Edge) find(id lock.Conn) *Conn {
 	return nil
 }
 
-func (e *Edge) eachConn(f func(*Conn)) {
-	for _, s := range e.slots {
-		if s.conn != nil {
-			f(s.conn)
-		}
-	}
-}
+func (e *Edge) eachConn(f func(*Conn)) { e.VisitSlots(0, len(e.slots), f) }
 
 // VisitSlots calls f for the connections in n slots, beginning at the slot first. It reports whether more slots follow.
 func (e *Edge) VisitSlots(first, n int, f func(*Conn)) (more bool) {

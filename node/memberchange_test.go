@@ -69,6 +69,17 @@ func TestAReplacementNeedsOnlyAMajorityAndGoesAheadOfASpare(t *testing.T) {
 	f.expect(ids(1, 2, 3, 4, 5), ids(6))
 }
 
+func TestAReplacementIsPromotedEvenToAnEvenNumberOfVoters(t *testing.T) {
+	f := newFleet(t, 5)
+	f.must(MemberRequest{Remove: ids(5)})
+	f.stop(2)
+	replacement := f.join(2)
+	replacement.off = true
+	f.expect(ids(1, 3, 4), ids(2))
+	replacement.off = false
+	f.expect(ids(1, 2, 3, 4), nil)
+}
+
 func TestReplaceStoreNeedsOnlyAMajority(t *testing.T) {
 	f := newFleet(t, 5)
 	f.stop(2, 3)

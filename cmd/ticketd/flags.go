@@ -73,8 +73,8 @@ type serveFlags struct {
 
 	MaxLease time.Duration `group:"limits" placeholder:"DURATION" help:"Refuse every lease, renewal and delayed release that is longer than this. Shorten the clients' leases first: their default is 30s. A new store grants nothing for this long, as with --grant-after, and so does a server or cluster with --memory that starts afresh. In a cluster, set it on all members (default: no limit)."`
 
-	MaxKeys          uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of held keys (default ${default})."`
-	MaxWaiters       uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys (default ${default})."`
+	MaxKeys          uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of held keys, counting a shared key once for each holder (default ${default})."`
+	MaxWaiters       uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys, counting a key set once for each key (default ${default})."`
 	MaxWaitersPerKey uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of waiting acquires per key (default ${default})."`
 	MaxHTTPWaiters   uint32 `group:"limits" name:"max-http-waiters" default:"10000" placeholder:"N" help:"Maximum number of waiting HTTP calls on this node (default ${default})."`
 	MaxWatchers      uint16 `group:"limits" default:"128" placeholder:"N" help:"Maximum number of streams of /locks/watch on this node. A few more are kept for the watches of operators (default ${default})."`

@@ -77,7 +77,8 @@ func TestWhatADialGetsAndHowSoon(t *testing.T) {
 		"a slow lookup is not waited for": {
 			replies: []reply{known, {after: resolverTimeout, ip: newIP}}, earlier: 1, takes: lookupPatience, ip: oldIP, stale: true},
 		"a slow lookup serves a later dial": {
-			replies: []reply{{after: resolverTimeout, ip: oldIP}}, earlier: 2, takes: lookupPatience, ip: oldIP, stale: true},
+			// Lookups and dials begin on whole seconds. A lookup that ended on one could cut the dial's wait short.
+			replies: []reply{{after: resolverTimeout + time.Second/2, ip: oldIP}}, earlier: 2, takes: lookupPatience, ip: oldIP, stale: true},
 		"a lost query is repeated": {
 			replies: []reply{{after: resolverTimeout, ip: oldIP}, known}, takes: lookupShared, ip: oldIP},
 		"a failure keeps the last answer": {

@@ -271,19 +271,10 @@ func TestTheSwitchToRules4KeepsTheHistory(t *testing.T) {
 	}
 }
 
-// floodSize is like need.Size, but keeps the usual size in "make race", which passes -short. There the invariants
-// walk the whole history again and again, so the nightly floods would exceed the time limit of the tests.
-func floodSize[T any](usual, nightly T) T {
-	if testing.Short() {
-		return usual
-	}
-	return need.Size(usual, nightly)
-}
-
 // A job is refused once. Eight hours of other records, and a change of leader, must not erase that.
 func TestTheHistoryStillNamesAJobAfterABusyNight(t *testing.T) {
-	rounds := floodSize(20_000, 1_000_000)
-	keys := floodSize(15_000, 100_000)
+	rounds := need.SizeUnlessShort(20_000, 1_000_000)
+	keys := need.SizeUnlessShort(15_000, 100_000)
 	for name, poller := range map[string]func(i int) (address, note, key string){
 		"one poller":            func(i int) (string, string, string) { return fmt.Sprint("c:", i%60_000), "poller", "busy" },
 		"new hosts":             func(i int) (string, string, string) { return fmt.Sprint("host", i, ":1"), "poller", "busy" },
@@ -371,10 +362,10 @@ func (n *night) flood(rounds, size int) {
 }
 
 func TestTheHistoryIsBoundedWhateverItsTexts(t *testing.T) {
-	for _, size := range floodSize([]int{NameMax}, []int{1, 33, 129, NameMax}) {
+	for _, size := range need.SizeUnlessShort([]int{NameMax}, []int{1, 33, 129, NameMax}) {
 		before := heapInUse()
 		n := newNight(nil)
-		n.flood(floodSize(5000, 200_000), size)
+		n.flood(need.SizeUnlessShort(5000, 200_000), size)
 		if r := n.Reach("", everyKey); r.Refusals == 0 {
 			t.Errorf("the shelves are not full: %+v", r)
 		}

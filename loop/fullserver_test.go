@@ -33,11 +33,7 @@ const (
 
 func TestAFullServerCostsNoLockAndIdleLeaksLockNobodyOut(t *testing.T) {
 	first, seen := need.Seed(t), map[string]int{}
-	runs := uint64(40)
-	if !testing.Short() { // with the race detector, the nightly search alone would take a quarter of an hour
-		runs = need.Size(runs, 2000)
-	}
-	for i := range runs {
+	for i := range need.SizeUnlessShort[uint64](40, 2000) {
 		if err := runFullServer(t, first+i, seen); err != nil {
 			t.Fatalf("TEST_SEED=%d: %v", first+i, err)
 		}

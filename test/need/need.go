@@ -50,6 +50,15 @@ func Size[T any](usual, nightly T) T {
 	return usual
 }
 
+// SizeUnlessShort is like Size, but keeps the usual size with -short, which "make race" passes. It is for
+// tests whose nightly size would exceed the time limit with the race detector or the invariants.
+func SizeUnlessShort[T any](usual, nightly T) T {
+	if testing.Short() {
+		return usual
+	}
+	return Size(usual, nightly)
+}
+
 // Seed returns TEST_SEED, or else a random seed, and logs how to repeat it.
 func Seed(t testing.TB) uint64 {
 	t.Helper()

@@ -282,6 +282,13 @@ func FuzzBatch(f *testing.F) {
 	f.Add(bytes.Join(sharingCommands(), nil))
 	f.Add(AppendReleaseLater(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set[2:], nil, true, CallID{7}}), 1, 1, 5, key))
 	f.Add(AppendRejection(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set, []byte("note"), true, CallID{}}), 2, set, []byte("note")))
+	// With a seed for each opcode, the usual tests notice one that the switch below lacks.
+	for op, l := range layouts {
+		if l.head != 0 {
+			ones := append([]byte{byte(op)}, bytes.Repeat([]byte{1}, 100)...) // 1 is valid in every field
+			f.Add(ones[:new(command).decode(ones)])
+		}
+	}
 	f.Fuzz(func(t *testing.T, batch []byte) {
 		commands, err := Decode(batch)
 		if err != nil {
@@ -324,6 +331,8 @@ func FuzzBatch(f *testing.F) {
 				again = AppendClock(again, int64(c.Token))
 			case opReleaseSet:
 				again = AppendReleaseSet(again, c.Conn, c.Owner, c.Token, keysOf(c.Set...))
+			case OpInspect:
+				again = AppendInspect(again, c.Conn, c.Owner, key)
 			}
 		}
 		if !bytes.Equal(again, batch) {

@@ -26,9 +26,11 @@ PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,.
 TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 # More packages and more tests at a time than processors, since many tests mostly wait. Go's
 # own time limit of ten minutes is too short on a machine that runs other targets as well.
+# With the nightly sizes, one package can need a quarter of an hour of processor time.
 # `make lint` runs vet.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
-TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
+TIME_LIMIT  := $(if $(filter 1,$(NIGHTLY)),60m,30m)
+TEST        := $(TEMP_DIR) $(GO) test -timeout $(TIME_LIMIT) -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
 # What users run or import. The product is these packages and all of ours that they import.
 SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
 PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' $(SHIPPED))

@@ -46,6 +46,9 @@ final class Comparison {
         List<String> faults = new ArrayList<>(fenced.ledger.faultsOfTheClaim);
         if (fenced.excuseOfTheClaim.isPresent()) {
             count("beside rivals, stopped by a lost lock or an old snapshot");
+        } else if (fenced.declined && fenced.overtakenHolders > 0) {
+            // A run without the fence loses no lock, so its rows would lack what the successor has committed.
+            count("beside rivals, overtaken and then rolled back by the program");
         } else {
             count("beside rivals, compared with no fence");
             faults.addAll(differences(fenced, Run.besideRivals(application, program, Fencing.onlyReading(application.jdbc))));

@@ -19,6 +19,8 @@ final class Run {
     final List<String> reads = new ArrayList<>();
     /** How many of the program's outermost steps have begun. */
     int stepsBegun;
+    /** Whether the program has ended with its own exception. */
+    boolean declined;
     /** Is null if the program has ended normally, or with its own exception. */
     RuntimeException failure;
     /** Why a perfect fence might have let that happen. */
@@ -53,12 +55,12 @@ final class Run {
                 stepsBegun++;
                 actor.perform(List.of(step));
             }));
+        } catch (Step.Declined e) {
+            declined = true;
         } catch (RuntimeException e) {
-            if (!(e instanceof Step.Declined)) {
-                failure = e;
-                excuse = actor.referee.excuse();
-                excuseOfTheClaim = actor.referee.excuseOfTheClaim();
-            }
+            failure = e;
+            excuse = actor.referee.excuse();
+            excuseOfTheClaim = actor.referee.excuseOfTheClaim();
         }
         rows = Rows.read(application.jdbc);
         for (String difference : rows.withoutVersions().differencesFrom(Rows.of(ledger.sums()))) {

@@ -20,6 +20,7 @@ import (
 	"ticketing/internal/bootstrap"
 	"ticketing/test/cluster"
 	"ticketing/test/require"
+	"ticketing/test/testhttp"
 )
 
 // rack is machines on loopback that all run "serve --members".
@@ -86,7 +87,7 @@ func (r *rack) wipe(machines ...int) {
 
 // get returns status 0 if the machine does not answer.
 func (r *rack) get(i int, path string) (status int, body string) {
-	response, err := http.Get("http://" + r.machines[i].HTTP + path)
+	response, err := testhttp.Client.Get("http://" + r.machines[i].HTTP + path)
 	if err != nil {
 		return 0, ""
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/test/testhttp"
 )
 
 // status fetches /status.
@@ -52,7 +53,7 @@ func TestAnAdminSecretProtectsAllButTheProbes(t *testing.T) {
 	} {
 		r, _ := http.NewRequest("GET", "http://"+s.HTTP+tc.path, nil)
 		r.Header.Set("Authorization", tc.header)
-		answer, err := http.DefaultClient.Do(r)
+		answer, err := testhttp.Client.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

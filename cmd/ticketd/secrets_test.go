@@ -16,6 +16,7 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/server"
 	"ticketing/test/rawclient"
+	"ticketing/test/testhttp"
 )
 
 // until waits until cond holds.
@@ -169,7 +170,7 @@ func TestAnAdminSecretIsRotated(t *testing.T) {
 	ask := func(token string) (code int, body string) {
 		r, _ := http.NewRequest("GET", "http://"+s.HTTP+"/metrics", nil)
 		r.Header.Set("Authorization", "Bearer "+token)
-		answer, err := http.DefaultClient.Do(r)
+		answer, err := testhttp.Client.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

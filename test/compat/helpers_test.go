@@ -16,6 +16,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/require"
+	"ticketing/test/testhttp"
 )
 
 const (
@@ -66,7 +67,7 @@ func requestWithBody(t *testing.T, addr, route, body string, headers ...string) 
 			name, value, _ := strings.Cut(header, ": ")
 			req.Header.Set(name, value)
 		}
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := testhttp.Client.Do(req)
 		if err != nil {
 			return false
 		}

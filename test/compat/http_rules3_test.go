@@ -14,6 +14,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/require"
+	"ticketing/test/testhttp"
 )
 
 const (
@@ -111,7 +112,7 @@ func observeInspection(t *testing.T, v version, f *facts) {
 func watch(t *testing.T, s *cluster.Server, key string, f *facts) (next func()) {
 	req, err := http.NewRequestWithContext(patiently(t), http.MethodGet, "http://"+s.HTTP+"/locks/watch?key="+key, nil)
 	require.NoError(t, err)
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := testhttp.Client.Do(req)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = resp.Body.Close() })
 	f.add("GET /locks/watch?key="+key, fmt.Sprint(resp.StatusCode, " ", resp.Header.Get("Content-Type")))

@@ -19,6 +19,7 @@ import (
 	"ticketing/test/database"
 	"ticketing/test/need"
 	"ticketing/test/require"
+	"ticketing/test/testhttp"
 )
 
 // locker is one way to lock a name.
@@ -128,7 +129,7 @@ func httpLocker(s *scene) locker {
 		s.must(err)
 		request.Header.Set("Authorization", "Bearer "+clientSecret)
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		response, err := http.DefaultClient.Do(request)
+		response, err := testhttp.Client.Do(request)
 		s.must(err)
 		defer response.Body.Close()
 		if response.StatusCode == http.StatusConflict {

@@ -5,16 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/proto"
+	"ticketing/test/testhttp"
 )
 
 // The driver judges a client from outside, by competing for its key. It does so over the
@@ -22,23 +20,7 @@ import (
 
 const rivalNote = "nightly backup"
 
-var rivalClient = api.HTTPClient{Do: roundTrip, Secret: rivalSecret}
-
-// roundTripsMax bounds the repeats of roundTrip.
-const roundTripsMax = 10
-
-// roundTrip repeats a request that the server has not read. A server closes a new connection
-// that is silent for a second, and on a starved machine the driver can be that slow.
-func roundTrip(request *http.Request) (response *http.Response, err error) {
-	for range roundTripsMax {
-		response, err = (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
-		network, _ := errors.AsType[*net.OpError](err)
-		if unread := network != nil && network.Op != "read" || err != nil && strings.Contains(err.Error(), string(proto.HTTPPort)); !unread {
-			break
-		}
-	}
-	return response, err
-}
+var rivalClient = api.HTTPClient{Do: testhttp.Repeating(&http.Transport{DisableKeepAlives: true}).RoundTrip, Secret: rivalSecret}
 
 // rival is the driver's own request for a key.
 type rival struct {

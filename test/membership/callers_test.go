@@ -16,6 +16,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/sleep"
 	"ticketing/test/history"
+	"ticketing/test/testhttp"
 )
 
 const (
@@ -156,7 +157,7 @@ type httpLocker struct {
 	token     json.Number
 }
 
-var withoutKeepAlives = &http.Transport{DisableKeepAlives: true}
+var withoutKeepAlives = testhttp.Repeating(&http.Transport{DisableKeepAlives: true})
 
 func (h *httpLocker) acquire(ctx context.Context, key string) (uint64, error) {
 	h.key = key

@@ -215,6 +215,21 @@ func TestAClosedConnectionLosesItsQueuedAcquiresButNotItsReleases(t *testing.T) 
 	r.expect(other, "A 1002 1 held") // so "wanted" has used no token
 }
 
+func TestAConnectionThatClosesWithOnlyAcquiresQueuedFreesItsQueuesAtOnce(t *testing.T) {
+	r := overloaded(t)
+	c := r.openNamed("batch")
+	for owner := range uint64(500) {
+		r.acquire(c, "wanted", 0, 60, 1+owner)
+	}
+	r.flush()
+	if r.node.queues.empty() {
+		t.Fatal("nothing is queued")
+	}
+	r.edge.Close(c)
+	r.flush()
+	r.expectEmptyQueues()
+}
+
 // A client that has lost its connection asks on a new one whether its lock has lasted.
 func TestARenewalDoesNotOvertakeTheDisconnectThatEndsItsLock(t *testing.T) {
 	r := overloaded(t, func(c *Config) { c.Settings.ReleaseOnDisconnect = true })

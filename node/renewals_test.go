@@ -90,16 +90,17 @@ func TestWhichRenewalsAreRoutine(t *testing.T) {
 		after          consensus.MonotonicTime
 		waits          bool
 	}{
-		"after a third":                {30, 30, 10 * second, true},
-		"after a quarter":              {40, 40, 10 * second, true},
-		"before a quarter":             {40, 40, 10*second - 1, false},
-		"at once after the grant":      {30, 30, 0, false},
-		"with two seconds left":        {10, 10, 8 * second, true},
-		"with less left":               {10, 10, 8*second + 1, false},
-		"of a short lease":             {2, 2, 2 * second / 3, false},
-		"after the end":                {5, 5, 6 * second, false},
-		"for a much longer lease":      {30, 600, 10 * second, false},
-		"a check that extends nothing": {30, 1, 10 * second, false},
+		"after a third":                 {30, 30, 10 * second, true},
+		"after a quarter":               {40, 40, 10 * second, true},
+		"before a quarter":              {40, 40, 10*second - 1, false},
+		"at once after the grant":       {30, 30, 0, false},
+		"with two seconds left":         {10, 10, 8 * second, true},
+		"with less left":                {10, 10, 8*second + 1, false},
+		"of a short lease":              {2, 2, 2 * second / 3, false},
+		"after the end":                 {5, 5, 6 * second, false},
+		"for a much longer lease":       {30, 600, 10 * second, false},
+		"that adds less than a quarter": {40, 39, 10 * second, false},
+		"a check that extends nothing":  {30, 1, 10 * second, false},
 	} {
 		r := newReplica(t, withRenewalGap)
 		first := newIdleHolder(r, 30, r.settle)

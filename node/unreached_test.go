@@ -69,6 +69,21 @@ func TestALeaderMakesWayOnlyForAFollowerThatKeepsRedirecting(t *testing.T) {
 	}
 }
 
+func TestALeaderThatIsHandingOverDoesNotMakeWayToo(t *testing.T) {
+	tr, leader, chosen, visited := healthyTrio(t)
+	tr.wait(makeWayTenure)
+	tr.visit(visited, 4, askForALock)
+	if !leader.node.MayMakeWay() {
+		t.Fatal("the leader has no reason to make way")
+	}
+	if err := leader.node.core.TransferTo(chosen.id()); err != nil {
+		t.Fatal(err)
+	}
+	if leader.node.MayMakeWay() {
+		t.Error("the leader would make way during a hand-over")
+	}
+}
+
 // A client that follows no redirect, and always finds a follower, must not keep the cluster busy with hand-overs.
 func TestTheLeadershipMakesWaySeldom(t *testing.T) {
 	tr, leader, follower, _ := healthyTrio(t)

@@ -2,7 +2,7 @@
 //
 // That port takes a connection that is silent for its first second for a lock client, greets it and
 // resets it. On a starved machine, a test can stand still for that long before it sends its request.
-// The server has then read nothing, so it is safe to send any request again.
+// The server has then read nothing, so it is safe to send the request again.
 package testhttp
 
 import (
@@ -26,6 +26,7 @@ const (
 var Client = &http.Client{Transport: Repeating(http.DefaultTransport)}
 
 // Repeating returns a transport that repeats a request if it was sent too late. Other failures reach the test.
+// Do not use it for a body of megabytes, whose write can fail after the server has acted on the headers.
 func Repeating(base http.RoundTripper) http.RoundTripper { return repeating{base} }
 
 type repeating struct{ base http.RoundTripper }

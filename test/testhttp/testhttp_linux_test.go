@@ -3,6 +3,7 @@ package testhttp_test
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -94,17 +95,32 @@ func (f *failing) RoundTrip(*http.Request) (*http.Response, error) {
 	return nil, f.err
 }
 
-func TestOtherFailuresAreNotRepeated(t *testing.T) {
-	for name, base := range map[string]*failing{
-		"a reset at once":           {err: &net.OpError{Op: "write", Err: syscall.ECONNRESET}},
-		"a reset after the request": {err: &net.OpError{Op: "read", Err: syscall.ECONNRESET}, after: time.Minute},
-		"a refusal":                 {err: &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, after: time.Minute},
-		"a timeout":                 {err: &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}, after: time.Minute},
-		"another bad response":      {err: errors.New(`malformed HTTP response "x"`), after: time.Minute},
+// The scheduler decides which error a real server causes, so each one is also tried here.
+func TestWhichFailuresAreRepeated(t *testing.T) {
+	greeting := errors.New(`malformed HTTP response "this_is_the_http_port"`)
+	for name, c := range map[string]struct {
+		err      error
+		after    time.Duration
+		body     io.Reader
+		attempts int
+	}{
+		"the greeting on a spare connection": {greeting, 0, nil, 10},
+		"bytes before the request":           {errors.New("readLoopPeekFailLocked: %!w(<nil>)"), time.Second, nil, 10},
+		"a reset before the request":         {&net.OpError{Op: "write", Err: syscall.ECONNRESET}, time.Second, nil, 10},
+		"a broken pipe":                      {&net.OpError{Op: "write", Err: syscall.EPIPE}, time.Second, nil, 10},
+		"a close by the reader":              {&net.OpError{Op: "write", Err: net.ErrClosed}, time.Second, nil, 10},
+		"a body that is used up":             {greeting, time.Second, io.MultiReader(strings.NewReader("key=k")), 1},
+		"a reset at once":                    {&net.OpError{Op: "write", Err: syscall.ECONNRESET}, 0, nil, 1},
+		"a reset after the request":          {&net.OpError{Op: "read", Err: syscall.ECONNRESET}, time.Second, nil, 1},
+		"a refusal":                          {&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, time.Second, nil, 1},
+		"a timeout":                          {&net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}, time.Second, nil, 1},
+		"another bad response":               {errors.New(`malformed HTTP response "x"`), time.Second, nil, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			if _, err := testhttp.Repeating(base).RoundTrip(new(http.Request)); !errors.Is(err, base.err) || base.attempts != 1 {
-				t.Errorf("%s: %d attempts, error %v", name, base.attempts, err)
+			base := &failing{err: c.err, after: c.after}
+			_, err := testhttp.Repeating(base).RoundTrip(require.Value(http.NewRequest(http.MethodPost, "/acquire", c.body)))
+			if !errors.Is(err, c.err) || base.attempts != c.attempts {
+				t.Errorf("%s: %d attempts, want %d; error %v", name, base.attempts, c.attempts, err)
 			}
 		})
 	}

@@ -28,8 +28,9 @@ var (
 	Release120 = Release{"1.2.0", "00bb1aa93351a82f6d7199535b9d76217092f15e", 4}
 	Release130 = Release{"1.3.0", "adf1184e5b4ba1d9bcc72a1927278229492f9043", 4}
 	Release140 = Release{"1.4.0", "ee0a08f5e4e44e307f2d750ac44a7e9d94965a50", 4}
+	Release150 = Release{"1.5.0", "0f344661ff2426e16fc8385e65f625cc476c8062", 4}
 	// Releases lists them, oldest first.
-	Releases = []Release{Release100, Release110, Release120, Release130, Release140}
+	Releases = []Release{Release100, Release110, Release120, Release130, Release140, Release150}
 )
 
 // compileQuickly switches off inlining and debug information for our own packages, because CI compiles

@@ -580,5 +580,5 @@ def test_a_waiting_period_does_not_pass_for_another_holder(new_lock, request, ca
         assert lock.acquire(blocking=False) is False
         assert lock.locked() is True
     refused, inspected = (record.getMessage() for record in caplog.records if record.name == "ticketlock")
-    assert re.match(f"lock '{name}' was not granted .* grant none for another", refused)
-    assert re.match(f"'{name}' cannot be inspected: .* grant none for another", inspected)
+    assert re.match(f"lock '{name}' was not granted .* grant no lock for another", refused)
+    assert re.match(f"'{name}' cannot be inspected: .* grant no lock for another", inspected)

@@ -33,6 +33,7 @@ class Member:
         self.down = False  # it refuses connections
         self.silent = False  # it sends nothing
         self.refuses_secret = False
+        self.rejection = b""  # the line that it sends in place of a challenge
         self.handshake_time = 0
         self.answer_time = 0
         self.max_lease_ms = None
@@ -55,7 +56,7 @@ class Link:
         if self.member.down:
             return errno.ECONNREFUSED
         limit = b".m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
-        self.say(b"sha256 nonce%b.d.q\n" % limit, self.member.handshake_time)
+        self.say(self.member.rejection or b"sha256 nonce%b.d.q\n" % limit, self.member.handshake_time)
         self.world.after(10, self.keep_alive)
         return errno.EINPROGRESS
 

@@ -24,7 +24,7 @@ class WaitingPeriod(Case):
     def test_a_refusal_says_that_nothing_is_granted_yet(self):
         with Server("--grant-after=1h") as server:
             attempt = lock("k", client=Client(server.addr), wait=0)
-            self.assertRaisesRegex(LockTimeout, "grant none for another 3", take, attempt)
+            self.assertRaisesRegex(LockTimeout, "grant no lock for another 3", take, attempt)
 
     def test_a_call_that_returns_none_warns_once_for_each_key(self):
         with Server("--grant-after=1h") as server, self.assertLogs("ticketlock", "WARNING") as logged:
@@ -33,8 +33,35 @@ class WaitingPeriod(Case):
             self.assertIsNone(client.try_acquire("blocking"))
             self.assertIsNone(asyncio.run(client.try_acquire_async("asyncio")))
         self.assertEqual(len(logged.output), 2, logged.output)
-        self.assertRegex(logged.output[0], "'blocking'.*grant none for another 3")
-        self.assertRegex(logged.output[1], "'asyncio'.*grant none for another 3")
+        self.assertRegex(logged.output[0], "'blocking'.*grant no lock for another 3")
+        self.assertRegex(logged.output[1], "'asyncio'.*grant no lock for another 3")
+
+    def test_every_kind_of_call_warns_once(self):
+        async def enter(unentered):
+            async with unentered:
+                pass
+
+        with Server("--grant-after=1h") as server:
+            client = Client(server.addr)
+            once = functools.partial(lock, client=client, wait=0)
+            calls = {
+                "block": lambda key: take(once(key)),
+                "async-block": lambda key: asyncio.run(enter(once(key))),
+                "decorator": lambda key: once(key)(self.fail)(),
+                "async-decorator": lambda key: asyncio.run(once(key)(asyncio.sleep)(0)),
+                "handle": lambda key: client.acquire(key, wait=0.01),
+                "async-handle": lambda key: asyncio.run(client.acquire_async(key, wait=0)),
+                "set": lambda key: take(once(key, "other")),
+                "semaphore": lambda key: take(once(key, limit=2)),
+                "inspect": client.inspect,
+                "async-inspect": lambda key: asyncio.run(client.inspect_async(key)),
+            }
+            for key, call in calls.items():
+                with self.subTest(key):
+                    with self.assertLogs("ticketlock", "WARNING") as logged:
+                        self.assertRaises(LockTimeout, call, key)
+                    self.assertEqual(len(logged.output), 1, logged.output)
+                    self.assertRegex(logged.output[0], f"'{key}'.*in a waiting period")
 
     def test_many_keys_do_not_flood_the_log(self):
         warnings_of_period = WaitingPeriodWarnings()

@@ -155,7 +155,7 @@ class Connecting(Case):
 
     def test_http_port(self):
         with Server() as server:
-            self.assertRaisesRegex(Unavailable, "http port", use, Client(server.http))
+            self.assertRaisesRegex(Unavailable, "HTTP port", Client(server.http, leader_timeout=2).ping)
 
     def test_a_server_that_starts_late(self):
         server = Server()

@@ -30,6 +30,14 @@ class DefaultLease(SimulatedCase):
         self.assertEqual(self.leases_of_renewals(), [LIMIT] * 3)
         self.assertGreater(hold.remaining(), 24)
 
+    def test_a_limit_that_comes_after_the_grant_is_warned_of_once(self):
+        self.hold()
+        self.set_limit(LIMIT)
+        self.world.cut()
+        self.wait(5)
+        self.assertEqual(len(self.world.warnings), 1, self.world.warnings)
+        self.assertRegex(self.world.warnings[0], "--max-lease .* from 30 s to 6 s, .* for 4 s")
+
     def test_a_chosen_lease_of_the_default_length_is_not_shortened(self):
         self.set_limit(LIMIT)
         for lease in 30, 30.0, datetime.timedelta(seconds=30):

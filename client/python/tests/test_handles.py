@@ -257,4 +257,4 @@ class Health(Case):
 
     def test_a_key_does_not_look_free_in_the_waiting_period(self):
         with Server("--grant-after=1h") as server:
-            self.assertRaisesRegex(LockTimeout, "grant none for another 3", Client(server.addr).inspect, "k")
+            self.assertRaisesRegex(LockTimeout, "grant no lock for another 3", Client(server.addr).inspect, "k")

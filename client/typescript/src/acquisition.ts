@@ -112,7 +112,9 @@ class Acquisition implements Activity, Requester, AbortListener {
     } else if (!endedEarly && request.sentAt + request.wait < this.waitUntil && request.wait > 0) {
       this.queue(); // the protocol could not express the whole wait
     } else if (frame.grantsInMs !== undefined) {
-      this.aborted(waitingPeriodError(key, "was not granted", frame.grantsInMs));
+      const error = waitingPeriodError(key, "was not granted", frame.grantsInMs);
+      this.pool.log.refusedInWaitingPeriod(key, error);
+      this.aborted(error);
     } else {
       this.aborted(new LockHeldError(key, frame.holder));
     }

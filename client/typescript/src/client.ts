@@ -4,7 +4,7 @@ import { checkClientOptions, checkDuration, checkToken, checkWish, type Wish } f
 import { now } from "./clock.js";
 import { Credentials } from "./credentials.js";
 import { readEnvironment } from "./environment.js";
-import { ClientClosedError, LockHeldError, isOfWaitingPeriod } from "./errors.js";
+import { ClientClosedError, LockHeldError } from "./errors.js";
 import { readFolder, withFiles } from "./folder.js";
 import { LeaseHandle } from "./handle.js";
 import type { Handle, Held, Renewable } from "./held.js";
@@ -139,8 +139,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. While servers that have
-   * lost their locks grant none, it returns null too, and logs a warning.
+   * Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. In the servers'
+   * waiting period it returns null too, and logs a warning, as every refused call does then.
    */
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
   /** Mocks take their type from the last signature, so a `Held` is enough for them. */
@@ -152,9 +152,6 @@ export class Client implements AsyncDisposable {
     } catch (error) {
       if (!(error instanceof LockHeldError)) {
         throw error;
-      }
-      if (isOfWaitingPeriod(error)) {
-        this.#pool.log.refusedInWaitingPeriod(error.key, error);
       }
       return null;
     }
@@ -179,7 +176,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Asks who holds a key, without taking it. It rejects with `PermissionError` if the secret may not read the key, with
-   * `UnsupportedError` if the server is too old, and with `LockHeldError` while servers that have lost their locks grant none.
+   * `UnsupportedError` if the server is too old, and with `LockHeldError` in the servers' waiting period.
    */
   async inspect(name: string): Promise<Inspection> {
     return await inspectKey(this.#openPool(), keyFor(name));

@@ -1,6 +1,7 @@
 import { jumps, now } from "./clock.js";
-import { Connection, type Owner, slowDial } from "./connection.js";
-import { asError, ProtocolError, UnavailableError } from "./errors.js";
+import { Connection, type Owner } from "./connection.js";
+import { asError, ProtocolError, type UnavailableError } from "./errors.js";
+import { Failures } from "./failures.js";
 import type { Log } from "./log.js";
 import { type Endpoint, Server } from "./servers.js";
 import { LOOKUP_LIFE } from "./timers.js";
@@ -8,8 +9,7 @@ import { LOOKUP_LIFE } from "./timers.js";
 /** What the client knows of the servers: their endpoints, its connections to them, and what has gone wrong. */
 export class Cluster {
   readonly connections = new Set<Connection>();
-  /** The last failure for each address, the latest at the end, since a server last answered. */
-  private readonly failures = new Map<string, Error>();
+  private readonly failures: Failures;
   /** The latest leader that a server has named, and that is not among the client's addresses. It is never dialled. */
   private alias: Server | undefined;
 
@@ -19,7 +19,9 @@ export class Cluster {
     private readonly owner: Owner,
     private readonly log: Log,
     private readonly onLookup: () => void,
-  ) {}
+  ) {
+    this.failures = new Failures(servers, owner.greetings);
+  }
 
   get endpoints(): Endpoint[] {
     return this.servers.flatMap((server) => server.endpoints);
@@ -64,7 +66,7 @@ export class Cluster {
     for (const server of this.servers) {
       server.refresh(time, life, !this.owner.alarms.keepsAlive, (failure) => {
         if (failure && server.endpoints.length === 0) {
-          this.failures.set(server.address, failure);
+          this.failures.add(server, failure);
         } else if (failure) {
           this.log.trouble("name lookup failed; using the last addresses", failure);
         }
@@ -109,8 +111,7 @@ export class Cluster {
   failed(endpoint: Endpoint, failure: Error): void {
     endpoint.failure = failure;
     endpoint.failedAt = now();
-    this.failures.delete(endpoint.server.address);
-    this.failures.set(endpoint.server.address, failure);
+    this.failures.add(endpoint, failure);
   }
 
   answered(endpoint: Endpoint): void {
@@ -124,15 +125,12 @@ export class Cluster {
 
   /** Returns the error for a request that no server has answered. */
   unavailable(): UnavailableError {
-    const dials = [...this.connections].filter(({ phase }) => phase === "dialling").reverse();
-    // A dial that is still under way is named only if nothing else is known of its address.
-    const failures = new Map([...dials.map((dial) => [dial.endpoint.server.address, slowDial(dial, now())] as const), ...this.failures]);
-    const details = this.servers.flatMap(({ address, endpoints, lookupBeganAt }) => {
-      const unresolved = endpoints.length === 0 && lookupBeganAt !== undefined ? "the name lookup has not finished" : undefined;
-      const text = failures.get(address)?.message ?? unresolved;
-      return text ? [`${address}: ${text}`] : [];
-    });
-    const cause = [...failures.values(), ...this.failures.values()].pop();
-    return new UnavailableError(`no server answered${details.length > 0 ? ` (${details.join("; ")})` : ""}`, cause && { cause });
+    const dials = [...this.connections].filter(({ phase }) => phase === "dialling");
+    return this.failures.error(dials, now());
+  }
+
+  /** Returns the error for a request that cannot be served, because no address speaks the lock protocol. */
+  noLockPort(latest: ProtocolError): ProtocolError {
+    return new ProtocolError(this.owner.greetings.addAdvice(latest.message));
   }
 }

@@ -2,11 +2,12 @@ import { Alarm, type Alarms } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import type { Credentials } from "./credentials.js";
 import { asError, AuthenticationError, ProtocolError } from "./errors.js";
+import type { Greetings } from "./greetings.js";
 import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
 import type { Endpoint } from "./servers.js";
 import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
-import { answerChallenge, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
+import { answerChallenge, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
 
 const KEEP_ALIVE_EVERY = 6250;
@@ -29,6 +30,7 @@ export interface Sender extends RequestFrame {
 export interface Owner {
   readonly alarms: Alarms;
   readonly credentials: Credentials;
+  readonly greetings: Greetings;
   /** Whether to ask a full server for the reserve that it keeps for holders. */
   wantsReserve(): boolean;
   opened(connection: Connection): void;
@@ -313,6 +315,10 @@ export class Connection extends Alarm implements Receiver {
     this.owner.alarms.set(this, Math.min(idleAt, this.keepAliveAt, this.heardAt + (missed ? SILENCE_LIMIT : KEEP_ALIVE_MISSED)));
   }
 
+  connected(): void {
+    this.owner.greetings.wasAccepted = true;
+  }
+
   receive(data: Buffer, end: number): number {
     let at = 0;
     this.heardAt = now();
@@ -345,6 +351,7 @@ export class Connection extends Alarm implements Receiver {
       }
       return 0;
     }
+    this.owner.greetings.wasGreeted ||= isLockGreeting(text.slice(0, length));
     if (text === "too_many_connections\n" && !this.awaitsReserve && this.owner.wantsReserve()) {
       this.awaitsReserve = true;
       this.transport.writeLine("\n");

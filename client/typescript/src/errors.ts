@@ -41,18 +41,10 @@ export class LockHeldError extends LockError {
   }
 }
 
-const ofWaitingPeriod = new WeakSet<LockHeldError>();
-
 /** `what` says what the waiting period means for the key. */
 export function waitingPeriodError(key: string, what: string, grantsInMs: number): LockHeldError {
-  const why = `the servers have lost their locks, and grant none for another ${grantsInMs / 1000} s, so that old leases can end`;
-  const error = new LockHeldError(key, undefined, `${what}: ${why}`);
-  ofWaitingPeriod.add(error);
-  return error;
-}
-
-export function isOfWaitingPeriod(error: LockHeldError): boolean {
-  return ofWaitingPeriod.has(error);
+  const why = `the servers are in a waiting period, and grant no lock for another ${grantsInMs / 1000} s, so that any earlier lease can end`;
+  return new LockHeldError(key, undefined, `${what}: ${why}`);
 }
 
 function describeHolder({ note, address, heldMs, remainingMs, done, count }: Holder): string {
@@ -127,7 +119,7 @@ export class FencedOffError extends LockError {
   }
 }
 
-/** No server answered in time. The message has the last failure of each, and `cause` is the latest. */
+/** No server answered in time. The message has the last failure of each. `cause` is the latest, and a redirect only if there is no other. */
 export class UnavailableError extends LockError {
   override name = "UnavailableError";
 }

@@ -92,6 +92,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (this.#keepsAlive) {
       pool.alarms.keepAlive();
     }
+    pool.log.warnOnceIfShortened(wish.lease, this.#length);
     this.ring(now());
   }
 
@@ -387,6 +388,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     this.#latest = renewal;
     const isConfirmation = this.#confirmationDueAt(renewal.sentAt + renewal.jumpsWhenSent) !== undefined;
     this.#takeAnswer(renewal, frame, this.#wish.renews || isConfirmation);
+    this.#pool.log.warnOnceIfShortened(this.#wish.lease, this.#length);
   }
 
   #takeAnswer(renewal: Request, frame: ReplyFrame, mayExtend: boolean): void {

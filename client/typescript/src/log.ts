@@ -15,6 +15,7 @@ export class Log {
   private readonly loggedAt = new Map<string, number>();
   private readonly refusedKeys = new Set<string>();
   private refusedKeysSince = -Infinity;
+  private warnedOfShortLease = false;
 
   constructor(private readonly logger: Logger) {}
 
@@ -25,8 +26,8 @@ export class Log {
   }
 
   /**
-   * Is for a call that answers only yes or no, so that a waiting period does not pass for another holder. Each key gets its
-   * own line, so that the log names every job that was skipped. It writes at once, because the program may be about to exit.
+   * A refusal in a waiting period looks as if somebody else had the lock, and many programs skip their work then. Each key gets
+   * its own line, so that the log names every job that was skipped.
    */
   refusedInWaitingPeriod(key: string, error: Error): void {
     if (now() - this.refusedKeysSince >= REPEAT_EVERY) {
@@ -35,7 +36,19 @@ export class Log {
     }
     if (!this.refusedKeys.has(key) && this.refusedKeys.size < REFUSED_KEYS_MAX) {
       this.refusedKeys.add(key);
-      this.write(error.message);
+      this.warnAheadOfCaller(error.message);
+    }
+  }
+
+  /** Takes the lease that a lock asked for and the one that it got. Only a default lease is ever shortened. */
+  warnOnceIfShortened(wanted: number, granted: number): void {
+    if (granted < wanted && !this.warnedOfShortLease) {
+      this.warnedOfShortLease = true;
+      const survivable = Math.round((granted * 2) / 3 / 10) / 100;
+      this.warnAheadOfCaller(
+        `the server's --max-lease shortens the default lease from ${wanted / 1000} s to ${granted / 1000} s, ` +
+          `so a lock can be lost if the event loop is blocked, or no server is reached, for ${survivable} s`,
+      );
     }
   }
 
@@ -44,6 +57,13 @@ export class Log {
       this.loggedAt.set(what, now());
       this.warn(`${what}: ${error.message}`);
     }
+  }
+
+  /** Writes before the caller's promise has settled, because the caller may then exit, or block the event loop. */
+  private warnAheadOfCaller(message: string): void {
+    void Promise.resolve().then(() => {
+      this.write(message);
+    });
   }
 
   private write(message: string): void {

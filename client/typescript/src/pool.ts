@@ -7,6 +7,7 @@ import type { Credentials } from "./credentials.js";
 import { DetachedGrants } from "./detached.js";
 import { Doubts } from "./doubts.js";
 import { AuthenticationError, ClientClosedError } from "./errors.js";
+import { Greetings } from "./greetings.js";
 import { LINGER_TIME } from "./limits.js";
 import type { Log } from "./log.js";
 import { type Claim, Nesting } from "./nesting.js";
@@ -32,6 +33,7 @@ export class Pool implements Dispatcher, Owner {
   readonly activities = new Set<Activity>();
   readonly backlog: Backlog;
   readonly detached = new DetachedGrants();
+  readonly greetings = new Greetings();
   readonly nesting: Nesting;
   breaks = 0;
   /** Set when a server refuses the secret, until one answers a request. */

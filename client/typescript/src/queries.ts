@@ -39,7 +39,9 @@ export async function inspectKey(pool: Pool, key: string): Promise<Inspection> {
     throw new PermissionError(`the secret has no right to read ${quote(key)}`);
   }
   if (frame.grantsInMs !== undefined) {
-    throw waitingPeriodError(key, "may still be held", frame.grantsInMs);
+    const error = waitingPeriodError(key, "may still be held", frame.grantsInMs);
+    pool.log.refusedInWaitingPeriod(key, error);
+    throw error;
   }
   return { key, holders: frame.holder?.count ?? 0, waiters: frame.waiters, holder: frame.holder };
 }

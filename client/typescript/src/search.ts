@@ -322,7 +322,7 @@ export class Search {
     }
     if (failure instanceof ProtocolError && this.cluster.hasNoLockPort) {
       for (const request of [...this.waiting]) {
-        request.refuse(failure);
+        request.refuse(this.cluster.noLockPort(failure));
       }
     }
   }

@@ -8,6 +8,8 @@ import { type Level, MAX_REQUEST_BYTES, type RequestFrame, writeRequest } from "
 const BUFFER_BYTES = 32 * 1024;
 
 export interface Receiver {
+  /** The other end has accepted the TCP connection. */
+  connected(): void;
   /** Handles the complete frames in `data` before `end`, and returns how many bytes they took. */
   receive(data: Buffer, end: number): number;
   end(cause: Error): void;
@@ -35,6 +37,9 @@ export class Transport {
     // onread spares each read a new buffer and the way through a stream.
     this.socket = this.tcp = connect(tls ? target : { ...target, onread: { buffer, callback: (size) => this.read(buffer, size) } });
     this.watch(this.tcp);
+    this.tcp.once("connect", () => {
+      receiver.connected();
+    });
     if (tls) {
       this.tcp.once("connect", () => {
         try {

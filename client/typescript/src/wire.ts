@@ -294,6 +294,11 @@ export function answerChallenge(line: string, secret: Uint8Array): Handshake {
   };
 }
 
+/** Whether this first line comes from a port for locks. An older server's HTTP port sends a word too. */
+export function isLockGreeting(line: string): boolean {
+  return line.startsWith("sha256 ") || line === "too_many_connections" || line === "shutting_down";
+}
+
 /** A hash of the server's nonce, which is new for each connection. It is in two halves, because each bigint is an allocation. */
 export type Salt = readonly [number, number];
 

@@ -27,6 +27,23 @@ test("a lower limit moves no deadline back, but sets the pace", async (t) => {
   assert.ok(held.remainingMs > 24_000, `${held.remainingMs} ms are left`);
 });
 
+test("the warning of a shortened lease is written before the work can block the event loop", async (t) => {
+  const world = new World(t, 1);
+  world.leader.greeting = LIMITED;
+  const logged = await world.within(10, world.client().withLock("k", () => world.logged.join()));
+  assert.match(logged, /--max-lease .* from 30 s to 6 s, .* for 4 s/);
+});
+
+test("a limit that comes after the grant is warned of once", async (t) => {
+  const world = new World(t, 1);
+  await world.within(10, world.client().acquire("k"));
+  assert.deepEqual(world.logged, []);
+  world.leader.greeting = LIMITED;
+  world.cut(world.leader);
+  await world.pass(5000);
+  assert.equal(world.logged.filter((line) => line.includes("--max-lease")).length, 1);
+});
+
 test("a limit is rounded down for a server that counts in seconds", async (t) => {
   const world = new World(t, 1);
   world.leader.greeting = `sha256 nonce.m${LIMIT + 500}\n`;

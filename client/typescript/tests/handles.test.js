@@ -266,7 +266,7 @@ describe("Who holds it", () => {
 
   test("in a waiting period, the error says when grants resume", async (t) => {
     const world = Object.assign(new World(t, 1), { inspectedState: 5, inspectedRemainingMs: 1500 });
-    await assert.rejects(world.within(100, world.client().inspect("k")), { message: /grant none for another 1\.5 s/ });
+    await assert.rejects(world.within(100, world.client().inspect("k")), { message: /grant no lock for another 1\.5 s/ });
   });
 
   test("in a waiting period, tryAcquire has warned of each key when it returns null", async (t) => {
@@ -279,8 +279,8 @@ describe("Who holds it", () => {
       await tryOnce(key);
     }
     assert.equal(world.logged.length, 2);
-    assert.match(world.logged[0], /"first" was not granted: .* grant none/);
-    assert.match(world.logged[1], /"second" was not granted: .* grant none/);
+    assert.match(world.logged[0], /"first" was not granted: .* grant no lock/);
+    assert.match(world.logged[1], /"second" was not granted: .* grant no lock/);
 
     for (let i = 0; i < 30; i++) {
       await tryOnce(`key-${i}`);
@@ -289,6 +289,23 @@ describe("Who holds it", () => {
     await world.pass(10_000);
     await tryOnce("first");
     assert.equal(world.logged.length, 21);
+  });
+
+  test("in a waiting period, every kind of call has warned once when it rejects", async (t) => {
+    const world = Object.assign(new World(t, 1), { obstacle: 5, inspectedState: 5 });
+    const client = world.client();
+    const calls = {
+      block: (key) => client.withLock(key, { waitMs: 0 }, assert.fail),
+      handle: (key) => client.acquire(key, { waitMs: 0 }),
+      set: (key) => client.acquire([key, "z"], { waitMs: 0 }),
+      semaphore: (key) => client.acquire(key, { waitMs: 0, limit: 2 }),
+      inspect: (key) => client.inspect(key),
+    };
+    for (const [key, call] of Object.entries(calls)) {
+      const logged = await world.within(100, call(key).then(assert.fail, () => world.logged.splice(0)));
+      assert.equal(logged.length, 1, key);
+      assert.match(logged[0], new RegExp(`"${key}" .* in a waiting period`));
+    }
   });
 
   test("in a rolling upgrade, the leader decides whether the server is too old", async (t) => {

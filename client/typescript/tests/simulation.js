@@ -43,6 +43,7 @@ class Link {
       this.receiver.end(new Error("connection refused"));
       return;
     }
+    this.receiver.connected();
     this.world.after(this.member.handshakeMs, () => {
       this.openedAt = this.closedAt === undefined ? this.world.time : undefined;
       this.say(this.member.greeting);

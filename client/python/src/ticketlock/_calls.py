@@ -9,6 +9,7 @@ from ._claim import Duration, bounded_seconds
 from ._errors import Denied, Inspection, LockError, LockLost, waiting_period
 from ._flag import Flag
 from ._green import hub_for_callbacks
+from ._log import warn_of_waiting_period
 from ._max_lease import too_long
 from ._names import describe, encode_key, sorted_keys
 from ._request import Carrier, Request
@@ -78,6 +79,7 @@ class Call(Generic[T]):
     def _outcome(self) -> T:
         self._router.wait_for_keeper()
         if self._error:
+            warn_of_waiting_period(self._error)
             raise self._error
         return self._result
 

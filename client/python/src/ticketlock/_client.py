@@ -13,7 +13,6 @@ from ._event import Observer
 from ._folder import load_folder
 from ._keeper import current_keeper
 from ._lock import Lock, is_coroutine_function
-from ._log import warn_of_waiting_period
 from ._router import Router
 from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
 from ._timers import RETRY_TIME
@@ -78,20 +77,18 @@ class Client:
     def try_acquire(self, *names: str, wait: Duration = 0, **options: Unpack[Options]) -> Lock | None:
         """Like acquire, but return None if the key is held. It tries once, unless it is given a wait.
 
-        While servers that have lost their locks grant none, it returns None too, and logs a warning.
+        In the servers' waiting period it returns None too, and logs a warning, as every refused call does then.
         """
         try:
             return self.acquire(*names, wait=wait, **options)
-        except LockTimeout as error:
-            warn_of_waiting_period(error)
+        except LockTimeout:
             return None
 
     async def try_acquire_async(self, *names: str, wait: Duration = 0, **options: Unpack[Options]) -> Lock | None:
         """Like try_acquire, for asyncio."""
         try:
             return await self.acquire_async(*names, wait=wait, **options)
-        except LockTimeout as error:
-            warn_of_waiting_period(error)
+        except LockTimeout:
             return None
 
     def renew(self, names: str | Iterable[str], token: int, lease: Duration) -> None:
@@ -121,8 +118,8 @@ class Client:
     def inspect(self, name: str) -> Inspection:
         """Ask who holds a key, without taking it.
 
-        Raises Denied without the right to read the key, and Unsupported if the server is too old. While servers that
-        have lost their locks grant none, they cannot know the holders, and it raises LockTimeout as a try would.
+        Raises Denied without the right to read the key, and Unsupported if the server is too old. In their waiting
+        period the servers cannot know the holders, and it raises LockTimeout as a try would.
         """
         return inspect_call(self._router(), name).run()
 

@@ -10,6 +10,7 @@ from typing import Protocol
 
 from . import _wire as wire
 from ._addresses import Endpoint
+from ._greetings import Greetings
 from ._keeper import Keeper
 from ._request import Origin, Request
 from ._settings import Settings
@@ -32,13 +33,14 @@ class Disconnected(Exception):
 
 
 SILENT = Disconnected("no response (is it the right port, and does it need TLS?)")
-FULL = Disconnected("too many connections")
+FULL = Disconnected("too many connections (--max-conns)")
 
 
 class Owner(Protocol):
     keeper: Keeper
     settings: Settings
     sessions: Sessions
+    greetings: Greetings
     connections: list["Connection"]  # each adds and removes itself
 
     def wants_reserve(self) -> bool: ...
@@ -223,6 +225,7 @@ class Connection:
             self.close(_explain(error))
         else:
             self.has_connected = True
+            self._owner.greetings.was_accepted = True
             self._flush()
 
     def watch(self) -> None:
@@ -251,6 +254,7 @@ class Connection:
             greeting, newline, rest = self.received.partition(b"\n")
             if not newline and len(greeting) < wire.MAX_RESPONSE_BYTES:
                 return False
+            self._owner.greetings.was_greeted |= wire.is_lock_greeting(greeting)
             if greeting == b"too_many_connections" and not self._awaits_reserve and self._owner.wants_reserve():
                 self.received, self._awaits_reserve = rest, True
                 self.stream.send(b"\n")
@@ -320,6 +324,8 @@ def _nonce(greeting: bytes) -> bytes:
     match greeting.split():
         case [b"sha256", nonce]:
             return nonce
+        case [b"too_many_connections"]:
+            raise Disconnected(FULL.reason)
         case [word] if word.replace(b"_", b"").isalpha():
             raise Disconnected(word.decode().replace("_", " "), misconfigured=word == b"this_is_the_http_port")
     raise Disconnected(f"not a lock server: it sent {greeting[:40]!r}", misconfigured=True)

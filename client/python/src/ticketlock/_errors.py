@@ -86,6 +86,9 @@ class Unsupported(LockError):
 
 
 def waiting_period(refusal: str, left: float) -> LockTimeout:
-    error = LockTimeout(f"{refusal}: the servers have lost their locks, and grant none for another {left:.0f} s")
+    error = LockTimeout(
+        f"{refusal}: the servers are in a waiting period, and grant no lock for another {left:.0f} s, "
+        "so that any earlier lease can end"
+    )
     error._refused_in_waiting_period = refusal
     return error

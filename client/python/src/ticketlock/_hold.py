@@ -502,6 +502,7 @@ class Hold:
             self.lease = self.claim.lease_under(request.max_lease)
             self._extend(request.sent_at, lease)
             self._schedule(request.sent_at)
+            self.router.shortened_lease.give_if_due(self.claim, self.lease, self.router.keeper.log.warn)
 
     def _on_unrenewed(self, error: LockError) -> None:
         if not self._stopped:

@@ -19,6 +19,7 @@ from ._errors import AuthFailed, LockLost, Unavailable
 from ._green import current_greenlet, current_hub, hub_for_callbacks
 from ._hold import Hold
 from ._keeper import current_keeper
+from ._log import logger, warn_of_waiting_period
 from ._observer import Observation
 from ._router import Router
 
@@ -360,8 +361,12 @@ class Lock:
         self.check()
 
     def _check_grant(self) -> None:
-        if error := self._hold.error:
+        """Warnings are written on the caller's thread, because a short program may exit before another has run."""
+        hold = self._hold
+        if error := hold.error:
+            warn_of_waiting_period(error)
             raise error
+        hold.router.shortened_lease.give_if_due(hold.claim, hold.lease, logger.warning)
         self.check()  # a pause, or a busy event loop, may have left the grant waiting
         if observation := self._entered.observation:
             observation.on_acquired()

@@ -6,7 +6,7 @@ import logging
 import math
 from collections.abc import Callable
 
-from ._errors import LockTimeout
+from ._errors import LockError, LockTimeout
 from ._green import Hub
 from ._system import new_mutex, now
 
@@ -66,7 +66,7 @@ def _write(message: str, written: Callable[[], object] | None) -> None:
 
 
 class WaitingPeriodWarnings:
-    """For calls that answer only yes or no. In a waiting period, their answer looks as if somebody else had the lock.
+    """A refusal in a waiting period looks as if somebody else had the lock, and many programs skip their work then.
 
     Each key gets its own line, so that the log names every job that was skipped. A busy program is limited to a few.
     """
@@ -79,9 +79,9 @@ class WaitingPeriodWarnings:
         self._interval_ends = -math.inf
         self._logged: set[str] = set()
 
-    def warn_if_due(self, error: LockTimeout) -> None:
+    def warn_if_due(self, error: LockError) -> None:
         """Write on the caller's thread, because a program that has not got its lock may exit at once."""
-        refused = error._refused_in_waiting_period
+        refused = error._refused_in_waiting_period if isinstance(error, LockTimeout) else None
         if refused is None:
             return
         if now() >= self._interval_ends:

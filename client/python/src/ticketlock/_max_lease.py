@@ -5,8 +5,26 @@ members may have different limits, and only the leader's counts. It uses the lim
 Only a default lease that renews itself follows the limit: see Claim.lease_under.
 """
 
-from ._claim import DEFAULT_LEASE
+from collections.abc import Callable
+
+from ._claim import DEFAULT_LEASE, Claim
 from ._errors import LeaseTooLong
+from ._system import new_mutex
+
+
+class ShortenedLeaseWarning:
+    """Tells a client's program, once, that its default lease is shorter than the manual says. Any thread may use it."""
+
+    def __init__(self) -> None:
+        self._given = new_mutex()  # it is never released, so only one thread gets to warn
+
+    def give_if_due(self, claim: Claim, granted: float, warn: Callable[[str], object]) -> None:
+        if granted < claim.lease and self._given.acquire(False):
+            warn(
+                f"the server's --max-lease shortens the default lease from {_seconds(claim.lease)} to "
+                f"{_seconds(granted)}, so a lock can be lost if this process is paused, or reaches no server, "
+                f"for {_seconds(round(granted * 2 / 3, 2))}"
+            )
 
 
 def too_long(limit: float, lease: float = 0, delay: float = 0, at_least: float = 0) -> LeaseTooLong | None:

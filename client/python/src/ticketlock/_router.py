@@ -14,9 +14,11 @@ from ._backlog import Backlog
 from ._connection import SILENT, Connection, Disconnected
 from ._doubts import Doubts
 from ._errors import LockError, Unsupported
+from ._greetings import Greetings
 from ._keeper import Keeper, in_uwsgi_master
 from ._lanes import Lane, Lanes
 from ._log import Callbacks
+from ._max_lease import ShortenedLeaseWarning
 from ._nesting import warn_of_nesting
 from ._request import Carrier, Origin, Request, new_probe
 from ._roles import ActiveHold, Renewing, Resumable
@@ -43,6 +45,8 @@ class Router:
         self.settings = settings
         self.keeper = keeper
         self.sessions: Sessions = {}
+        self.greetings = Greetings()
+        self.shortened_lease = ShortenedLeaseWarning()
         self.lanes = Lanes(self)
         self.backlog = Backlog()
         self.calls: set[Resumable] = set()
@@ -65,7 +69,7 @@ class Router:
         self._next_opinion_at = -math.inf
         self._unsent: dict[Request, None] = {}  # a set that keeps its order
         self._alarms = Alarms[Request]()
-        self._search = Search(self._directory)
+        self._search = Search(self._directory, self.greetings)
         self._doubts = Doubts(self)
         self._spare = Spare(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_spare)
 
@@ -376,7 +380,7 @@ class Router:
     def _end_search(self) -> None:
         if self.current:
             self._directory.last_leader = self.current.endpoint
-        self._search = Search(self._directory)
+        self._search = Search(self._directory, self.greetings)
 
     def _on_lookup(self) -> None:
         if self.next_tick < math.inf:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from ._addresses import Directory, Endpoint
 from ._connection import SILENT, Connection, Disconnected
 from ._errors import AuthFailed, LockError, Unavailable
+from ._greetings import Greetings
 from ._request import Origin, Request
 from ._system import jitter
 from ._timers import (
@@ -67,13 +68,16 @@ class Choice(NamedTuple):
 class Search:
     """One search. It lasts until a server has worked, or until nobody needs one any more."""
 
-    def __init__(self, directory: Directory) -> None:
+    def __init__(self, directory: Directory, greetings: Greetings) -> None:
         self.due_at = math.inf  # when to call choose again
         self.trouble: LockError | None = None  # why requests get no answer; any thread may read it
         self.is_on = False
         self._directory = directory
+        self._greetings = greetings
         self._pace = Pace()
         self._failures: dict[Endpoint, Disconnected] = {}
+        # The latest that is no redirect. Behind a load balancer, the leader and its followers share an endpoint.
+        self._own_failures: dict[Endpoint, Disconnected] = {}
         self._hint: str | None = None  # who is said to lead
         self._leader: str | None = None  # the latest hint, also once it has been tried
         self._announcer: Endpoint | None = None
@@ -163,6 +167,8 @@ class Search:
 
     def on_failure(self, endpoint: Endpoint, why: Disconnected, connections: list[Connection], time: float) -> None:
         self._failures[endpoint] = why
+        if not why.redirect:
+            self._own_failures[endpoint] = why
         if endpoint in self._named_leader():  # any other member may be the next
             self._leader = None
         if not why.broken:
@@ -197,9 +203,12 @@ class Search:
         reasons |= {str(each.endpoint): "no response in time" for each in connections if each.in_doubt}
         for endpoint, why in self._failures.items():
             unlisted = why.redirect and not any(self._may_lead(each, endpoint) for each in known)
-            reasons[str(endpoint)] = why.reason + (", which is not among the client's addresses" if unlisted else "")
+            reason = why.reason + (", which is not among the client's addresses" if unlisted else "")
+            if why.redirect and (own := self._own_failures.get(endpoint)):
+                reason = f"{own.reason}, and on another try: {reason}"
+            reasons[str(endpoint)] = reason
         listed = "; ".join(f"{where}: {reason}" for where, reason in (reasons | self._directory.errors()).items())
-        return Unavailable(f"no lock server is available ({listed or 'no response'})")
+        return Unavailable(self._greetings.add_advice(f"no lock server is available ({listed or 'no response'})"))
 
     def _candidates(
         self, known: list[Endpoint], named: list[Endpoint], waiting: Iterable[Request], time: float

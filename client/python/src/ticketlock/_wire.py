@@ -98,6 +98,11 @@ def rules_of(nonce: bytes) -> int:
     return RULES_EXTENDED if nonce.endswith(b".q") else 0
 
 
+def is_lock_greeting(line: bytes) -> bool:
+    """Report whether this first line comes from a port for locks. An older server's HTTP port sends a word too."""
+    return line.startswith(b"sha256 ") or line in (b"too_many_connections", b"shutting_down")
+
+
 def is_full(nonce: bytes) -> bool:
     return b"f" in _capabilities(nonce)
 

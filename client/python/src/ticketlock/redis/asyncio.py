@@ -13,7 +13,6 @@ from redis.exceptions import LockNotOwnedError
 
 import ticketlock
 
-from .._log import warn_of_waiting_period
 from .._wire import MIN_LEASE
 from . import _shared as shared
 
@@ -41,9 +40,8 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         with self._redis_errors():
             try:
                 return (await ticketlock.inspect_async(self._key)).holders > 0
-            except ticketlock.LockTimeout as error:
-                warn_of_waiting_period(error)
-                return True  # the servers have lost their locks, whose holders may still be at work
+            except ticketlock.LockTimeout:
+                return True  # the servers are in a waiting period, and an earlier holder may still be at work
 
     async def owned(self) -> bool:
         """Ask the server whether the lock is held with `local.token`.
@@ -93,8 +91,7 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
             chosen = shared.chosen_token(token)
             try:
                 held = await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
-            except ticketlock.LockTimeout as error:
-                warn_of_waiting_period(error)
+            except ticketlock.LockTimeout:
                 return None
         if chosen is not None:
             try:

@@ -38,14 +38,15 @@ final class Acquisition {
             Optional<Held> held = takeTurns();
             if (held.isPresent()) {
                 handOver(held.get());
-            } else if (required) {
-                throw refusal();
-            } else {
-                if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-                    router.log.refusedInWaitingPeriod(options.keys.toString(), refusal());
-                }
-                report(Outcome.HELD, null);
+                return held;
             }
+            if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
+                router.log.refusedInWaitingPeriod(options.keys, "was not granted", refusal());
+            }
+            if (required) {
+                throw refusal();
+            }
+            report(Outcome.HELD, null);
             return held;
         } catch (InterruptedException e) {
             report(Outcome.CANCELLED, e);
@@ -95,6 +96,9 @@ final class Acquisition {
                     return Optional.empty();
                 }
                 continue;
+            }
+            if (router.log.warnOnceIfShortened(options.lease, request.call.lease)) {
+                router.log.flush(); // a short program may exit before the log's thread has run
             }
             try {
                 return Optional.of(accept(request.call));

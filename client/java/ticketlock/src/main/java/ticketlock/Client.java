@@ -161,7 +161,7 @@ public final class Client implements AutoCloseable {
      * Asks who holds a lock, without taking it. The answer can be out of date when it arrives, so it does not replace acquiring.
      *
      * @throws DeniedException if the secret has no right to read the key
-     * @throws LockHeldException if the servers have lost their locks, and holders from before may still be at work
+     * @throws LockHeldException if the servers are in a waiting period, and an earlier holder may still be at work
      * @throws ServerTooOldException if the leader is older than release 1.3.0
      * @throws UnavailableException if no server answered
      */
@@ -171,7 +171,9 @@ public final class Client implements AutoCloseable {
         if (reply.obstacle() == Reply.OBSTACLE_DENIED) {
             throw new DeniedException("read", keys);
         } else if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-            throw LockHeldException.waitingPeriod(reply.remainingMillis());
+            LockHeldException refusal = LockHeldException.waitingPeriod(reply.remainingMillis());
+            router.log.refusedInWaitingPeriod(keys, "cannot be inspected", refusal);
+            throw refusal;
         }
         Optional<Holder> holder = Optional.ofNullable(reply.holder());
         return new Inspection(keys.names().get(0), holder.map(Holder::holders).orElse(0), reply.waiters(), holder);

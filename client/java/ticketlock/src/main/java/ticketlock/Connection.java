@@ -34,7 +34,7 @@ final class Connection {
         final String leader;
 
         Redirect(String leader) {
-            super("the leader is " + leader + "; check that one of this client's addresses leads to it");
+            super("the leader is " + leader);
             this.leader = leader;
         }
     }

@@ -34,6 +34,7 @@ final class Dial {
     private final boolean wantsReserve;
     private final Loop loop;
     private final Credentials credentials;
+    private final Greetings greetings;
     private final ByteBuffer greeting = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
     private boolean hasThread;
     /** A full server has the digest, and will send a keep-alive or close. */
@@ -48,12 +49,13 @@ final class Dial {
      * SharesName is whether the endpoint's name also stands for another server.
      * With wantsReserve, it asks a full server for the reserve that it keeps for holders.
      */
-    Dial(Endpoint endpoint, boolean sharesName, boolean wantsReserve, Loop loop, Credentials credentials, long now) {
+    Dial(Endpoint endpoint, boolean sharesName, boolean wantsReserve, Loop loop, Credentials credentials, Greetings greetings, long now) {
         this.endpoint = endpoint;
         this.sharesName = sharesName;
         this.wantsReserve = wantsReserve;
         this.loop = loop;
         this.credentials = credentials;
+        this.greetings = greetings;
         beganAt = now;
     }
 
@@ -92,7 +94,7 @@ final class Dial {
             return (LockException) cause;
         }
         String detail = cause.getMessage() == null ? cause.toString() : cause.getMessage();
-        return new IOException("could not connect to " + endpoint.address().text() + ": " + detail, cause);
+        return new IOException("could not connect: " + detail, cause);
     }
 
     /** Reports whether it has its TCP connection. */
@@ -101,8 +103,8 @@ final class Dial {
     }
 
     /** Describes a dial that has not ended. */
-    IOException silence() {
-        return new IOException("could not connect to " + endpoint.address().text() + ": no answer so far");
+    static IOException silence() {
+        return new IOException("could not connect: no answer so far");
     }
 
     /** Closing the channel wakes the dial's thread. */
@@ -150,6 +152,7 @@ final class Dial {
         String nonce;
         try {
             if (transport == null) {
+                greetings.accepted();
                 SSLContext tls = credentials.tls();
                 transport = tls == null ? new Transport(channel) : new TlsTransport(channel, tls, endpoint.address(), sessionPort());
             }
@@ -179,7 +182,7 @@ final class Dial {
     /** Like readNonce, but it answers the rejection of a full server with a keep-alive, which asks for the reserve. */
     private String readChallenge() throws IOException {
         try {
-            return readNonce(transport, greeting, endpoint.address());
+            return readNonce(transport, greeting, endpoint.address(), greetings);
         } catch (IOException e) {
             if (awaitsReserve) { // the server has no reserve, and has closed
                 throw new IOException(FULL, e);
@@ -219,12 +222,13 @@ final class Dial {
     }
 
     /** Reads more of the greeting into line, and returns its nonce if it is a challenge. Returns null if it has not arrived whole. */
-    static String readNonce(Transport transport, ByteBuffer line, Address server) throws IOException {
+    static String readNonce(Transport transport, ByteBuffer line, Address server, Greetings greetings) throws IOException {
         String text = readGreeting(transport, line, server);
         if (text == null) {
             return null;
         }
         String greeting = text.substring(0, text.indexOf('\n'));
+        greetings.received(greeting);
         boolean alone = greeting.length() == text.length() - 1;
         if (alone && !greeting.isEmpty() && greeting.indexOf(' ') < 0) {
             throw new IOException("the server rejected the connection: " + greeting);

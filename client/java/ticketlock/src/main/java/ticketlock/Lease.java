@@ -462,6 +462,7 @@ final class Lease {
             failure = null;
         }
         advance();
+        router.log.warnOnceIfShortened(options.lease, length);
     }
 
     /**

@@ -14,8 +14,8 @@ public final class LockHeldException extends LockException {
     }
 
     static LockHeldException waitingPeriod(long remainingMillis) {
-        return new LockHeldException("the servers have lost their locks, and grant none for another "
-                + Clock.describe(remainingMillis) + ", so that old leases can end", null);
+        return new LockHeldException("the servers are in a waiting period, and grant no lock for another "
+                + Clock.describe(remainingMillis) + ", so that any earlier lease can end", null);
     }
 
     /** Returns who was in the way. It is empty if only earlier waiters were, or if the server is older than release 1.2.0. */

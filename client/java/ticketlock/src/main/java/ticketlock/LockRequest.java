@@ -140,8 +140,8 @@ public final class LockRequest {
     }
 
     /**
-     * Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. While servers that have
-     * lost their locks grant none, it returns nothing too, and logs a warning.
+     * Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. In the servers'
+     * waiting period it returns nothing too, and logs a warning, as every refused call does then.
      */
     public Optional<Held> tryAcquire() throws InterruptedException {
         return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run(false);

@@ -5,6 +5,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Keeps the application's log handler away from the client's threads. A handler that blocks only loses lines. */
 final class Log {
@@ -20,6 +21,7 @@ final class Log {
     private final Worker worker;
     /** Has a few entries for each address and file, so it stays small. */
     private final Map<String, Trouble> latest = new ConcurrentHashMap<>();
+    private final AtomicBoolean warnedOfShortLease = new AtomicBoolean();
     // The monitor guards these two.
     private final Set<String> refusedKeys = new HashSet<>();
     private long refusedKeysSince;
@@ -51,16 +53,33 @@ final class Log {
     /** Logs an error that no call throws, and gives the line a moment to be written, since the program may be about to exit. */
     void warn(String message, Throwable error) {
         write(message + ": " + error.getMessage());
+        flush();
+    }
+
+    /** Gives the lines so far a moment to be written. The caller does not hold the loop's mutex. */
+    void flush() {
         worker.flush();
     }
 
+    /** Takes the lease that a lock asked for and the one that it got, and reports whether it has warned. Only a default is shortened. */
+    boolean warnOnceIfShortened(long wanted, long granted) {
+        if (granted >= wanted || warnedOfShortLease.getAndSet(true)) {
+            return false;
+        }
+        long grantedMillis = granted / Limits.MILLISECOND;
+        write("the server's --max-lease shortens the default lease from " + Clock.describe(wanted / Limits.MILLISECOND) + " to "
+                + Clock.describe(grantedMillis) + ", so a lock can be lost if this JVM is paused, or reaches no server, for "
+                + Clock.describe(grantedMillis * 2 / 3 / 10 * 10));
+        return true;
+    }
+
     /**
-     * Is for a call that answers only yes or no, so that a waiting period does not pass for another holder. Each key gets its own
-     * line, so that the log names every job that was skipped.
+     * A refusal in a waiting period looks as if somebody else had the lock, and many programs skip their work then. Each key gets its
+     * own line, so that the log names every job that was skipped. What says what the waiting period means for the keys.
      */
-    void refusedInWaitingPeriod(String keys, LockHeldException why) {
-        if (isRefusalDue(keys)) {
-            warn(keys + " was not granted", why);
+    void refusedInWaitingPeriod(Keys keys, String what, LockHeldException why) {
+        if (isRefusalDue(keys.toString())) {
+            warn(keys + " " + what, why);
         }
     }
 

@@ -18,6 +18,8 @@ final class Pool {
     private final Credentials credentials;
     private final Directory directory;
     private final Spares spares;
+    private final Greetings greetings = new Greetings();
+    private final Failures failures;
     // Both have the oldest first.
     private final List<Connection> connections = new ArrayList<>();
     private final List<Dial> dials = new ArrayList<>();
@@ -29,8 +31,6 @@ final class Pool {
     /** When the client was last seen to have a lock or a request. */
     private long busyAt;
     private Dial featureCheck;
-    /** Of any server, since one last decided a request. */
-    private Exception lastFailure;
     private boolean secretRefused;
 
     Pool(Router router, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
@@ -41,6 +41,7 @@ final class Pool {
         directory = new Directory(addresses, resolver, loop, log);
         search = new Search(this, directory, log);
         spares = new Spares(this, directory);
+        failures = new Failures(directory, greetings);
     }
 
     /** Returns the connection that takes new requests, or null. */
@@ -68,12 +69,14 @@ final class Pool {
 
     /** Returns why requests get no answer. */
     LockException whyUnanswered() {
-        if (secretRefused) {
-            return new AuthenticationException();
-        } else if (directory.endpoints().isEmpty()) {
+        return secretRefused ? new AuthenticationException() : unavailable();
+    }
+
+    UnavailableException unavailable() {
+        if (directory.endpoints().isEmpty()) {
             return new UnavailableException(directory.whyEmpty());
         }
-        return new UnavailableException(lastFailure == null && current == null && !dials.isEmpty() ? dials.get(0).silence() : lastFailure);
+        return failures.error(current == null ? dials : List.of());
     }
 
     void use(Connection connection, long now) {
@@ -101,7 +104,7 @@ final class Pool {
 
     Dial dial(Endpoint endpoint, long now) {
         boolean wantsReserve = current == null && router.needsServerForHeldLock();
-        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), wantsReserve, loop, credentials, now);
+        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), wantsReserve, loop, credentials, greetings, now);
         dials.add(dial);
         dial.start();
         router.routeSoon();
@@ -167,8 +170,10 @@ final class Pool {
         if (current == null) { // otherwise no request is held up by this
             failed(dial.endpoint, failure);
             if (failure instanceof LockException) {
-                router.failWaitingCallers(failure);
+                router.failWaitingCallers(greetings.addAdvice(failure.getMessage()));
             }
+        } else if (search.isUnderWay()) { // the current connection may turn out to lead to a follower
+            failures.add(dial.endpoint, failure);
         }
     }
 
@@ -205,7 +210,7 @@ final class Pool {
     /** Records that a server has decided a request. */
     void answered(Call call, long now) {
         Connection connection = call.connection;
-        lastFailure = null;
+        failures.clear();
         secretRefused = false;
         if (current == null && connection.isUsable()) {
             use(connection, now);
@@ -271,7 +276,7 @@ final class Pool {
         }
         if (cause instanceof Connection.Redirect redirect) {
             if (current == null) { // it is not logged: behind mapped ports, it is the normal way to the leader
-                lastFailure = cause;
+                failures.redirected(connection.endpoint, redirect);
                 search.redirected(redirect.leader, now);
             }
         } else if (cause != null && (wasCurrent || current == null && connection.isProbed())) {
@@ -319,7 +324,7 @@ final class Pool {
     }
 
     private void failed(Endpoint endpoint, Exception failure) {
-        lastFailure = failure;
+        failures.add(endpoint, failure);
         search.failed(endpoint);
         log.trouble("cannot use the lock server " + endpoint.address().text() + "; trying again", failure);
     }

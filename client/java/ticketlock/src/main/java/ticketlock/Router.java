@@ -298,7 +298,7 @@ final class Router implements Loop.Owner {
     private void dispatch(Request request, Connection connection, long now) {
         String missing = connection.features.missing(request);
         if (now >= request.deadline || request.tries == TRIES_MAX) {
-            fail(request, new UnavailableException(pool.whyUnanswered().getCause()));
+            fail(request, pool.unavailable());
         } else if (!request.inBackground && request.hasNothingNewFor(connection)) {
             fail(request, new AuthenticationException());
         } else if (missing == null) {
@@ -410,10 +410,10 @@ final class Router implements Loop.Owner {
     }
 
     /** Fails the callers that wait for a connection, because trying again cannot help them. */
-    void failWaitingCallers(Exception cause) {
+    void failWaitingCallers(String message) {
         for (Request request : List.copyOf(unsent)) {
             if (!request.inBackground) {
-                fail(request, new LockException(cause.getMessage(), null));
+                fail(request, new LockException(message, null));
             }
         }
     }

@@ -73,7 +73,7 @@ class ClientTest {
     void aRefusalNamesTheWaitingPeriod() throws Exception {
         Caller<Held> caller = new Caller<>(request(".d.q").tryOnce()::acquire);
         server.refuse(server.expect('X'), Reply.OBSTACLE_WAITING_PERIOD);
-        assertTrue(caller.failsWith(LockHeldException.class).getMessage().contains("grant none for another 1.5 s"));
+        assertTrue(caller.failsWith(LockHeldException.class).getMessage().contains("grant no lock for another 1.5 s"));
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The calls for a default lease that the conformance suite does not make. */
@@ -55,6 +56,17 @@ class DefaultLeaseTest extends Scene {
         assertEquals(Limits.guaranteedPart(Options.DEFAULT_LEASE), held.remaining().toNanos());
         pass(LIMIT / 3);
         answerRenewal(LIMIT, 'K');
+    }
+
+    @Test
+    void aLimitThatComesAfterTheGrantIsWarnedOfOnce() throws Exception {
+        hold(client.lock("k"), a);
+        assertEquals(List.of(), warningsWith("--max-lease"));
+        reconnectTo(LIMITED);
+        answerRenewal(LIMIT, 'K');
+        pass(LIMIT / 3);
+        answerRenewal(LIMIT, 'K');
+        assertEquals(1, warningsWith("--max-lease shortens the default lease from 30 s to 6 s").size());
     }
 
     @Test

@@ -112,7 +112,7 @@ class FuzzTest {
             }
         };
         try {
-            return Dial.readNonce(server, ByteBuffer.allocate(Frames.REPLY_BYTES_MAX), Address.parse("127.0.0.1:1"));
+            return Dial.readNonce(server, ByteBuffer.allocate(Frames.REPLY_BYTES_MAX), Address.parse("127.0.0.1:1"), new Greetings());
         } catch (IOException | LockException e) {
             return null;
         }

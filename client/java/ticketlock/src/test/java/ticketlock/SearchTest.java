@@ -178,7 +178,7 @@ class SearchTest extends Scene {
         pass(5 * SECOND - 1);
         assertEquals(0, count("log"));
         pass(1);
-        awaitWarning("could not connect to " + address(NAME) + ": no answer so far");
+        awaitWarning(address(NAME) + ": could not connect: no answer so far");
     }
 
     @Test

@@ -9,8 +9,12 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** A call that answers only yes or no must not let a waiting period pass for another holder. */
+/** No call may let a waiting period pass for another holder. */
 class WaitingPeriodTest extends Scene {
+    private static final String WHY =
+            "the servers are in a waiting period, and grant no lock for another 1.5 s, so that any earlier lease can end";
+    private static final String NOT_GRANTED = " was not granted: " + WHY;
+
     private void refuse(int obstacle, Callable<Boolean> call) throws Exception {
         Caller<Boolean> caller = new Caller<>(call);
         a.refuse(a.expect('X'), obstacle);
@@ -33,8 +37,23 @@ class WaitingPeriodTest extends Scene {
         refuse(Reply.OBSTACLE_WAITING_PERIOD, () -> client.lock("view").asLock().tryLock());
         refuse(Reply.OBSTACLE_WAITING_PERIOD, () -> client.lock("timed").asLock().tryLock(0, TimeUnit.SECONDS));
         awaitWarningAbout("timed");
-        String why = " was not granted: the servers have lost their locks, and grant none for another 1.5 s, so that old leases can end";
-        assertEquals(List.of("\"try\"" + why, "\"view\"" + why, "\"timed\"" + why), warnings);
+        assertEquals(List.of("\"try\"" + NOT_GRANTED, "\"view\"" + NOT_GRANTED, "\"timed\"" + NOT_GRANTED), warnings);
+    }
+
+    @Test
+    void eachKindOfCallThatThrowsWarnsToo() throws Exception {
+        a.nonceSuffix = ".i.d.q";
+        List<Caller.Action> calls = List.of(client.lock("plain")::acquire, client.lock("view").asLock()::lock);
+        for (Caller.Action call : calls) {
+            Caller<Void> caller = Caller.running(call);
+            a.refuse(a.expect('X'), Reply.OBSTACLE_WAITING_PERIOD);
+            caller.failsWith(LockHeldException.class);
+        }
+        Caller<Inspection> inspecting = new Caller<>(() -> client.inspect("asked"));
+        a.describe(a.expect('I'), Reply.OBSTACLE_WAITING_PERIOD, 0, 0);
+        inspecting.failsWith(LockHeldException.class);
+        List<String> expected = List.of("\"plain\"" + NOT_GRANTED, "\"view\"" + NOT_GRANTED, "\"asked\" cannot be inspected: " + WHY);
+        assertEquals(expected, warningsWith(WHY));
     }
 
     @Test

@@ -1,0 +1,29 @@
+package ticketlock;
+
+/**
+ * Whether a client's addresses have ever shown that they lead to a lock server. That speaks first, while an HTTP server waits for the
+ * client. So the wrong port shows only as silence. Any thread may use this.
+ */
+final class Greetings {
+    private static final String HTTP_PORT_ADVICE =
+            "no address has ever greeted this client: is this the server's HTTP port, and not its port for locks?";
+
+    private volatile boolean wasAccepted;
+    private volatile boolean wasGreeted;
+
+    /** Records that an address has accepted a connection. */
+    void accepted() {
+        wasAccepted = true;
+    }
+
+    /** Records the first line of a connection. A rejection is a greeting too, but the word of an older server's HTTP port is none. */
+    void received(String line) {
+        if (line.startsWith("sha256 ") || line.equals("too_many_connections") || line.equals("shutting_down")) {
+            wasGreeted = true;
+        }
+    }
+
+    String addAdvice(String message) {
+        return wasAccepted && !wasGreeted ? message + "; " + HTTP_PORT_ADVICE : message;
+    }
+}

@@ -15,12 +15,11 @@ import (
 	"ticketing/internal/api"
 	"ticketing/server/servertest"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 func awaitWaiters(t *testing.T, s *servertest.Servers, key string, n int) {
 	t.Helper()
-	web := api.HTTPClient{Do: testhttp.Repeating(&http.Transport{DisableKeepAlives: true}).RoundTrip}
+	web := api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip}
 	require.Eventually(t, "the waiters are listed", func() bool {
 		var waiters []api.Waiter
 		require.NoError(t, web.GetJSON(t.Context(), "http://"+s.HTTPAddrs()[0]+"/locks/waiters?limit=1000&key="+key, &waiters))

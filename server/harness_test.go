@@ -18,7 +18,6 @@ import (
 	"ticketing/proto"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 // Every test also shows that its servers leave no goroutine behind.
@@ -66,7 +65,7 @@ func (b *logBuffer) Write(line []byte) (int, error) {
 // start runs a server until the test ends.
 func start(t *testing.T, cfg Config) *testServer {
 	t.Helper()
-	s := &testServer{t: t, http: http.Client{Transport: testhttp.Repeating(new(http.Transport))}}
+	s := &testServer{t: t, http: http.Client{Transport: new(http.Transport)}}
 	cfg.Log = logqueue.NewLogger(logqueue.NewWriter(&s.log), "text", slog.LevelInfo)
 	var err error
 	if s.Server, err = Start(cfg); err != nil {

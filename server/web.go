@@ -70,11 +70,11 @@ func (w *web) listen() error {
 		}))
 		w.httpAddr = ln.Addr()
 		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
+		ln = admin.BoundedListener(ln, admin.ConnsReserved, w.backend)
 		if c.TLSOnly {
-			w.serve(w.handshakes.Listener(admin.ListenerBelowTLS(ln, w.backend), c.TrustedProxies, secure), mux)
-		} else {
-			w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
+			ln = w.handshakes.Listener(ln, c.TrustedProxies, secure)
 		}
+		w.serve(ln, mux)
 	}
 	if c.Addresses.HTTPS != "" {
 		ln, err := net.Listen("tcp", c.Names.ForListener(c.Addresses.HTTPS))

@@ -30,7 +30,6 @@ import (
 	"ticketing/test/need"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 const day = 24 * time.Hour
@@ -323,14 +322,14 @@ func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 	s.awaitFindings(keys)
 
 	wait := func(key string) {
-		go api.HTTPClient{Do: testhttp.Client.Do}.Ask(t.Context(), http.MethodPost, "http://"+at.HTTP+"/acquire?wait=10m&lease=1m&key="+key)
+		go api.HTTPClient{Do: http.DefaultClient.Do}.Ask(t.Context(), http.MethodPost, "http://"+at.HTTP+"/acquire?wait=10m&lease=1m&key="+key)
 	}
 	wait("k0")
 	wait("k1")
 	require.Eventually(t, "two wait", func() bool { return require.Value(s.servers[0].Status(t.Context())).Waiters == 2 })
 	s.awaitFindings(keys) // but not for one key
 	wait("k1")
-	watch := require.Value(api.HTTPClient{Do: testhttp.Client.Do}.Open(t.Context(), http.MethodGet, "http://"+at.HTTP+"/locks/watch?key=k0"))
+	watch := require.Value(api.HTTPClient{Do: http.DefaultClient.Do}.Open(t.Context(), http.MethodGet, "http://"+at.HTTP+"/locks/watch?key=k0"))
 	for range 17 {
 		defer require.Value(rawclient.Dial(at.Listen, "")).Close()
 	}
@@ -456,7 +455,7 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 func TestAStandaloneServerBlindsNoSecrets(t *testing.T) {
 	t.Parallel()
 	s := stageStandalone(t, func(cfg *server.Config) { cfg.Memory = true })
-	web := api.HTTPClient{Do: testhttp.Client.Do}
+	web := api.HTTPClient{Do: http.DefaultClient.Do}
 	if _, err := web.Ask(t.Context(), http.MethodGet, "http://"+s.flags[1]+"/settings/secrets"); responseCode(err) != http.StatusNotFound {
 		t.Error(err)
 	}

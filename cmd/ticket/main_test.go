@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -21,7 +22,6 @@ import (
 	"ticketing/internal/api"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
-	"ticketing/test/testhttp"
 )
 
 // beTicket makes the test binary run as ticket.
@@ -157,7 +157,7 @@ func take(t *testing.T, s *cluster.Server, key string, wait, lease time.Duration
 func heldLocks(t *testing.T, s *cluster.Server) []api.Lock {
 	t.Helper()
 	var locks []api.Lock
-	if err := (api.HTTPClient{Do: testhttp.Client.Do}).GetJSON(t.Context(), "http://"+s.HTTP+"/locks", &locks); err != nil {
+	if err := (api.HTTPClient{Do: http.DefaultClient.Do}).GetJSON(t.Context(), "http://"+s.HTTP+"/locks", &locks); err != nil {
 		t.Fatal(err)
 	}
 	return locks

@@ -13,7 +13,6 @@ import (
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 func TestCommandsNameTheLimitOnLeases(t *testing.T) {
@@ -116,7 +115,7 @@ func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
 		if code, _, stderr := s.ticket("acquire", key, "--lease", "2h"); code != wantCode {
 			t.Errorf("%s: exit code %d, %s", key, code, stderr)
 		}
-		response := require.Value(testhttp.Client.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
+		response := require.Value(http.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
 		defer response.Body.Close()
 		if body := string(require.Value(io.ReadAll(response.Body))); response.StatusCode != wantStatus || !strings.Contains(body, wantText) {
 			t.Errorf("%s: over HTTP: %s, %s", key, response.Status, body)

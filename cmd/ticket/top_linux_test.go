@@ -26,7 +26,6 @@ import (
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 func (s *stage) top(args ...string) (u clusterUsage) {
@@ -58,7 +57,7 @@ func callFrom(t *testing.T, host byte, member *server.Server, secret, request st
 		return dialFrom(host)(ctx, addr)
 	}}
 	method, path, _ := strings.Cut(request, " ")
-	body, err := api.HTTPClient{Do: testhttp.Repeating(transport).RoundTrip, Secret: secret}.Ask(t.Context(), method, "http://"+member.Addresses().HTTP+path)
+	body, err := api.HTTPClient{Do: transport.RoundTrip, Secret: secret}.Ask(t.Context(), method, "http://"+member.Addresses().HTTP+path)
 	if err != nil && responseCode(err) == 0 {
 		t.Fatal(err)
 	}

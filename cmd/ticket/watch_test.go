@@ -6,14 +6,13 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/testhttp"
 )
 
 func TestAnOperatorsWatchGetsThroughWhenProgramsHaveTakenAllRoom(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "--max-watchers=1")
 	for _, want := range []int{http.StatusOK, http.StatusTooManyRequests} {
-		response, err := testhttp.Client.Get("http://" + s.HTTP + "/locks/watch?key=k")
+		response, err := http.Get("http://" + s.HTTP + "/locks/watch?key=k")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,9 +36,9 @@ func TestATeamCannotTakeTheRoomOfOperatorsWatches(t *testing.T) {
 	}
 	asking := func(r *http.Request) (*http.Response, error) {
 		r.Header.Set(api.ReserveHeader, "1")
-		return testhttp.Client.Do(r)
+		return http.DefaultClient.Do(r)
 	}
-	first, second, operator := watch(asking, "alpha"), watch(asking, "alpha"), watch(testhttp.Client.Do, "admin")
+	first, second, operator := watch(asking, "alpha"), watch(asking, "alpha"), watch(http.DefaultClient.Do, "admin")
 	if first != nil || responseCode(second) != http.StatusTooManyRequests || operator != nil {
 		t.Errorf("the team got %v and %v, and the operator %v", first, second, operator)
 	}

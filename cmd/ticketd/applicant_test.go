@@ -20,7 +20,6 @@ import (
 	"ticketing/internal/bootstrap"
 	"ticketing/test/cluster"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 // rack is machines on loopback that all run "serve --members".
@@ -87,7 +86,7 @@ func (r *rack) wipe(machines ...int) {
 
 // get returns status 0 if the machine does not answer.
 func (r *rack) get(i int, path string) (status int, body string) {
-	response, err := testhttp.Client.Get("http://" + r.machines[i].HTTP + path)
+	response, err := http.Get("http://" + r.machines[i].HTTP + path)
 	if err != nil {
 		return 0, ""
 	}

@@ -18,7 +18,6 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
-	"ticketing/test/testhttp"
 )
 
 // httpCaller makes lock calls on one node.
@@ -37,7 +36,7 @@ type httpAnswer struct {
 func newHTTPCaller(t *testing.T, url, secret string) httpCaller {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: authority().Pool()}}
 	t.Cleanup(transport.CloseIdleConnections)
-	return httpCaller{t, url, secret, &http.Client{Transport: testhttp.Repeating(transport), Timeout: patience}}
+	return httpCaller{t, url, secret, &http.Client{Transport: transport, Timeout: patience}}
 }
 
 // post sends a call such as "/acquire key=k".

@@ -15,7 +15,6 @@ import (
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 // The test binary doubles as the server, so the race detector covers that too.
@@ -127,7 +126,7 @@ func (s *process) stop() {
 // get sends an HTTP GET.
 func (s *process) get(path string) (status int, body string) {
 	s.t.Helper()
-	return s.answer(testhttp.Client.Get("http://" + s.HTTP + path))
+	return s.answer(http.Get("http://" + s.HTTP + path))
 }
 
 // answer reads a whole response.

@@ -10,7 +10,6 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/test/cluster"
-	"ticketing/test/testhttp"
 )
 
 func getList[T any](s *process, path string) (list []T) {
@@ -34,7 +33,7 @@ func (c *trio) forceRelease(key string) {
 
 // watch returns a function that reads a key's events until one is of a kind.
 func (s *process) watch(key string) func(kind string) api.Event {
-	r, err := (&http.Client{Transport: testhttp.Client.Transport, Timeout: 2 * patience}).Get("http://" + s.HTTP + "/locks/watch?key=" + key)
+	r, err := (&http.Client{Timeout: 2 * patience}).Get("http://" + s.HTTP + "/locks/watch?key=" + key)
 	if err != nil {
 		s.t.Fatal(err)
 	}

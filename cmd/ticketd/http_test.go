@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/testhttp"
 )
 
 // status fetches /status.
@@ -53,7 +52,7 @@ func TestAnAdminSecretProtectsAllButTheProbes(t *testing.T) {
 	} {
 		r, _ := http.NewRequest("GET", "http://"+s.HTTP+tc.path, nil)
 		r.Header.Set("Authorization", tc.header)
-		answer, err := testhttp.Client.Do(r)
+		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,6 @@ import (
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 // memoryRack is a rack whose machines run with --memory, in a directory that must stay empty.
@@ -212,7 +211,7 @@ func TestAMemberInMemoryRefusesWhatDoesNotFitAndHoldsBackItsStop(t *testing.T) {
 	onDisk.stop()
 	r.until("the leader's refusal to remove a member", func() bool {
 		target := "http://" + r.status(0).LeaderHTTP + "/members/remove?node=3"
-		_, err := api.HTTPClient{Do: testhttp.Client.Do}.Ask(t.Context(), http.MethodPost, target)
+		_, err := api.HTTPClient{Do: http.DefaultClient.Do}.Ask(t.Context(), http.MethodPost, target)
 		refusal, _ := errors.AsType[api.ResponseError](err)
 		return refusal.Code == http.StatusConflict && strings.Contains(refusal.Body, "this cluster runs with --memory")
 	})

@@ -16,7 +16,6 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
-	"ticketing/test/testhttp"
 )
 
 // stalledLog is a pipe that is full before any server writes to it.
@@ -78,7 +77,7 @@ func (l *stalledLog) serve(args ...string) *process {
 	s := &process{&cluster.Server{Addr: fmt.Sprint("127.0.0.1:", ports[0]), HTTP: fmt.Sprint("127.0.0.1:", ports[1])}, l.t}
 	s.Process = l.start(command(append([]string{"serve", "--listen", s.Addr, "--http", s.HTTP}, args...)...))
 	s.until("it is ready", func() bool {
-		r, err := testhttp.Client.Get("http://" + s.HTTP + "/readyz")
+		r, err := http.Get("http://" + s.HTTP + "/readyz")
 		return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 	})
 	if got := must(l.t)(s.connect().Ask(acquire(0, 3600, 1, "k"))); got.Op != 'A' {

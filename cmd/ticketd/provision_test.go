@@ -13,7 +13,6 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/need"
-	"ticketing/test/testhttp"
 )
 
 // wantOutcome runs a command, which must print want.
@@ -167,7 +166,7 @@ func TestAServerWithoutAStoreCanWaitAtEachStart(t *testing.T) {
 	if got := must(t)(s.connect().Ask(acquire(0, 60, 1, "k"))); got.Op != 'T' {
 		t.Errorf("got %+v", got)
 	}
-	if code, body := s.answer(testhttp.Client.PostForm("http://"+s.HTTP+"/acquire", url.Values{"key": {"k"}, "wait": {"0"}})); code != http.StatusConflict ||
+	if code, body := s.answer(http.PostForm("http://"+s.HTTP+"/acquire", url.Values{"key": {"k"}, "wait": {"0"}})); code != http.StatusConflict ||
 		!strings.Contains(body, "grant none for another") {
 		t.Errorf("over HTTP: %d %s", code, body)
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/testhttp"
 )
 
 // post sends a change with the required header.
@@ -19,7 +18,7 @@ func (s *process) post(path string) (code int, body string) {
 		s.t.Fatal(err)
 	}
 	r.Header.Set(api.ChangeHeader, "1")
-	return s.answer(testhttp.Client.Do(r))
+	return s.answer(http.DefaultClient.Do(r))
 }
 
 // releasePath is the path of a forced release. Token 0 matches any holder.

@@ -16,7 +16,6 @@ import (
 
 	goclient "ticketing/client"
 	"ticketing/internal/api"
-	"ticketing/test/testhttp"
 )
 
 const teams = `
@@ -65,7 +64,7 @@ func (s *process) requestAs(secret, request string) (*http.Response, error) {
 	if secret != "" {
 		r.Header.Set("Authorization", "Bearer "+secret)
 	}
-	return (&http.Client{Transport: testhttp.Client.Transport, Timeout: patience}).Do(r)
+	return (&http.Client{Timeout: patience}).Do(r)
 }
 
 func (s *process) wantAs(secret, request string, wantCode int, wantText string) (body string) {

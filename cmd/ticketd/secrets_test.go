@@ -16,7 +16,6 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/server"
 	"ticketing/test/rawclient"
-	"ticketing/test/testhttp"
 )
 
 // until waits until cond holds.
@@ -170,7 +169,7 @@ func TestAnAdminSecretIsRotated(t *testing.T) {
 	ask := func(token string) (code int, body string) {
 		r, _ := http.NewRequest("GET", "http://"+s.HTTP+"/metrics", nil)
 		r.Header.Set("Authorization", "Bearer "+token)
-		answer, err := testhttp.Client.Do(r)
+		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -280,8 +279,4 @@ func TestTheWrongPort(t *testing.T) {
 	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "TLS port for lock clients") {
 		t.Errorf("%d, %s", r.StatusCode, body)
 	}
-	if _, err := rawclient.Dial(s.HTTP, ""); err == nil || !strings.Contains(err.Error(), "this_is_the_http_port") {
-		t.Errorf("a lock client at the HTTP port: %v", err)
-	}
-	s.awaitLog("a connection to the HTTP port sent nothing")
 }

@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"ticketing/server/servertest"
-	"ticketing/test/testhttp"
 )
 
 func TestOnlyTheServingLeaderPassesTheLeaderProbe(t *testing.T) {
 	t.Parallel()
 	s := servertest.Cluster(t, 3)
-	client := http.Client{Transport: testhttp.Repeating(&http.Transport{DisableKeepAlives: true})}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	await := func(want int) (passing []string) {
 		t.Helper()
 		for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {

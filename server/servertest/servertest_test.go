@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"runtime"
 	"strings"
 	"testing"
@@ -16,7 +17,6 @@ import (
 	"ticketing/client"
 	"ticketing/internal/release"
 	"ticketing/server/servertest"
-	"ticketing/test/testhttp"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreCurrent()) }
@@ -111,7 +111,7 @@ func TestThePortsOfAStoppedServerStayTaken(t *testing.T) {
 
 func TestStatusHasAVersionNumber(t *testing.T) {
 	t.Parallel()
-	r, err := testhttp.Client.Get("http://" + servertest.Start(t).HTTPAddrs()[0] + "/status")
+	r, err := http.Get("http://" + servertest.Start(t).HTTPAddrs()[0] + "/status")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,6 +35,7 @@ var (
 	release120 = version{cluster.Release120}
 	release130 = version{cluster.Release130}
 	release140 = version{cluster.Release140}
+	release150 = version{cluster.Release150}
 	today      = version{cluster.Release{Name: "today", Rules: rules4}}
 )
 

@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"ticketing/test/require"
 )
 
 // refusalHeaderBytes is the size of the fields of an H frame.
@@ -40,11 +43,19 @@ func observeProtocol2(t *testing.T, v version, f *facts) {
 		{"unknown opcode", "\x01", 2},
 	})
 	f.add("wrong secret", connect2(t, s.Addr, "wrong").exchange("", 2))
-	f.add("greeting of the HTTP port", fmt.Sprintf("%q", dialWire(t, s.HTTP, nil).readLine()))
+	f.add("greeting of the HTTP port", fmt.Sprintf("%q", greetingOf(t, s.HTTP)))
 
 	s = v.serveInMemory(t, "--max-conns", "1")
 	f.addTranscript(connect2(t, s.Addr, ""), []step{{"acquire without a secret", acquire2(0, 60, 1, "a"), 1}})
 	f.add("one connection too many", fmt.Sprintf("%q", dialWire(t, s.Addr, nil).readLine()))
+}
+
+// greetingOf returns the line that a port sends unasked within a few seconds, or nothing.
+func greetingOf(t *testing.T, addr string) string {
+	w := dialWire(t, addr, nil)
+	require.NoError(t, w.SetDeadline(time.Now().Add(5*time.Second)))
+	line, _ := w.in.ReadString('\n') // a timeout is the answer "nothing"
+	return line
 }
 
 func connect2(t *testing.T, addr, secret string) *wire {

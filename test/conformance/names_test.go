@@ -19,7 +19,6 @@ import (
 	"ticketing/test/database"
 	"ticketing/test/need"
 	"ticketing/test/require"
-	"ticketing/test/testhttp"
 )
 
 // locker is one way to lock a name.
@@ -129,7 +128,7 @@ func httpLocker(s *scene) locker {
 		s.must(err)
 		request.Header.Set("Authorization", "Bearer "+clientSecret)
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		response, err := testhttp.Client.Do(request)
+		response, err := http.DefaultClient.Do(request)
 		s.must(err)
 		defer response.Body.Close()
 		if response.StatusCode == http.StatusConflict {

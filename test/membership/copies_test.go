@@ -15,7 +15,6 @@ import (
 	"ticketing/jepsen/testbed"
 	"ticketing/storage"
 	"ticketing/test/need"
-	"ticketing/test/testhttp"
 )
 
 // metMember is in the log of a process that has got as far as another member.
@@ -82,7 +81,7 @@ func (s *scene) runCopiesUnderLoad(nodes []int) {
 }
 
 func (s *scene) copyIsReady(n int) bool {
-	resp, err := testhttp.Client.Get("http://" + s.Copy(n).HTTP + "/readyz")
+	resp, err := http.Get("http://" + s.Copy(n).HTTP + "/readyz")
 	if err != nil {
 		return false // a copy that has exited is turned away too
 	}

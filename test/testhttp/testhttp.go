@@ -1,8 +1,8 @@
-// Package testhttp is the HTTP client for tests that talk to a server's plain HTTP port.
+// Package testhttp is the HTTP client for tests that may talk to a released server. Other tests use package http.
 //
-// That port takes a connection that is silent for its first second for a lock client, greets it and
-// resets it. On a starved machine, a test can stand still for that long before it sends its request.
-// The server has then read nothing, so it is safe to send the request again.
+// Up to release 1.5.0, the plain HTTP port takes a connection that is silent for its first second for a lock
+// client, greets it and resets it. On a starved machine, a test can stand still for that long before it sends
+// its request. The server has then read nothing, so it is safe to send the request again.
 package testhttp
 
 import (

@@ -112,7 +112,7 @@ func Server(h http.Handler) *http.Server {
 func withBodyTimeout(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readHeaderTimeout)) // if this fails, so does the read
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readBodyTimeout)) // if this fails, so does the read
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -14,13 +14,12 @@ import (
 type pipeServer struct {
 	t        *testing.T
 	accepted chan net.Conn
-	reported chan net.Addr // as lock clients
 }
 
 func servePipes(t *testing.T, cfg Config) *pipeServer {
-	s := &pipeServer{t, make(chan net.Conn), make(chan net.Addr, 10)}
+	s := &pipeServer{t, make(chan net.Conn)}
 	server := Server(Handler(cfg))
-	go server.Serve(WrongPortListener(s, nil, []byte("elsewhere\n"), func(from net.Addr) { s.reported <- from }))
+	go server.Serve(BoundedListener(s, ConnsReserved, nil))
 	t.Cleanup(func() { server.Close() })
 	return s
 }
@@ -34,23 +33,21 @@ func (s *pipeServer) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-type pipeFrom struct {
-	net.Conn
-	host byte
-}
+// remotePipe seems to come from another machine.
+type remotePipe struct{ net.Conn }
 
-func (p pipeFrom) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, p.host)} }
+func (remotePipe) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
 
-func (s *pipeServer) dial(host byte) net.Conn {
+func (s *pipeServer) dial() net.Conn {
 	client, server := net.Pipe()
-	s.accepted <- pipeFrom{server, host}
+	s.accepted <- remotePipe{server}
 	s.t.Cleanup(func() { client.Close() })
 	return client
 }
 
-func (s *pipeServer) get(c net.Conn, path, userAgent string) *http.Response {
+func (s *pipeServer) get(c net.Conn, path string) *http.Response {
 	s.t.Helper()
-	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer secret\r\nUser-Agent: %s\r\n\r\n", path, userAgent)
+	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer secret\r\n\r\n", path)
 	response, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		s.t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 func TestAnIdleConnectionOutlastsThatOfABalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := servePipes(t, Config{})
-		c := s.dial(1)
-		s.get(c, "/healthz", "balancer")
+		c := s.dial()
+		s.get(c, "/healthz")
 		time.Sleep(10*time.Minute + time.Second)
-		s.get(c, "/healthz", "balancer")
+		s.get(c, "/healthz")
 	})
 }

@@ -9,9 +9,14 @@ const (
 	// locksTimeout is how long a list may take; it can scan a million keys.
 	locksTimeout = 10 * time.Second
 
-	// These bound the cost of a client that sends nothing, or too much.
-	readHeaderTimeout = 5 * time.Second
-	headerMaxBytes    = 16 << 10
+	// readHeaderTimeout runs from the moment that a caller connects. It is as long as that of nginx, because browsers
+	// and pools connect ahead of time, and a program with a busy event loop sends its request late.
+	// Silent connections keep nobody out meanwhile, since a full listener closes them first.
+	readHeaderTimeout = time.Minute
+
+	// These bound the cost of a client that does not finish its request, or sends too much.
+	readBodyTimeout = 5 * time.Second
+	headerMaxBytes  = 16 << 10
 
 	// A caller is disconnected once it has taken nothing of an answer for stallTimeout, or for
 	// crowdedStallTimeout if it holds a slot that another waits for. stallPoll is how often that is checked.
@@ -26,22 +31,15 @@ const (
 	// emptyBodyMaxBytes is how much of a body is read to see that it says nothing.
 	emptyBodyMaxBytes = 64
 
-	// connsReserved connections come out of the file descriptors that the server
+	// ConnsReserved connections come out of the file descriptors that the server
 	// does not give to lock clients.
-	connsReserved = 100
+	ConnsReserved = 100
 	// WatchersDefault watchers do too, and so do the watchersReserve that only operators
 	// can add to the limit. Each further watcher borrows a descriptor.
 	WatchersDefault = 128
 	watchersReserve = 8
 	// connsMax bounds a listener that can borrow more descriptors.
 	connsMax = 4096
-
-	// A new connection that is silent for silenceTimeout is taken for a lock client. It
-	// is reported unless a browser connects from the same host within browserGrace.
-	silenceTimeout = time.Second
-	browserGrace   = 5 * time.Second
-	// silenceRecheck follows silenceTimeout, during which it may have been the server that stood still.
-	silenceRecheck = 100 * time.Millisecond
 
 	// A wrong secret is refused after refusalDelay, or at once if delayedRefusalsMax
 	// others are being delayed.

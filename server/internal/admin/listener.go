@@ -26,12 +26,6 @@ func BoundedListener(ln net.Listener, reserved int, spare Descriptors) net.Liste
 	return &boundedListener{Listener: ln, reserved: reserved, spare: spare}
 }
 
-// ListenerBelowTLS is a BoundedListener for the routes of Handler over TLS. It greets no silent
-// connection, as a WrongPortListener does, because a lock client with TLS speaks first.
-func ListenerBelowTLS(ln net.Listener, spare Descriptors) net.Listener {
-	return BoundedListener(ln, connsReserved, spare)
-}
-
 type boundedListener struct {
 	net.Listener
 	reserved int
@@ -108,7 +102,6 @@ func (l *boundedListener) remove(c *boundedConn) {
 type boundedConn struct {
 	net.Conn
 	listener *boundedListener
-	browser  atomic.Bool // set by wrongPortConn
 	answered atomic.Bool // the server has written to it
 
 	hasWriteDeadline atomic.Bool

@@ -21,7 +21,7 @@ func TestListenerBorrowsBeforeItEvicts(t *testing.T) {
 	pipes, spare := &pipeServer{t: t, accepted: make(chan net.Conn, 1)}, descriptorPool(1)
 	ln := BoundedListener(pipes, 1, &spare)
 	accept := func() *boundedConn {
-		pipes.dial(1)
+		pipes.dial()
 		c, _ := ln.Accept()
 		return c.(*boundedConn)
 	}
@@ -52,7 +52,7 @@ func TestAStormOfNewcomersEvictsAtMostAQuarterOfThoseWhoAreServed(t *testing.T) 
 	ln := BoundedListener(pipes, room, nil)
 	var conns []net.Conn
 	for i := range 10 * room {
-		pipes.dial(1)
+		pipes.dial()
 		c, _ := ln.Accept()
 		if conns = append(conns, c); i < room {
 			_ = c.SetWriteDeadline(time.Unix(1, 0)) // nobody reads

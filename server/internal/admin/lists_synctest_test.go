@@ -47,7 +47,7 @@ func sourceOf(rows int) Source {
 
 // askAndStall sends a request, and reads nothing.
 func (s *pipeServer) askAndStall(path string) net.Conn {
-	c := s.dial(1)
+	c := s.dial()
 	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", path)
 	synctest.Wait()
 	return c
@@ -92,9 +92,9 @@ func TestEveryRouteDropsACallerThatDoesNotRead(t *testing.T) {
 
 func TestABodyThatNeverComesEndsTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := servePipes(t, Config{}).dial(1)
+		c := servePipes(t, Config{}).dial()
 		fmt.Fprint(c, "GET /healthz HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n")
-		_ = c.SetReadDeadline(time.Now().Add(2 * readHeaderTimeout))
+		_ = c.SetReadDeadline(time.Now().Add(2 * readBodyTimeout))
 		if _, err := io.ReadAll(c); err != nil {
 			t.Error(err)
 		}
@@ -123,7 +123,7 @@ func TestASlowReaderGetsItsWholeList(t *testing.T) {
 	for _, path := range listRoutes {
 		synctest.Test(t, func(t *testing.T) {
 			s := servePipes(t, Config{Source: sourceOf(longRows)})
-			wantWholeList(t, path, s.get(slowConn{s.dial(1), stallTimeout - 2*stallPoll}, path, "curl"))
+			wantWholeList(t, path, s.get(slowConn{s.dial(), stallTimeout - 2*stallPoll}, path))
 		})
 	}
 }
@@ -137,10 +137,10 @@ func TestACrowdThatDoesNotReadKeepsNobodyOutForLong(t *testing.T) {
 			}
 			time.Sleep(3 * watchHeartbeat)
 			began := time.Now()
-			if s.get(s.dial(1), "/status", "curl"); time.Since(began) > 0 {
+			if s.get(s.dial(), "/status"); time.Since(began) > 0 {
 				t.Errorf("%s: a short answer has waited", path)
 			}
-			if wantWholeList(t, path, s.get(s.dial(1), "/locks", "curl")); time.Since(began) > 2*crowdedStallTimeout {
+			if wantWholeList(t, path, s.get(s.dial(), "/locks")); time.Since(began) > 2*crowdedStallTimeout {
 				t.Errorf("%s: a reader has waited for %v", path, time.Since(began))
 			}
 		})
@@ -153,16 +153,16 @@ func TestSteadyReadersKeepTheirSlots(t *testing.T) {
 		var readers sync.WaitGroup
 		for range largeListsMax {
 			readers.Go(func() {
-				wantWholeList(t, "/locks", s.get(slowConn{s.dial(1), crowdedStallTimeout - 2*stallPoll}, "/locks", "curl"))
+				wantWholeList(t, "/locks", s.get(slowConn{s.dial(), crowdedStallTimeout - 2*stallPoll}, "/locks"))
 			})
 		}
 		synctest.Wait()
-		if r := s.get(s.dial(1), "/locks", "curl"); r.StatusCode != http.StatusServiceUnavailable {
+		if r := s.get(s.dial(), "/locks"); r.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("one too many: %s", r.Status)
 		}
 		readers.Wait()
 		for range 2 * largeListsMax { // the slots have come back
-			wantWholeList(t, "/locks", s.get(s.dial(1), "/locks", "curl"))
+			wantWholeList(t, "/locks", s.get(s.dial(), "/locks"))
 		}
 	})
 }

@@ -70,7 +70,7 @@ func bodySaysNothing(w http.ResponseWriter, r *http.Request) bool {
 	}
 	// After a refusal, the server reads the rest of the body under the same deadline.
 	conn := http.NewResponseController(w)
-	_ = conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // if this fails, so does the read
+	_ = conn.SetReadDeadline(time.Now().Add(readBodyTimeout)) // if this fails, so does the read
 	body, err := io.ReadAll(io.LimitReader(r.Body, emptyBodyMaxBytes+1))
 	if err != nil || len(body) > emptyBodyMaxBytes || !slices.Contains([]string{"", "{}", "null"}, strings.Join(strings.Fields(string(body)), "")) {
 		return false

@@ -43,7 +43,7 @@ func serveWatched(t *testing.T) *watched {
 
 // watch returns a stream whose first event has been read.
 func (w *watched) watch() *json.Decoder {
-	events := json.NewDecoder(w.get(w.dial(1), "/locks/watch?key=k", "curl").Body)
+	events := json.NewDecoder(w.get(w.dial(), "/locks/watch?key=k").Body)
 	if e := w.expect(events, api.EventState); e.Holders == nil {
 		w.t.Error("a free key must have an empty list of holders")
 	}
@@ -107,17 +107,17 @@ func TestSlowWatcherSkipsToTheCurrentState(t *testing.T) {
 func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := serveWatched(t)
-		oldest := w.dial(1)
-		w.get(oldest, "/healthz", "curl")
+		oldest := w.dial()
+		w.get(oldest, "/healthz")
 		for range WatchersDefault {
 			w.watch()
 		}
-		if r := w.get(w.dial(1), "/locks/watch?key=k", "curl"); r.StatusCode != http.StatusTooManyRequests {
+		if r := w.get(w.dial(), "/locks/watch?key=k"); r.StatusCode != http.StatusTooManyRequests {
 			t.Errorf("one watcher too many: %s", r.Status)
 		}
-		w.get(oldest, "/locks", "curl")
-		for range connsReserved + 1 {
-			w.get(w.dial(1), "/healthz", "curl")
+		w.get(oldest, "/locks")
+		for range ConnsReserved + 1 {
+			w.get(w.dial(), "/healthz")
 		}
 		synctest.Wait()
 		if n := w.subscribers.Load(); n != WatchersDefault {

@@ -1,4 +1,6 @@
-package server_test
+//go:build compat
+
+package compat
 
 import (
 	"context"
@@ -12,7 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/server/servertest"
 	"ticketing/test/require"
 	"ticketing/test/testhttp"
 )
@@ -59,8 +60,10 @@ func acquireLate(ctx context.Context, addr, step string, wrap func(http.RoundTri
 	return response.StatusCode, response.Body.Close()
 }
 
-func TestAnHTTPRequestThatComesTooLateCanBeRepeated(t *testing.T) {
-	addr := servertest.Start(t).HTTPAddrs()[0]
+// The other tests of this package rely on package testhttp whenever they ask a released server.
+func TestAnHTTPRequestThatComesTooLateForAReleaseCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	addr := release150.serveRules3(t).HTTP
 	for _, step := range []string{"dialed", "reading", "writing"} {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()

@@ -182,7 +182,8 @@ func (p *pool) checkForUpgrade(cn *conn) {
 }
 
 func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{Control: setUserTimeout}
+	keepAlive := net.KeepAliveConfig{Enable: true, Idle: tcpProbeAfter, Interval: tcpProbeInterval}
+	d := net.Dialer{Control: setUserTimeout, KeepAliveConfig: keepAlive}
 	return d.DialContext(ctx, "tcp", addr)
 }
 

@@ -127,6 +127,11 @@ const (
 	// up, and userTimeout how long sent bytes may stay unacknowledged.
 	writeTimeout = 15 * time.Second
 	userTimeout  = 15 * time.Second
+	// The kernel probes a connection that has been silent for tcpProbeAfter, which happens only in wire 3. Linux ends
+	// the connection once userTimeout has passed with a probe unanswered. Several probes must fit in before that,
+	// or one lost packet would end it.
+	tcpProbeAfter    = 11 * time.Second
+	tcpProbeInterval = time.Second
 
 	// briefWait is how long a call may wait for its answer without an alarm for its own deadline.
 	briefWait = time.Second

@@ -239,7 +239,7 @@ func TestConnectionsInheritTheSocketOptions(t *testing.T) {
 		{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, 15_000},
 		{unix.IPPROTO_TCP, unix.TCP_NODELAY, 1},
 		{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1},
-		{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, clientTimeouts.KeepAliveIdleSeconds},
+		{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, int(clientTimeouts.Idle.Seconds())},
 	} {
 		got, err := unix.GetsockoptInt(fd, o.level, o.option)
 		if err != nil || got != o.want {

@@ -25,9 +25,9 @@ type Limits struct {
 	MaxDelayedRejections int
 	// KeepAlive is the time without output after which a keep-alive is sent.
 	KeepAlive time.Duration
-	// Silence is longer than a healthy client's machine stays silent in wire 2, where it acknowledges each keep-alive.
-	// SilenceWire3 is the same for wire 3, where it has only the kernel's probes to acknowledge (see clientTimeouts).
-	Silence, SilenceWire3 time.Duration
+	// Silence is longer than a healthy client's machine stays silent. In wire 2 it acknowledges each keep-alive,
+	// and in wire 3 each of the kernel's probes (see clientTimeouts).
+	Silence time.Duration
 	// Linger is how long a connection stays for its last answer to be read.
 	Linger time.Duration
 	// OutboundBytes of unread output mark a slow reader, which the next answer disconnects.
@@ -52,7 +52,6 @@ func DefaultLimits() Limits {
 		MaxDelayedRejections: 1024,
 		KeepAlive:            10 * time.Second,
 		Silence:              13 * time.Second,
-		SilenceWire3:         17 * time.Second,
 		Linger:               time.Second,
 		OutboundBytes:        4 << 20,
 		Drain:                3 * time.Second,
@@ -158,7 +157,8 @@ const (
 )
 
 // clientTimeouts, with the keep-alive frames, bound how long a vanished client goes unnoticed.
-var clientTimeouts = socket.Timeouts{User: 15 * time.Second, KeepAliveIdleSeconds: 15, KeepAliveIntervalSeconds: 5}
+// Idle is above Limits.KeepAlive, so that the kernel probes only the connections that have no such frames.
+var clientTimeouts = socket.Timeouts{User: 15 * time.Second, Idle: 11 * time.Second}
 
 // DefaultIOLoops returns the number of event loops for a GOMAXPROCS. It leaves two
 // processors to the disk and the collector, and half of the rest to the network stack.

@@ -63,12 +63,5 @@ func (f *frontend) reachedInSlots(first int) (reached, more bool) {
 }
 
 func (f *frontend) isLiveClient(c *conn) bool {
-	if c.protocol.gateway {
-		return false
-	}
-	limit := f.limits.Silence
-	if c.protocol.keepAlive == nil {
-		limit = f.limits.SilenceWire3
-	}
-	return socket.SilentFor(c.link.sock.Fd()) < limit
+	return !c.protocol.gateway && socket.SilentFor(c.link.sock.Fd()) < f.limits.Silence
 }

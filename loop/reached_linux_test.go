@@ -46,10 +46,8 @@ func TestOneLiveMachineCountsAmongManySilentOnes(t *testing.T) {
 	clock := newTestClock()
 	ts := start(t, func(cfg *Config) {
 		withClock(clock)(cfg)
-		withWire3(cfg)
 		cfg.IOLoops = 1
-		cfg.Limits.Silence = 20 * time.Millisecond
-		cfg.Limits.SilenceWire3 = time.Hour
+		cfg.Limits.Silence = 200 * time.Millisecond
 	})
 	for range silenceChecksPerTurn + 1 {
 		ts.connect(t).acquire(1, "k")
@@ -57,7 +55,11 @@ func TestOneLiveMachineCountsAmongManySilentOnes(t *testing.T) {
 	ts.pass(t, clock, time.Second)
 	require.Eventually(t, "the silent connections do not count", func() bool { return !ts.ReachedByClients(t.Context()) })
 
-	ts.connect3(t).mustAcquire3(1, "k")
-	ts.pass(t, clock, time.Second)
-	ts.wantReached(t, true, "when only the kernel remembers the last client")
+	live := ts.connect(t)
+	require.Eventually(t, "a client counts although only the kernel remembers it", func() bool {
+		live.acquire(1, "k")
+		ts.round(t) // the turn that has read the request notes the old time
+		ts.pass(t, clock, time.Second)
+		return ts.ReachedByClients(t.Context())
+	})
 }

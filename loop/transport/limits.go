@@ -80,4 +80,4 @@ const (
 )
 
 // tcpTimeouts are short: what is written to a dead connection is lost, and a new one is cheap.
-var tcpTimeouts = socket.Timeouts{User: 3 * time.Second, KeepAliveIdleSeconds: 2, KeepAliveIntervalSeconds: 1}
+var tcpTimeouts = socket.Timeouts{User: 3 * time.Second, Idle: time.Second}

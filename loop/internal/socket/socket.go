@@ -19,17 +19,23 @@ const (
 	// acceptPause is how long Accept waits after an error, such as running out of descriptors.
 	acceptPause = 50 * time.Millisecond
 
-	// keepAliveProbes that go unanswered end an idle connection.
-	keepAliveProbes = 2
+	// probeInterval is how soon the kernel repeats an unanswered probe. It cannot be shorter.
+	probeInterval = time.Second
 )
 
-// Timeouts say how long the kernel waits for a sign of life.
+// Timeouts say how long the kernel waits for a sign of life. Both are whole seconds.
 type Timeouts struct {
-	// User is how long sent bytes may stay unacknowledged (TCP_USER_TIMEOUT).
+	// User is how long sent bytes may stay unacknowledged, and how long an idle connection may stay
+	// silent (TCP_USER_TIMEOUT).
 	User time.Duration
-	// The kernel probes an idle connection.
-	KeepAliveIdleSeconds, KeepAliveIntervalSeconds int
+	// Idle is the silence after which the kernel begins to probe. Linux ends the connection as soon as User has
+	// passed with a probe unanswered, whatever count of probes it was given. So Idle must leave room for at least
+	// two probes before that, or one lost packet would end a healthy connection.
+	Idle time.Duration
 }
+
+// probes returns how many probes go unanswered before an idle connection ends.
+func (t *Timeouts) probes() int { return int((t.User - t.Idle) / probeInterval) }
 
 // Listen opens a port whose connections inherit the timeouts.
 func Listen(address string, t *Timeouts) (net.Listener, error) {

@@ -34,9 +34,9 @@ func SilentFor(fd int) time.Duration {
 // tcpOptions returns the values of the socket options at the level of TCP.
 func (t *Timeouts) tcpOptions() map[int]int {
 	return map[int]int{
-		unix.TCP_KEEPIDLE:     t.KeepAliveIdleSeconds,
-		unix.TCP_KEEPINTVL:    t.KeepAliveIntervalSeconds,
-		unix.TCP_KEEPCNT:      keepAliveProbes,
+		unix.TCP_KEEPIDLE:     int(t.Idle.Seconds()),
+		unix.TCP_KEEPINTVL:    int(probeInterval.Seconds()),
+		unix.TCP_KEEPCNT:      t.probes(),
 		unix.TCP_USER_TIMEOUT: int(t.User.Milliseconds()),
 	}
 }

@@ -20,5 +20,5 @@ func SilentFor(int) time.Duration { return 0 }
 // tcpOptions returns those socket options at the level of TCP that macOS shares with Linux. Without
 // the others, the kernel takes its default time to notice that the other machine has vanished.
 func (t *Timeouts) tcpOptions() map[int]int {
-	return map[int]int{unix.TCP_KEEPINTVL: t.KeepAliveIntervalSeconds, unix.TCP_KEEPCNT: keepAliveProbes}
+	return map[int]int{unix.TCP_KEEPINTVL: int(probeInterval.Seconds()), unix.TCP_KEEPCNT: t.probes()}
 }

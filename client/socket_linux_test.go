@@ -1,0 +1,20 @@
+package client
+
+import (
+	"net"
+	"testing"
+
+	"ticketing/test/require"
+	"ticketing/test/vanish"
+)
+
+// Wire 3 has no keep-alive frames, so only the kernel's probes cross an idle connection.
+func TestOneLostPacketDoesNotEndAnIdleConnection(t *testing.T) {
+	t.Parallel()
+	ln := require.Value(net.Listen("tcp", "127.0.0.1:0"))
+	defer ln.Close()
+	defer require.Value(dialTCP(t.Context(), ln.Addr().String())).Close()
+	server := require.Value(ln.Accept())
+	defer server.Close()
+	vanish.WantPatientPeer(t, server)
+}

@@ -1,0 +1,72 @@
+package vanish
+
+import (
+	"errors"
+	"net"
+	"syscall"
+	"testing"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"ticketing/test/require"
+)
+
+const (
+	// patience is far longer than any of our timeouts in the kernel.
+	patience = 2 * time.Minute
+
+	flagsOffset = 13 // in the TCP header, at which a socket's filter starts to read
+	resetFlag   = 0x04
+)
+
+// onlyResets is a socket filter that drops all other packets, before the kernel can acknowledge them.
+var onlyResets = []unix.SockFilter{
+	{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsOffset},
+	{Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: resetFlag, Jt: 0, Jf: 1},
+	{Code: unix.BPF_RET | unix.BPF_K, K: ^uint32(0)}, // keep the whole packet
+	{Code: unix.BPF_RET | unix.BPF_K, K: 0},          // drop it
+}
+
+// WantPatientPeer drops every packet that arrives for conn, which must be idle, until the other end resets the
+// connection. The test fails if that never happens, or if one lost packet was enough for it.
+func WantPatientPeer(t *testing.T, conn net.Conn) {
+	t.Helper()
+	tcp := conn.(*net.TCPConn)
+	require.NoError(t, tcp.SetKeepAlive(false)) // the answers to its own probes would be counted
+	raw := require.Value(tcp.SyscallConn())
+	control(t, raw, func(fd int) error {
+		filter := unix.SockFprog{Len: uint16(len(onlyResets)), Filter: &onlyResets[0]}
+		return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &filter)
+	})
+
+	require.NoError(t, conn.SetReadDeadline(time.Now().Add(patience)))
+	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+		t.Fatalf("the other end has not noticed that this one has vanished: %v", err)
+	}
+	if lost := droppedPackets(t, raw); lost < 2 {
+		t.Errorf("the other end has ended the connection after %d lost packet", lost)
+	}
+}
+
+func droppedPackets(t *testing.T, raw syscall.RawConn) uint32 {
+	var info [unix.SK_MEMINFO_VARS]uint32
+	size := uint32(unsafe.Sizeof(info))
+	control(t, raw, func(fd int) error {
+		// Package unix has no function for this option.
+		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
+			uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+		if errno != 0 {
+			return errno
+		}
+		return nil
+	})
+	return info[unix.SK_MEMINFO_DROPS]
+}
+
+func control(t *testing.T, raw syscall.RawConn, call func(fd int) error) {
+	var err error
+	require.NoError(t, raw.Control(func(fd uintptr) { err = call(int(fd)) }))
+	require.NoError(t, err)
+}

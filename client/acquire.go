@@ -53,6 +53,7 @@ func (p *pool) acquire(ctx context.Context, names []string, a acquireOptions, op
 	}
 	switch {
 	case err != nil:
+		p.client.warnIfWaitingPeriod(a.keys, err)
 		return nil, err
 	case a.autoRenew && !a.releases:
 		return l.renewingHandle(), nil
@@ -134,6 +135,7 @@ func (p *pool) queueOnce(ctx context.Context, a *acquireOptions) (lock *grant, a
 	if got.since, got.lease, err = p.refresh(ctx, r, got, arrivedAt, longWait(a, got.lease)); err == nil {
 		lock = newGrant(p, r, got)
 		lock.arrivedAt = arrivedAt
+		p.client.warnIfShortened(r.lease, got.lease)
 		return lock, false, nil
 	}
 	p.giveBack(r, got.token)

@@ -23,6 +23,8 @@ type Client struct {
 	log        logQueue
 	alarms     alarms
 	ledger     ledger
+	greetings  greetings
+	warnings   warnings
 	spareCalls sync.Pool // of *call
 
 	// Close waits for three kinds of work, in this order, because each starts or needs the next.

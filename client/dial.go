@@ -71,7 +71,10 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 		return false
 	}
 	e.dials = slices.DeleteFunc(e.dials, func(other *attempt) bool { return other == a })
-	if a.err, e.failure = err, err; err != nil {
+	a.err = err
+	e.failure = err
+	e.trouble = err
+	if err != nil {
 		p.search.forgetLeader(e)
 		p.dialFailed(e.server)
 		return false

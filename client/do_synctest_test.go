@@ -210,7 +210,7 @@ func TestARefusalSaysWhy(t *testing.T) {
 		proto.ObstacleDenied:   "permission denied",
 		99:                     "the key is held",
 
-		proto.ObstacleWaitingPeriod: "the servers have lost their locks, and grant none for another 20ms, so that old leases can end",
+		proto.ObstacleWaitingPeriod: "the servers are in a waiting period, and grant no lock for another 20ms, so that any earlier lease can end",
 	} {
 		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
 			holder.Obstacle = obstacle

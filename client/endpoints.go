@@ -20,6 +20,7 @@ type server struct {
 	lookingUp bool
 	// misconfigured means that all its endpoints have failed, for a reason that waiting does not remove.
 	misconfigured bool
+	lookupErr     error // why it has no endpoints, if it has none
 }
 
 // endpoint is one IP address of a server. The pool's mu guards its fields but the first two.
@@ -31,6 +32,9 @@ type endpoint struct {
 	dialledAt time.Duration
 	failure   error  // of the dial that ended last; nil if that opened
 	named     string // the leader in its last redirect, if that is not among the Client's addresses
+	// trouble is why its latest dial has failed, or its connection was given up. It is nil again when a dial
+	// to it opens, and when any server begins to answer.
+	trouble error
 }
 
 // SetAddresses replaces the addresses that were given to Dial, for a program that learns of a
@@ -182,6 +186,7 @@ func (p *pool) resolve(s *server) {
 	case err == nil:
 		s.setEndpoints(addresses)
 	case s.endpoints == nil:
+		s.lookupErr = err
 		p.serverFailed(s, err)
 		return
 	case c.online.Err() == nil:

@@ -31,7 +31,7 @@ var (
 	// claimed the key. The transaction has no effect. See Fence.
 	ErrFencedOff = errors.New("fenced off")
 	// ErrUnavailable means that no server answered in time. The error also wraps the
-	// last failure, and the context's error if the context ended the call.
+	// last failure, and the context's error if the context ended the call. Its text names the failure of each server.
 	ErrUnavailable = errors.New("no server answered")
 	// ErrNoLeader accompanies ErrUnavailable if a member was reached but knew of no
 	// leader, usually because it cannot reach a majority of the cluster.

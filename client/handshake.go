@@ -12,8 +12,8 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// negotiator does a protocol's handshake with the server at addr. See answerChallenge for wantsReserve.
-type negotiator func(nc net.Conn, addr string, secret []byte, wantsReserve bool) (codec, error)
+// negotiator does a protocol's handshake with the server at addr. See answerChallenge for wantsReserve and greeted.
+type negotiator func(nc net.Conn, addr string, secret []byte, wantsReserve bool, greeted func()) (codec, error)
 
 // Handshake authenticates to the server on nc with secret (nil for none). It is
 // for programs that send protocol frames themselves; a Client does it for each
@@ -21,13 +21,13 @@ type negotiator func(nc net.Conn, addr string, secret []byte, wantsReserve bool)
 // once; it reports failure with an E frame. Handshake is limited only by the
 // deadlines of nc, and does not close nc on failure.
 func Handshake(nc net.Conn, secret []byte) error {
-	_, err := answerChallenge(nc, secret, false)
+	_, err := answerChallenge(nc, secret, false, func() {})
 	return err
 }
 
 // answerChallenge also returns the challenge. With wantsReserve, it asks a full server for the reserve that it
-// keeps for holders.
-func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Challenge, error) {
+// keeps for holders. It calls greeted as soon as the first line shows that this is a port for locks.
+func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool, greeted func()) (*proto.Challenge, error) {
 	line, asked := make([]byte, 0, proto.LineMaxBytes+1), false
 	for {
 		n, err := nc.Read(line[len(line):cap(line)])
@@ -39,6 +39,9 @@ func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Chal
 		line = line[:len(line)+n]
 		var ch proto.Challenge
 		taken, ok := proto.ParseChallenge(line, &ch)
+		if ok && taken > 0 && string(ch.Rejected) != string(proto.HTTPPort) {
+			greeted()
+		}
 		switch {
 		case !ok:
 			return nil, fmt.Errorf("%w: unexpected server greeting %q", ErrProtocol, line)
@@ -137,6 +140,7 @@ const errAnotherSecret = doubtfulRefusal("the secret was refused, but its file o
 // handshake does the TLS handshake, if there is one, and then the protocol's.
 func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, error) {
 	began, secret := p.client.now(), p.client.keyring.secret()
+	p.client.greetings.accepted()
 	if cfg := p.client.keyring.tlsConfig(); cfg != nil {
 		if cfg.ServerName == "" {
 			cfg.ServerName, _, _ = net.SplitHostPort(e.server.addr)
@@ -144,12 +148,13 @@ func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, 
 		p.client.keyring.resume(cfg, e.address)
 		secure := tls.Client(beneathTLS(nc), cfg)
 		if err := secure.HandshakeContext(ctx); err != nil {
+			p.client.greetings.tlsFailed(err)
 			return nil, tlsError(err)
 		}
 		nc = secure
 	}
 	wantsReserve := p.current.Load() == nil && (p.holders.Load() > 0 || p.client.alarms.watchesLocks())
-	codec, err := p.negotiate(nc, e.server.addr, secret, wantsReserve)
+	codec, err := p.negotiate(nc, e.server.addr, secret, wantsReserve, p.client.greetings.greeted)
 	if errors.Is(err, ErrAuth) && p.client.keyring.refuse(secret) { // only wire 3 refuses this early
 		err = errAnotherSecret
 	}

@@ -52,15 +52,15 @@ func (e *HeldError) Error() string {
 // Unwrap returns ErrTimeout.
 func (*HeldError) Unwrap() error { return ErrTimeout }
 
-// WaitingPeriodError says that the servers grant nothing yet. They have lost their locks, and wait
-// until the old leases must have ended. It matches ErrTimeout.
+// WaitingPeriodError says that the servers grant nothing yet. They are new or have lost their locks, and wait
+// until any earlier lease must have ended. It matches ErrTimeout, so the Client also logs it as a warning.
 type WaitingPeriodError struct {
 	Remaining time.Duration // until they grant locks again
 }
 
 // Error says for how much longer nothing is granted.
 func (e *WaitingPeriodError) Error() string {
-	return fmt.Sprintf("the servers have lost their locks, and grant none for another %v, so that old leases can end", e.Remaining)
+	return fmt.Sprintf("the servers are in a waiting period, and grant no lock for another %v, so that any earlier lease can end", e.Remaining)
 }
 
 // Unwrap returns ErrTimeout.

@@ -93,9 +93,9 @@ func (l *grant) renewalErr() error {
 		// A server takes a second to refuse a secret, and the renewal may not have waited that long.
 		return ErrAuth
 	case l.failure == nil:
-		return l.pool.unanswered()
+		return l.pool.withCauses(l.pool.unanswered())
 	}
-	return l.failure
+	return l.pool.withCauses(l.failure)
 }
 
 // watch returns what is left of the lease, and makes sure that the lock has its alarm. The
@@ -146,6 +146,7 @@ func (l *grant) extend(since, lease time.Duration) bool {
 	isWhole := lease == l.lease || l.lowestLimit != 0
 	if isWhole && since >= l.latest.since {
 		l.latest = wholeLease{since, lease}
+		l.pool.client.warnIfShortened(l.lease, lease)
 	}
 	l.failure = nil
 	if l.advance() == 0 {

@@ -12,8 +12,9 @@ import (
 // on a goroutine of its own, so one that blocks delays no renewal; it only loses lines.
 //
 // Without this option such errors are not logged. Some warnings go to slog.Default then, because
-// no call returns their errors: that a call has found no server for five seconds or may be waiting
-// for itself, and those of WithAtLeast, AutoRenew, WithObserver and Client.Elect.
+// they would otherwise go unnoticed: that a call has found no server for five seconds or may be waiting
+// for itself, that a waiting period has refused a call, that the server's limit has shortened
+// DefaultLease, and those of WithAtLeast, AutoRenew, WithObserver and Client.Elect.
 func WithLogger(logger *slog.Logger) Option {
 	return func(c *Client) { c.log.logger = logger }
 }

@@ -10,7 +10,7 @@ import (
 // The client does not refuse such a request by itself, because members may have different limits, and only the
 // leader's counts. It uses the limit to explain the refusal, which only a leader gives.
 //
-// Only a default lease that renews itself follows the limit, since no caller counts on its length.
+// Only a default lease that renews itself follows the limit, since no caller has chosen its length.
 
 // MaxLeaseError says that a lease, the delay of a release or the time of WithAtLeast is longer than the
 // server's --max-lease. The request has had no effect. It matches ErrLeaseTooLong.

@@ -135,6 +135,9 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 // noteFailure records why the search cannot go on with e, and follows a redirect. The caller holds mu.
 func (p *pool) noteFailure(e *endpoint, cause error) {
 	p.search.forgetLeader(e)
+	if cause != errRetired {
+		e.trouble = cause
+	}
 	moved, isMoved := cause.(movedError)
 	switch {
 	case cause == errRetired, moved.known:
@@ -170,6 +173,9 @@ func (p *pool) forgetFailure() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lastFailure = nil
+	for _, e := range p.endpoints() {
+		e.trouble = nil
+	}
 	p.refused.Store(false)
 }
 

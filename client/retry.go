@@ -118,11 +118,11 @@ func (p *pool) giveUpAfter(ctx context.Context, r *request, failed *failures, er
 	case stop == ErrClosed:
 		return failed.qualify(ErrClosed)
 	case ctx.Err() != nil:
-		return failed.because(ctx.Err())
+		return p.explainTo(r, failed.because(ctx.Err()))
 	case final(err):
-		return failed.qualify(err)
+		return p.explainTo(r, failed.qualify(err))
 	case stop != nil:
-		return failed.because(ErrUnavailable)
+		return p.explainTo(r, failed.because(ErrUnavailable))
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 			return cn, nil
 		}
 		if warn {
-			p.client.log.alert("still looking for a lock server", "at", strings.Join(p.addresses(), ","), "error", p.unanswered())
+			p.client.log.alert("still looking for a lock server", "at", strings.Join(p.addresses(), ","), "error", p.explainTo(r, p.unanswered()))
 		}
 		if wakeAt <= now {
 			continue
@@ -172,7 +172,9 @@ func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 	if !r.onlyConnects() && r.op != proto.OpAcquire || now-max(s.beganAt, r.began) < quietSearchTime || r.deadline-now < answerTime {
 		return false
 	}
-	logged := p.client.log.logger != nil && p.lastFailure != nil
+	// With one name for all members, neither a redirect nor the failure of one member has been logged.
+	moved, _ := p.lastFailure.(movedError)
+	logged := p.client.log.logger != nil && p.lastFailure != nil && !moved.mayBeListed
 	if logged || s.warnedAt != 0 && now-s.warnedAt < logRepeatEvery {
 		return false
 	}

@@ -38,8 +38,8 @@ var (
 	}
 )
 
-func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool) (codec, error) {
-	challenge, err := answerChallenge(nc, secret, wantsReserve)
+func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool, greeted func()) (codec, error) {
+	challenge, err := answerChallenge(nc, secret, wantsReserve, greeted)
 	if err != nil {
 		return nil, err
 	}

@@ -79,8 +79,11 @@ func (*wire3Codec) salt() uint64 { return 0 }
 
 func (*wire3Codec) maxLease() time.Duration { return 0 }
 
-func (c *wire3Codec) negotiate(nc net.Conn, addr string, secret []byte, _ bool) (codec, error) {
-	return c, HandshakeWire3(nc, secret, &c.fingerprint, func(h *wire3.Hello) error { return c.expected(h, addr) })
+func (c *wire3Codec) negotiate(nc net.Conn, addr string, secret []byte, _ bool, greeted func()) (codec, error) {
+	return c, HandshakeWire3(nc, secret, &c.fingerprint, func(h *wire3.Hello) error {
+		greeted()
+		return c.expected(h, addr)
+	})
 }
 
 // expected checks that the server at addr is the member that was meant.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 )
 
@@ -27,6 +28,9 @@ type clientLog struct {
 func (l clientLog) Handle(_ context.Context, record slog.Record) error {
 	if record.Level < slog.LevelWarn {
 		l.out.warnf("%s", record.Message)
+		return nil
+	}
+	if record.Message == caller.ShortenedLeaseWarning || record.Message == caller.WaitingPeriodWarning {
 		return nil
 	}
 	if l.waiting == nil || !sleep.For(l.waiting, troubleDelay-time.Since(l.began)) || l.waiting.Err() != nil {

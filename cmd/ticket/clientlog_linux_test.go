@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
@@ -61,5 +62,16 @@ func TestRetriedErrorsArePrintedOnlyDuringALongWait(t *testing.T) {
 				t.Errorf("a wait of %v: printed %q, want %q", wait, &printed, want)
 			}
 		})
+	}
+}
+
+func TestWhatCronWouldMailIsNeverPrinted(t *testing.T) {
+	var printed strings.Builder
+	log := slog.New(clientLog{out: &output{stderr: &printed}, waiting: t.Context(), began: time.Now().Add(-troubleDelay)})
+	log.Warn(caller.ShortenedLeaseWarning)
+	log.Warn(caller.WaitingPeriodWarning)
+	log.Warn("another warning")
+	if want := "ticket: still waiting: another warning\n"; printed.String() != want {
+		t.Errorf("printed %q, want %q", &printed, want)
 	}
 }

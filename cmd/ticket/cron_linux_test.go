@@ -78,7 +78,7 @@ func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
 func TestAWaitingPeriodIsNoConflict(t *testing.T) {
 	t.Parallel()
 	server := serveProcess(t, "--grant-after=1h")
-	const why = "grant none for another"
+	const why = "in a waiting period, and grant no lock for another"
 	for name, flags := range map[string]string{
 		"the manual's cron line": "--wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet",
 		"a wait that runs out":   "--wait 100ms -E 9",

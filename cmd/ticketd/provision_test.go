@@ -167,7 +167,7 @@ func TestAServerWithoutAStoreCanWaitAtEachStart(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	if code, body := s.answer(http.PostForm("http://"+s.HTTP+"/acquire", url.Values{"key": {"k"}, "wait": {"0"}})); code != http.StatusConflict ||
-		!strings.Contains(body, "grant none for another") {
+		!strings.Contains(body, "waiting_period_s") {
 		t.Errorf("over HTTP: %d %s", code, body)
 	}
 }

@@ -70,8 +70,9 @@ func (c *call) warning() string {
 
 func (c *call) heldError(ctx context.Context) error {
 	if state, _ := c.g.cfg.Node.State(ctx); state.WaitingPeriod > 0 {
-		return held.errorf("the servers have lost their locks, and grant none for another %v, so that old leases can end",
-			state.WaitingPeriod.Round(time.Second))
+		err := held.errorf("%v", &client.WaitingPeriodError{Remaining: state.WaitingPeriod.Round(time.Second)})
+		err.WaitingPeriodS = state.WaitingPeriod.Seconds()
+		return err
 	}
 	err := held.errorf("the key is held, or others are waiting for it")
 	err.holder, err.Warning = c.findHolder(ctx), c.warning()

@@ -2,13 +2,17 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"ticketing/consensus"
 	"ticketing/node/edge"
 	"ticketing/proto"
 )
@@ -33,6 +37,38 @@ func TestParametersReachTheNode(t *testing.T) {
 			r.t.Errorf("got %v", body)
 		}
 	})
+}
+
+func TestARefusalSaysWhatIsLeftOfAWaitingPeriod(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for left, field := range map[time.Duration]any{41500 * time.Millisecond: 41.5, time.Microsecond: 1e-6, 0: nil} {
+			r.state.Store(&State{Extended: true, Detailed: true, Ready: true, WaitingPeriod: left})
+			want := r.start(post("/acquire", "key=k"))
+			q := r.next(edge.AcquireExtended)
+			q.answer(proto.AppendTimedOut(nil, q.ID, key))
+			if body := want(409, `"error":"held"`); body["waiting_period_s"] != field {
+				r.t.Errorf("with %v left: got %v", left, body)
+			}
+		}
+	})
+}
+
+// Its caller has not chosen the members' addresses, so it must not be sent to check them.
+func TestAnOutageNamesTheLeadersFailureAndNoHTTPPort(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.upstream.cfg.Node = muteMembers{r}
+		if body := r.start(post("/acquire", "key=k"))(503, "handshake: EOF"); strings.Contains(fmt.Sprint(body), "HTTP port") {
+			r.t.Errorf("got %v", body)
+		}
+	})
+}
+
+// muteMembers close each connection before they greet.
+type muteMembers struct{ *rig }
+
+func (muteMembers) Dial(context.Context, consensus.NodeID) (net.Conn, error) {
+	near, far := net.Pipe()
+	return near, far.Close()
 }
 
 func TestRenewalCountsFromItsRequest(t *testing.T) {

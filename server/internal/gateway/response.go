@@ -66,6 +66,8 @@ type callError struct {
 	*holder
 	Warning   string  `json:"warning,omitempty"`
 	MaxLeaseS float64 `json:"max_lease_s,omitempty"` // with lease_too_long
+	// WaitingPeriodS is what is left of the waiting period, if that is why the error is held.
+	WaitingPeriodS float64 `json:"waiting_period_s,omitempty"`
 
 	AbandonedTokens []string `json:"abandoned_tokens,omitzero"`
 }

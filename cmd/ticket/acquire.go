@@ -65,10 +65,10 @@ func (f *lockFlags) lock(
 		return c, lock, nil
 	case s == nil:
 		// Nobody reads along in a job, but its refusal may come from a key that it never meant to lock.
-		if reason, _ := diagnose(err); !watched && (reason == reasonHeld || errors.Is(err, client.ErrDenied)) {
+		if !watched && (diagnose(err) == reasonHeld || errors.Is(err, client.ErrDenied)) {
 			out.showSplit(keys)
 		}
-		return nil, nil, notDone(keys, "acquired", err)
+		return nil, nil, g.notDone(keys, "acquired", err)
 	case err == nil:
 		err = release(lock)
 		c.Close()
@@ -101,7 +101,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	}
 	cancel()
 	c.Close()
-	if reason, _ := diagnose(err); reason == reasonHeld {
+	if diagnose(err) == reasonHeld {
 		// After a longer wait, the Go client has recognised a denial by itself.
 		r := refusal{err: err, keys: keys, quiet: out.quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
 		err = r.explain(ctx, g, realNetwork)
@@ -167,7 +167,7 @@ func (f *renewFlags) Run(g *globals, out *output) error {
 	lease := time.Duration(f.Lease)
 	err := g.request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), f.Token, lease) })
 	if err != nil {
-		return notDone(f.Key, "renewed", err)
+		return g.notDone(f.Key, "renewed", err)
 	}
 	return out.result(grant{string(f.Key), f.Token, lease.Seconds(), nil}, "")
 }
@@ -181,7 +181,7 @@ func (f *releaseFlags) Run(g *globals, out *output) error {
 		return c.ReleaseAfter(ctx, f.Key.first(), f.Token, time.Duration(f.After))
 	})
 	if err != nil {
-		return notDone(f.Key, "released", err)
+		return g.notDone(f.Key, "released", err)
 	}
 	return out.result(struct {
 		Key      string  `json:"key"`
@@ -192,7 +192,7 @@ func (f *releaseFlags) Run(g *globals, out *output) error {
 }
 
 // notDone gives a failed request its message, reason and exit code.
-func notDone(keys keyList, verb string, err error) error {
+func (g *globals) notDone(keys keyList, verb string, err error) error {
 	code := exitNotAcquired
 	switch {
 	case errors.As(err, new(exitError)):
@@ -204,5 +204,5 @@ func notDone(keys keyList, verb string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
-	return exitError{code, fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, keys.explainNotHeld(explain(err)))}
+	return exitError{code, fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, keys.explainNotHeld(g.folder.advise(err)))}
 }

@@ -54,7 +54,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 			return nil, exitError{exitUsage, err}
 		}
 	}
-	adminSecret, err := g.readSecret("--admin-token-file", g.AdminTokenFile)
+	adminSecret, err := g.readSecret(sourceOf("--admin-token-file", g.folder.givesAdminSecret), g.AdminTokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,9 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	otherPort := slices.ContainsFunc(clientenv.SplitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) })
 	return &adminClient{
 		servers: servers, guessed: guessed, doubtful: guessed && otherPort, adminSecret: adminSecret,
-		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
+		clientSecret: sync.OnceValues(func() ([][]byte, error) {
+			return g.readSecret(sourceOf("--auth-token-file", g.folder.givesClientSecret), g.AuthTokenFile)
+		}),
 		folder:       g.folder,
 		ignoredPaths: new(sync.Map),
 		network:      n, pinnedTransports: new(sync.Map),
@@ -139,7 +141,7 @@ func (a *adminClient) explain(err error) error {
 	if a.guessed && !errors.As(err, new(api.ResponseError)) {
 		err = fmt.Errorf("%w; if the server's HTTP address is another, pass it with --http", err)
 	}
-	return explain(err)
+	return a.folder.advise(err)
 }
 
 // announce names the server that answered, unless that is the only one that the user can have meant.
@@ -153,7 +155,7 @@ func (a *adminClient) announce(out *output, server url.URL) {
 func (g *globals) tlsConfig() (*tls.Config, error) {
 	authorities, err := credentials.Authorities(g.TLSCA)
 	if err != nil {
-		return nil, exitError{exitUsage, fmt.Errorf("--tls-ca: %w", err)}
+		return nil, exitError{exitUsage, fmt.Errorf("%s: %w", sourceOf("--tls-ca", g.folder.givesCA), err)}
 	}
 	return &tls.Config{RootCAs: authorities}, nil
 }

@@ -41,7 +41,7 @@ type inspectedHolder struct {
 func (f *inspectFlags) Run(g *globals, out *output) error {
 	found, err := f.ask(g)
 	if err != nil {
-		return explain(err)
+		return g.folder.advise(err)
 	}
 	key := printable(found.Key)
 	result := inspection{Key: found.Key, Holders: found.Holders, Waiters: found.Waiters}

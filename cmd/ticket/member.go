@@ -199,7 +199,7 @@ func (a *adminClient) explainMembers(err error) error {
 	case http.StatusConflict:
 		return requestError{errors.New("refused: " + briefly(err)), reasonRefused}
 	}
-	return explain(err)
+	return a.folder.advise(err)
 }
 
 // changeMembers makes a dry run first, so that the advice is on the screen before anything changes.

@@ -55,8 +55,9 @@ func TestReasons(t *testing.T) {
 	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
 	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--secrets-dir", "acquire", "k", "-n", "--addr", refusingAddr(t))
 	wantFailure(t, s, exitNo, reasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
-	if reason, advice := diagnose(x509.CertificateInvalidError{Reason: x509.Expired}); reason != reasonRefused || !strings.Contains(advice, "clock") {
-		t.Errorf("an expired certificate: %s, %s", reason, advice)
+	expired := new(secretsFolder).advise(x509.CertificateInvalidError{Reason: x509.Expired})
+	if reasonOf(expired) != reasonRefused || !strings.Contains(expired.Error(), "clock") {
+		t.Errorf("an expired certificate: %s, %v", reasonOf(expired), expired)
 	}
 	if reasonOf(explain(errors.Join(client.ErrTimeout, client.ErrUnknownOutcome))) == reasonHeld {
 		t.Error("our own unanswered attempt counts as somebody else")

@@ -129,6 +129,7 @@ func (h *holder) supervise() error {
 func (h *holder) runRenewing(job *guard.Job) error {
 	err := guard.ErrTooLate // stays if the lock has ended before the job can start
 	h.loss = h.lock.Hold(caller.StopBefore(context.Background(), h.flags.stopBefore), func(context.Context) error {
+		defer watchRenewals(h.lock, h.notices.warn)()
 		h.result, err = job.Run()
 		return nil
 	})

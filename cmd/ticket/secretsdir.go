@@ -17,9 +17,10 @@ import (
 type secretsFolder struct {
 	// err is reported only by the commands that need a server, so that "ticket help" still works.
 	err   error
+	dir   string
 	https bool // for the HTTP addresses that name no scheme
 	// These say which of the settings in use are the folder's, and were not named by a flag.
-	givesAddresses, givesAdminSecret, givesClientSecret bool
+	givesAddresses, givesAdminSecret, givesClientSecret, givesCA bool
 }
 
 func (f *secretsFolder) scheme() string {
@@ -40,12 +41,21 @@ func (g *globals) useSecretsDir(command *kong.Context) {
 		g.TLS = true
 	}
 	g.folder = secretsFolder{
-		err: err, https: folder.CAFile != "", givesAddresses: givesAddresses,
+		err: err, dir: g.SecretsDir, https: folder.CAFile != "", givesAddresses: givesAddresses,
 		givesAdminSecret:  g.AdminTokenFile == "" && folder.AdminSecretFile != "",
 		givesClientSecret: g.AuthTokenFile == "" && folder.SecretFile != "",
+		givesCA:           g.TLSCA == "" && folder.CAFile != "",
 	}
 	g.AdminTokenFile, g.AuthTokenFile = cmp.Or(g.AdminTokenFile, folder.AdminSecretFile), cmp.Or(g.AuthTokenFile, folder.SecretFile)
 	g.TLSCA = cmp.Or(g.TLSCA, folder.CAFile)
+}
+
+// sourceOf returns the flag by which the user has given a file.
+func sourceOf(flag string, isFromFolder bool) string {
+	if isFromFolder {
+		return "--secrets-dir"
+	}
+	return flag
 }
 
 // isGiven tells a flag that has its default from one that was set to the same value.

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"ticketing/internal/credentials/certtest"
+	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
+	"ticketing/test/require"
+)
+
+func TestAdviceNamesTheFileOfTheSecretsDirectory(t *testing.T) {
+	t.Parallel()
+	certs := t.TempDir()
+	if out, err := cluster.Run(cluster.Build(t, "ticketing/cmd/ticketd"), "certs", "--dir", certs, "localhost"); err != nil {
+		t.Fatal(err, out)
+	}
+	s := serveProcess(t, "--secrets-dir", certs+"/localhost")
+	otherCA := string(certtest.NewAuthority().PEM)
+	flagsNotGiven := regexp.MustCompile(`--(auth-token-file|admin-token-file|tls|addr)`)
+	for _, test := range []struct {
+		file, contents, args string
+		code                 int
+	}{
+		{"client-secret", "another-secret", "acquire k -n", exitNotAcquired},
+		{"client-secret", "another-secret", "inspect k", exitNo},
+		{"ca.crt", otherCA, "run k -- true", exitNotAcquired},
+		{"ca.crt", otherCA, "locks", exitNo},
+		{"ca.crt", "no certificate", "locks", exitUsage},
+		{"admin-secret", "another-secret", "locks", exitNo},
+		{"addresses", refusingAddr(t), "acquire k -n", exitNotAcquired},
+	} {
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(dir, os.DirFS(certs+"/localhost")))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "addresses"), []byte(s.TLS), 0o600))
+		wrong := filepath.Join(dir, test.file)
+		require.NoError(t, os.WriteFile(wrong, []byte(test.contents), 0o600))
+		args := append([]string{"--secrets-dir", dir, "--http", s.HTTP}, strings.Fields(test.args)...)
+		_, stderr := wantCode(t, ticket(t, nil, args...), test.code)
+		if !strings.Contains(stderr, wrong) || flagsNotGiven.MatchString(stderr) {
+			t.Errorf("%s with a wrong %s: %s", test.args, test.file, stderr)
+		}
+	}
+}
+
+func TestAdviceAtAFullServerNamesItsLimit(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t, "--max-conns=1")
+	other, err := rawclient.Dial(s.Addr, "")
+	require.NoError(t, err)
+	defer other.Close()
+	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "-n"), exitNotAcquired)
+	if !strings.Contains(stderr, "--max-conns") || strings.Contains(stderr, "--addr") || strings.Contains(stderr, "--tls") {
+		t.Errorf("got %s", stderr)
+	}
+}

@@ -103,6 +103,9 @@ func TestEachLoadCanShowALossAndCausesNone(t *testing.T) {
 			if g.Size() == 0 {
 				t.Errorf("%s is empty in %s", g.Name, s)
 			}
+			if s.maxLeaseInMemory > 0 && g.Lease > s.maxLeaseInMemory {
+				t.Errorf("the lease of %s would be refused in %s", g.Name, s)
+			}
 			endsInTime := eventDelay+g.Lease < s.length
 			if g.Kind == group.Holders && g.Renewed != endsInTime {
 				t.Errorf("the lease of %s does not suit %s", g.Name, s)

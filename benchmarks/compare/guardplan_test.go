@@ -31,7 +31,7 @@ func TestTheGuardComparesWithTheLastTwoReleases(t *testing.T) {
 	if plan.judged != thisBuild || buildNames(plan.against) != last[0].Name+","+last[1].Name {
 		t.Errorf("it compares %v with %v", plan.judged, plan.against)
 	}
-	if len(plan.scenarios) != 7 || !plan.withBounds {
+	if len(plan.scenarios) != 8 || !plan.withBounds {
 		t.Errorf("it has %d loads; with the cliffs: %v", len(plan.scenarios), plan.withBounds)
 	}
 }

@@ -12,7 +12,11 @@ import (
 const (
 	worseCost = 1.5 // time, processor time and memory
 	worseP99  = 3
+	worseGap  = 3
 )
+
+// worseGapExtra is how much longer a gap must be as well. Short gaps differ severalfold by chance.
+const worseGapExtra = time.Second
 
 // timedLocksMin is how many locks holders must have for the time to take them to be more than noise.
 const timedLocksMin = 100_000
@@ -22,6 +26,10 @@ type outcome struct {
 	groups          []groupOutcome
 	membersTime     time.Duration // the processor time of all members during the measurement
 	memberPeakBytes float64       // of the member that has used the most
+
+	// These are 0 if the scenario does not measure them.
+	earlierPeakBytes float64       // memberPeakBytes at the end of the earlier pairs
+	withoutVote      time.Duration // from the start of a restarted member in memory until it votes
 }
 
 // groupOutcome is what one group has seen and used.
@@ -43,8 +51,9 @@ type cost struct {
 type costKind int
 
 const (
-	elapsedTime   costKind = iota // for a fixed amount of work
+	ofFixedWork   costKind = iota // time or memory
 	tailLatency                   // a p99
+	gap                           // a time in which something is missing, in seconds
 	processorTime                 // of the whole measurement
 	peakMemory
 )
@@ -58,14 +67,23 @@ func (o outcome) costs() (costs []cost) {
 		clientsBytes += g.peakBytes
 		if g.Kind != group.Holders || g.Pause > 0 {
 			pairs := max(g.Pairs, 1) // a holder that starves must still get to report its lost locks
-			costs = append(costs, cost{"time for a pair of " + g.Name, 1000 * g.Took.Seconds() / float64(pairs), "ms", elapsedTime})
+			costs = append(costs, cost{"time for a pair of " + g.Name, 1000 * g.Took.Seconds() / float64(pairs), "ms", ofFixedWork})
 		}
 		if g.Kind == group.Holders && g.Size() >= timedLocksMin {
-			costs = append(costs, cost{"time for the locks of " + g.Name, g.ready.Took.Seconds(), "s", elapsedTime})
+			costs = append(costs, cost{"time for the locks of " + g.Name, g.ready.Took.Seconds(), "s", ofFixedWork})
 		}
 		if g.Kind == group.Callers {
 			costs = append(costs, cost{"p99 of " + g.Name, 1000 * g.AcquireP99.Seconds(), "ms", tailLatency})
 		}
+		if g.HasCallers() {
+			costs = append(costs, cost{"longest time without a grant for " + g.Name, g.LongestGap.Seconds(), "s", gap})
+		}
+	}
+	if o.withoutVote > 0 {
+		costs = append(costs, cost{"time until the restarted member votes", o.withoutVote.Seconds(), "s", gap})
+	}
+	if o.earlierPeakBytes > 0 {
+		costs = append(costs, cost{"memory of the largest member after the earlier pairs", o.earlierPeakBytes / 1e6, "MB", ofFixedWork})
 	}
 	return append(costs,
 		cost{"processor time of the members", o.membersTime.Seconds(), "s", processorTime},
@@ -137,6 +155,11 @@ func (o outcome) regressions(theirs outcome) map[string]string {
 		switch ours.kind {
 		case tailLatency:
 			bound = worseP99
+		case gap:
+			if ours.value-theirCosts[i].value < worseGapExtra.Seconds() {
+				continue
+			}
+			bound = worseGap
 		case processorTime:
 			ratio /= work
 		case peakMemory: // more work leaves a longer log in memory, but most of the memory does not shrink with less

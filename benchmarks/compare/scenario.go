@@ -10,7 +10,7 @@ import (
 	"ticketing/benchmarks/clients/go/group"
 )
 
-// scenario is one of the guard's loads: groups of clients on three members with stores and a rights file, and what
+// scenario is one of the guard's loads: groups of clients on three members with a rights file, and what
 // happens to those members. At first, member 1 leads.
 type scenario struct {
 	name   string
@@ -20,6 +20,11 @@ type scenario struct {
 	// not renewed after the event must be lost by its end, so it outlasts eventDelay and each holder's renewed lease.
 	length time.Duration
 
+	// earlierPairs are made before the groups start: see scenarioRun.makeEarlierPairs.
+	earlierPairs int
+
+	// maxLeaseInMemory, if not 0, makes it a cluster in memory with that --max-lease. Each run first waits that long.
+	maxLeaseInMemory time.Duration
 	// storesInMemory makes syncs free. Three members on one disk wait for each other's, which would hide short delays.
 	storesInMemory  bool
 	electionTimeout time.Duration // 0: the default
@@ -53,7 +58,10 @@ const (
 	limitedName = "limited"
 )
 
-// fixedScenarios are loads in which a release was worse than the one before it.
+// pairsForALongLog write about 300 MB of log with long keys. That is more than all the memory of a member that cuts its log.
+const pairsForALongLog = 1_000_000
+
+// fixedScenarios cover the loads in which a release was worse than the one before it, and a cluster in memory.
 var fixedScenarios = []scenario{
 	{
 		// After a change of leader, the clients renew all their locks at once. That must be cheap,
@@ -106,14 +114,36 @@ var fixedScenarios = []scenario{
 				Pause: 100 * time.Millisecond},
 			{Name: "job", Kind: group.Job, SecretName: firstName, Clients: 800, PerClient: 20, Lease: time.Minute},
 		},
+		earlierPairs:    pairsForALongLog,
 		electionTimeout: 2 * time.Second,
 		length:          15 * time.Second,
+	},
+	{
+		// The leader hands over, and gets its vote back in two more leader changes. None of the three should cost a lock,
+		// or stop the grants for long. The election timeout is so long that waiting for it even once counts as worse.
+		name: "restart-in-memory",
+		groups: []group.Group{
+			{Name: "holders", Kind: group.Holders, SecretName: firstName, Clients: 100, PerClient: 200, Lease: 10 * time.Second, Renewed: true},
+			{Name: "callers", Kind: group.Callers, SecretName: firstName, Clients: 4, PerClient: 1, Lease: 10 * time.Second, Renewed: true,
+				Pause: 5 * time.Millisecond},
+		},
+		earlierPairs:     pairsForALongLog,
+		maxLeaseInMemory: 10 * time.Second,
+		electionTimeout:  2 * time.Second,
+		event:            restartLeader,
+		length:           15 * time.Second,
 	},
 }
 
 // String has a line for the members, and one for each group.
 func (s scenario) String() string {
 	facts := []string{fmt.Sprintf("%s, for %v", s.name, s.length)}
+	if s.maxLeaseInMemory > 0 {
+		facts = append(facts, fmt.Sprintf("in memory, with --max-lease %v", s.maxLeaseInMemory))
+	}
+	if s.earlierPairs > 0 {
+		facts = append(facts, fmt.Sprintf("after %d earlier pairs", s.earlierPairs))
+	}
 	if s.farMember > 0 {
 		facts = append(facts, fmt.Sprintf("member 3 is %v away", s.farMember))
 	}

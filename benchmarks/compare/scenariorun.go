@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"ticketing/benchmarks"
 	"ticketing/benchmarks/clients/go/group"
 	"ticketing/internal/sleep"
 	"ticketing/test/cluster"
@@ -52,6 +53,7 @@ func (c *comparison) newScenarioRun(s scenario, b build) *scenarioRun {
 		args = append(args, "--election-timeout="+s.electionTimeout.String())
 	}
 	r := &scenarioRun{scenario: s, teams: c.sharedByTeams(b.program("ticketd"), rights, args...)}
+	r.teams.maxLeaseInMemory = s.maxLeaseInMemory
 	r.library = c.library(b.program("actors"), "bin/"+b.program("actors"), 0)
 	createMembers := r.create
 	r.create = func() (nodes, error) {
@@ -127,6 +129,11 @@ func (r *scenarioRun) run() error {
 	if err := r.settle(); err != nil {
 		return err
 	}
+	if r.earlierPairs > 0 {
+		if err := r.makeEarlierPairs(); err != nil {
+			return fmt.Errorf("the earlier pairs: %w", err)
+		}
+	}
 	// One group after the other, so that the time for its locks is its own.
 	for _, g := range r.groups {
 		if err := r.startGroup(g); err != nil {
@@ -157,6 +164,28 @@ func (r *scenarioRun) settle() error {
 	})
 	if err != nil {
 		return fmt.Errorf("member %d did not become the leader: %w", firstLeader, errors.Join(err, refusal))
+	}
+	return nil
+}
+
+// makeEarlierPairs shows memory that grows with the members' work, such as a log that is never cut. The measurement
+// cannot: it is too short for that, and makes the fewer pairs the slower the machine is.
+func (r *scenarioRun) makeEarlierPairs() error {
+	cfg := benchmarks.Config{Target: "ticketd", Addrs: r.members.Addrs(), Secret: []byte(r.secrets[r.groups[0].SecretName]),
+		Conns: deep.conns, Pipeline: deep.pipeline, KeyLength: longKey, Lease: r.scenario.maxLeaseInMemory, For: time.Second}
+	for pairs := 0; pairs < r.earlierPairs; {
+		result, err := generate(cfg)
+		if err != nil {
+			return err
+		}
+		pairs += int(result.Pairs)
+	}
+	for _, member := range r.members.Numbers() {
+		g := gauges{server: r.server, node: member}
+		r.outcome.earlierPeakBytes = max(r.outcome.earlierPeakBytes, g.peakBytes())
+		if g.err != nil {
+			return g.err
+		}
 	}
 	return nil
 }
@@ -285,7 +314,26 @@ func (r *scenarioRun) causeEvent() error {
 	if err := r.stopMember(leader); err != nil {
 		return err
 	}
-	return r.members.Start(leader)
+	if err := r.members.Start(leader); err != nil {
+		return err
+	}
+	if r.scenario.maxLeaseInMemory == 0 {
+		return nil
+	}
+	return r.awaitVote(leader)
+}
+
+// awaitVote times the rest of a restart in memory. Without that figure, a build could look
+// good by putting off its leader changes until the measurement is over.
+func (r *scenarioRun) awaitVote(member int) error {
+	ctx, cancel := context.WithTimeout(context.Background(), scenarioPatience)
+	defer cancel()
+	began := time.Now()
+	if err := cluster.Poll(ctx, func() bool { return r.members.Ready(ctx, member) }); err != nil {
+		return fmt.Errorf("member %d did not get its vote back: %w", member, err)
+	}
+	r.outcome.withoutVote = time.Since(began)
+	return nil
 }
 
 // stopMember first reads what the process has used, which ends with it.

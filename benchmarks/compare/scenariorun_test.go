@@ -45,6 +45,25 @@ func TestScenariosWithRealServers(t *testing.T) {
 		}
 	})
 
+	t.Run("a cluster in memory keeps its locks in a restart", func(t *testing.T) {
+		const lease = 3 * time.Second
+		const pause = 300 * time.Millisecond
+		got, err := c.runScenario(scenario{
+			groups: []group.Group{
+				{Name: "holder", Kind: group.Holders, SecretName: firstName, Clients: 1, PerClient: 7, Lease: lease, Renewed: true},
+				{Name: "caller", Kind: group.Callers, SecretName: firstName, Clients: 1, PerClient: 1, Lease: lease, Renewed: true, Pause: pause},
+			},
+			length: 5 * time.Second, earlierPairs: 1, maxLeaseInMemory: lease, event: restartLeader,
+		}, thisBuild)
+		require.NoError(t, err)
+		if got.lost() > 0 || got.earlierPeakBytes == 0 || got.withoutVote == 0 {
+			t.Errorf("got %s", got)
+		}
+		if caller := got.groups[1]; caller.LongestGap < pause || caller.LongestGap >= caller.Took {
+			t.Errorf("the longest gap is %v, of a caller that has made %d pairs in %v", caller.LongestGap, caller.Pairs, caller.Took)
+		}
+	})
+
 	t.Run("locks are lost if a commit takes longer than their lease", func(t *testing.T) {
 		got, err := c.runScenario(scenario{
 			groups: []group.Group{{Name: "holder", Kind: group.Holders, SecretName: firstName, Clients: 1, PerClient: 7, Lease: time.Second, Renewed: true}},

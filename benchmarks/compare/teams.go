@@ -36,6 +36,8 @@ type teams struct {
 	members *cluster.Cluster
 	dir     string
 	secrets map[string]string // by name, and for "admin" and "cluster"
+
+	maxLeaseInMemory time.Duration // if it is set before create, the members have no stores
 }
 
 // sharedByTeams gives each name a secret and all rights. Its value is more lines for the rights file.
@@ -58,7 +60,7 @@ func (c *comparison) sharedByTeams(target string, names map[string]string, args 
 		}
 		files := []string{"--rights-file", t.file("rights"), "--cluster-secret-file", t.file("cluster"), "--admin-token-file", t.file("admin")}
 		t.members, err = cluster.New(cluster.Options{Program: c.ticketdProgram(target), Args: append(files, args...), Nodes: 3,
-			Dir: t.file("nodes"), AdminSecret: t.secrets["admin"]})
+			Dir: t.file("nodes"), AdminSecret: t.secrets["admin"], MaxLeaseInMemory: t.maxLeaseInMemory})
 		return t.members, err
 	}
 	return t

@@ -65,6 +65,16 @@ func holderCalls(pairs int) change {
 	}
 }
 
+func gapMillis(group int, n time.Duration) change {
+	return func(o *outcome) { o.groups[group].LongestGap = n * time.Millisecond }
+}
+
+func voteMillis(n time.Duration) change {
+	return func(o *outcome) { o.withoutVote = n * time.Millisecond }
+}
+
+func earlierMB(mb float64) change { return func(o *outcome) { o.earlierPeakBytes = mb * 1e6 } }
+
 func withoutHolders(o *outcome) { o.groups = o.groups[testCallers:] }
 
 func TestWhatIsWorseInOneRun(t *testing.T) {
@@ -106,6 +116,33 @@ func TestWhatIsWorseInOneRun(t *testing.T) {
 			worse: "processor time of the members",
 		},
 		"the same beside holders, who may have caused it": {ours: []change{membersSeconds(12), memberMB(120), makesPairs(2250)}},
+		"a gap three times as long and a second longer": {
+			ours: []change{gapMillis(testCallers, 1500)}, theirs: []change{gapMillis(testCallers, 500)},
+			worse: "longest time without a grant for callers",
+		},
+		"a gap far longer, but not by a second": {
+			ours: []change{gapMillis(testCallers, 1009)}, theirs: []change{gapMillis(testCallers, 10)},
+		},
+		"a gap seconds longer, but not three times": {
+			ours: []change{gapMillis(testCallers, 5900)}, theirs: []change{gapMillis(testCallers, 2000)},
+		},
+		"a long gap that more pairs do not excuse": {
+			ours: []change{gapMillis(testCallers, 3000), makesPairs(30_000)}, theirs: []change{gapMillis(testCallers, 1000)},
+			worse: "longest time without a grant for callers",
+		},
+		"a long gap in a holder's own calls": {
+			ours: []change{holderCalls(150), gapMillis(testLarge, 2000)}, theirs: []change{holderCalls(150), gapMillis(testLarge, 100)},
+			worse: "longest time without a grant for large",
+		},
+		"a vote that is back far later": {
+			ours: []change{voteMillis(1500)}, theirs: []change{voteMillis(500)}, worse: "time until the restarted member votes",
+		},
+		"a vote that is back less than a second later": {ours: []change{voteMillis(900)}, theirs: []change{voteMillis(100)}},
+		"1.4 times the memory after the earlier pairs": {ours: []change{earlierMB(140)}, theirs: []change{earlierMB(100)}},
+		"1.5 times that memory, which more pairs later on do not excuse": {
+			ours: []change{earlierMB(150), memberMB(150), makesPairs(30_000)}, theirs: []change{earlierMB(100)},
+			worse: "memory of the largest member after the earlier pairs",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var figures []string

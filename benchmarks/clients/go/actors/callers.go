@@ -61,6 +61,7 @@ func (s *stage) call(ctx context.Context, c *client.Client, key string) (waits [
 		for !granted && ctx.Err() == nil {
 			err := s.pair(ctx, c, key, func() {
 				granted = true
+				s.gaps.granted(time.Now())
 				waits = append(waits, time.Since(asked))
 			})
 			isLost := errors.Is(err, client.ErrLost) || errors.Is(err, client.ErrNotHeld)

@@ -36,6 +36,7 @@ type stage struct {
 	group.Order
 	pairs atomic.Int64
 	lost  atomic.Int64
+	gaps  gaps
 }
 
 func main() {
@@ -80,8 +81,10 @@ func (s *stage) play(begin <-chan []byte) error {
 	var report group.Report
 	ctx, stop := context.WithCancel(context.Background())
 	acted := make(chan error)
+	s.gaps.last = time.Now()
 	go func() { acted <- cast.act(ctx, &report) }()
 	used, err := load.Measure(s.Length, s.pairs.Load)
+	longestGap := s.gaps.longestUntil(time.Now())
 	stop()
 	if err := errors.Join(err, <-acted); err != nil {
 		return err
@@ -90,6 +93,9 @@ func (s *stage) play(begin <-chan []byte) error {
 	report.Pairs = int(used.Pairs)
 	report.Took = duration(used.Seconds)
 	report.ProcessorTime = duration(used.ProcessorSeconds)
+	if s.HasCallers() {
+		report.LongestGap = longestGap
+	}
 	return answers.Encode(report)
 }
 

@@ -45,6 +45,9 @@ type Group struct {
 // Size is the most locks that the group holds or waits for at a time, apart from one of a holder that calls.
 func (g Group) Size() int { return g.Clients * g.PerClient }
 
+// HasCallers reports whether some of the group's Go clients make pairs.
+func (g Group) HasCallers() bool { return g.Kind == Callers || g.Kind == Holders && g.Pause > 0 }
+
 func (g Group) String() string {
 	lease := "fixed"
 	if g.Renewed {
@@ -87,4 +90,6 @@ type Report struct {
 	Took          time.Duration
 	AcquireP99    time.Duration // of callers, with their retries
 	ProcessorTime time.Duration
+	// LongestGap is the longest time in which none of the group's callers got a grant.
+	LongestGap time.Duration
 }

@@ -41,7 +41,8 @@ type member struct {
 	votes     bool
 	retired   bool
 
-	// leavesAt is set once this member and those that answer are a majority without a leader, and until it hears of one.
+	// leavesAt is set once this member and those that answer are a majority, but have neither a leader nor the votes
+	// for one. It is cleared when they have either.
 	leavesAt instant
 	// hearsTooFew says that they are no majority at the moment, so that it does not leave.
 	hearsTooFew bool
@@ -109,7 +110,9 @@ func (p *Process) reasonToLeave(now instant) string {
 		return fmt.Sprintf("%d of the %d machines had restarted or left the cluster", c.strangers, all)
 	case c.answering == all && c.voters < p.majority():
 		return fmt.Sprintf("only %d of the %d machines still had their votes", c.voters, all)
-	case c.anyLeader:
+	case c.anyLeader, c.voters >= p.majority():
+		// Questions get through a network on which elections fail. A new cluster would not elect a leader there either,
+		// and would begin with a waiting period once the network has recovered.
 		m.leavesAt = 0
 		return ""
 	case m.hearsTooFew:
@@ -125,7 +128,7 @@ func (p *Process) reasonToLeave(now instant) string {
 	if now < m.leavesAt {
 		return ""
 	}
-	return fmt.Sprintf("there was no leader for longer than --max-lease, while %d of the %d machines answered with their votes", c.voters, all)
+	return fmt.Sprintf("there was no leader for longer than --max-lease, while only %d of the %d machines answered with their votes", c.voters, all)
 }
 
 // answerCount counts this member and the machines that answer it.

@@ -97,29 +97,51 @@ func TestShortOutagesDoNotStartASurvivorsWaitAgain(t *testing.T) {
 	}
 }
 
-// The lease is over by this member's count, but it may be the only one that has been without a leader for so long.
-func TestAMemberThatComesBackFromSilenceWaitsForAnElection(t *testing.T) {
+// The lease is over by this member's count, but the first answer after a partition may be that of a restarted process.
+func TestAMemberThatComesBackFromSilenceWaitsForTheOtherVoters(t *testing.T) {
 	w := newWorld(need.Seed(t), 3)
 	w.addClients()
 	w.begin(longLease)
-	w.congested = true
 	member := w.hosts[0].process
+	w.split(w.hosts[2:])
+	w.restart(w.hosts[1:2])
 	if !w.await(grace, func() bool { return member.Status(w.clock(member.host)).LeavesIn > 0 }) {
 		t.Fatalf("no countdown begins: %q", w.trace)
 	}
 	w.split(w.hosts[:1])
-	w.congested = false
 	w.pass(2 * longLease)
 	if s := member.Status(w.clock(member.host)); s.LeavesIn != 0 {
 		t.Errorf("it announces to leave in %v, although nobody answers", s.LeavesIn)
 	}
-	w.congested = true
-	w.split(w.hosts[1:2])
-	w.pass(grace / 2) // the others lose their leader too
 	w.heal()
+	w.split(w.hosts[2:])
 	w.pass(2 * time.Second)
-	if member.member == nil || member.member.leaving != "" {
-		t.Errorf("it has left before an election could end: %q", w.trace)
+	w.heal()
+	w.expectService(grace)
+	if w.err != nil {
+		t.Errorf("%v: %q", w.err, w.trace)
+	}
+}
+
+func TestTheCountdownRunsOnlyWhileTooFewVotersAnswer(t *testing.T) {
+	for _, machines := range []int{3, 5} {
+		w := newWorld(need.Seed(t), machines)
+		w.addClients()
+		w.begin(longLease)
+		member := w.hosts[0].process
+		expectCountdown := func(want bool, when string) {
+			w.pass(grace / 2)
+			if s := member.Status(w.clock(member.host)); (s.LeavesIn > 0) != want {
+				t.Errorf("of %d machines, %s, a member announces to leave in %v: %q", machines, when, s.LeavesIn, w.trace)
+			}
+		}
+		w.congested = true
+		w.restart(w.hosts[w.majority():machines])
+		expectCountdown(false, "while just a quorum has its votes")
+		w.split(w.hosts[1:2])
+		expectCountdown(true, "while one of the quorum is silent")
+		w.heal()
+		expectCountdown(false, "when the quorum answers again")
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 	"ticketing/test/need"
 )
 
-// In every run, no key may have two holders and no token may go back. Each kind adds what else is promised under its faults.
+// In every run, no key may have two holders, no token may go back, and no cluster may be given up that has had a leader and
+// lost no process. Each kind adds what else is promised under its faults.
 var kinds = []struct {
 	name string
 	run  func(*world)
@@ -269,6 +270,40 @@ func (w *world) runMinorityLosses() {
 			w.pass(grace)
 		}
 	}
+	w.startAll(w.listed)
+	w.expectWhole()
+	w.outlastFailingElections()
+}
+
+// outlastFailingElections leaves the cluster without a leader for longer than any lease, while questions still get through,
+// as under heavy packet loss. That costs the locks. But a quorum has its votes, so no waiting period may follow.
+func (w *world) outlastFailingElections() {
+	w.note("elections fail")
+	w.mustKeep = false
+	w.congested = true
+	if w.rng.IntN(2) == 0 {
+		w.beLossy()
+	}
+	lost := w.some(w.rng.IntN(w.majority()))
+	for _, h := range lost {
+		w.kill(h)
+	}
+	w.startAll(lost[:w.rng.IntN(len(lost)+1)])
+	// Beside a restarted process, a voter that is silent for a whole lease is taken for dead.
+	longestFault := longLease / 2
+	if len(lost) == 0 {
+		longestFault = 2 * longLease
+	}
+	for end := w.now + 2*longLease; w.now < end && w.err == nil; {
+		lasts := w.upTo(longestFault)
+		w.disturb(lasts)
+		w.pass(lasts)
+		w.heal()
+		w.pass(grace / 2)
+	}
+	w.note("elections work again")
+	w.congested = false
+	w.expectService(grace)
 	w.startAll(w.listed)
 	w.expectWhole()
 }

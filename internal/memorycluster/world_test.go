@@ -234,6 +234,9 @@ func (w *world) follow(p *process, step Step) {
 		p.entering, p.portOpensAt = m, w.now+w.upTo(100*time.Millisecond)
 	case step.Leave != "" || step.Stop:
 		w.note("%s drains: %q", p.host.Name, step.Leave)
+		if step.Leave != "" {
+			w.judgeLeaving(p)
+		}
 		p.endsAt, p.exits = w.now+w.upTo(time.Second), step.Stop
 		if step.Leave != "" && w.rng.IntN(4) == 0 {
 			p.endsAt += w.upTo(2500 * time.Millisecond) // as long as a drain may take
@@ -241,6 +244,23 @@ func (w *world) follow(p *process, step Step) {
 		if p.replica != nil {
 			p.replica.Drain()
 		}
+	}
+}
+
+// judgeLeaving fails if p gives up a cluster that has had a leader, and in which every machine still has its vote.
+// Whatever keeps that cluster from electing would hinder a new one too, and users would pay a waiting period for nothing.
+func (w *world) judgeLeaving(p *process) {
+	if p.member.ledAt == 0 {
+		return
+	}
+	votes := 0
+	for _, h := range w.hosts {
+		if w.hasVote(h) && h.process.member.list.Cluster == p.member.list.Cluster {
+			votes++
+		}
+	}
+	if votes == len(p.cfg.Plan.Machines) {
+		w.fail("%s gives up a cluster that has lost no process", p.host.Name)
 	}
 }
 

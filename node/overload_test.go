@@ -60,6 +60,20 @@ func (r *replica) expectEmptyQueues() {
 	}
 }
 
+func TestQueuedCommandsCountAsPendingBytes(t *testing.T) {
+	r := overloaded(t)
+	r.flood(r.openNamed("batch"), 1000)
+	r.flush()
+	queued := r.node.queues.bytes
+	if pending := r.node.Status().PendingBytes; queued == 0 || pending < queued {
+		t.Errorf("%d bytes are queued, and %d count as pending", queued, pending)
+	}
+	r.settle()
+	if pending := r.node.Status().PendingBytes; pending != 0 {
+		t.Errorf("%d bytes count as pending after all are decided", pending)
+	}
+}
+
 func TestALightClientDoesNotWaitForHeavyOnes(t *testing.T) {
 	for _, name := range []string{"batch", "another team"} {
 		r := overloaded(t)

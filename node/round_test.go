@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -229,6 +230,37 @@ func TestSnapshotsLeaveNothingBehind(t *testing.T) {
 	if resets < 3 {
 		t.Errorf("a watcher has heard of %d of 3 snapshots", resets)
 	}
+}
+
+// A download cancels the member's own snapshot. If the download then breaks off, the table stays, and must allow another.
+func TestAMemberTakesSnapshotsAgainAfterADownloadHasBrokenOff(t *testing.T) {
+	s := newSuccession(t, func(c *Config) {
+		c.SnapshotChunkBytes = 1
+		c.Consensus.SnapshotBytes = 1 << 30
+	})
+	member := s.next
+	member.node.core.RequestSnapshot()
+	member.flush()
+	if member.node.snapshot.source == nil {
+		t.Fatal("no snapshot is under way")
+	}
+
+	source := s.old.node.table.Snapshot()
+	firstChunk, _ := source.Next(1)
+	source.Close()
+	meta := consensus.SnapshotMeta{Slot: 1000, Chunks: 2, Bytes: 1000}
+	member.node.Message(s.old.id(), &consensus.Message{Type: consensus.MsgSnapshotOffer, Meta: meta})
+	member.node.Message(s.old.id(), &consensus.Message{Type: consensus.MsgChunk, Meta: meta, Data: firstChunk})
+	s.wait(4 * testElection)
+	hasSnapshot := func() bool {
+		return slices.ContainsFunc(member.disk, func(w consensus.Write) bool { return w.Snapshot != nil })
+	}
+	if hasSnapshot() {
+		t.Fatal("the download has not cancelled the snapshot")
+	}
+
+	member.node.core.RequestSnapshot()
+	s.pass(hasSnapshot)
 }
 
 func TestAnExpireIsProposedOnceAndByEachLeaderAnew(t *testing.T) {

@@ -48,3 +48,20 @@ func TestANewRequestWaitsForAboutItsOwnSizeOfEachConnection(t *testing.T) {
 		}
 	}
 }
+
+// Each applied entry goes through the paused shares. If old pauses stayed among them, a leader with a tenant at its
+// quota would get slower with every entry.
+func TestAPauseLeavesNothingBehind(t *testing.T) {
+	q := newQueues()
+	q.add(&exchange.Batch{Origin: exchange.Origin{Conn: 1}}, make([]byte, 30), nil)
+	for range 3 {
+		q.pause(&q.others.share)
+		if q.root.ready() {
+			t.Fatal("a paused share has a turn")
+		}
+		q.resume()
+		if !q.root.ready() || len(q.paused) != 0 {
+			t.Fatalf("after a pause, the share has a turn: %t, and %d shares count as paused", q.root.ready(), len(q.paused))
+		}
+	}
+}

@@ -84,6 +84,18 @@ func TestAnIdleServerWakesForTheSwitchAndTakesASnapshot(t *testing.T) {
 	}
 }
 
+// A program meets such a switch when it replays the log of an earlier one. Its own must still leave time for a rollback.
+func TestASwitchToOlderRulesDoesNotHastenTheSwitchToTheNewest(t *testing.T) {
+	r := newReplica(t, oldProgram)
+	r.reopen(newProgram, func(c *Config) { c.Settings.Version = 3 })
+	r.node.core.Propose(lock.EncodeUpgrade(2))
+	r.settle()
+	r.pass(testDelay - 1)
+	r.expectRules(2, "another")
+	r.pass(1)
+	r.expectRules(3, "")
+}
+
 func TestARestartDoesNotUndoTheSwitch(t *testing.T) {
 	r := newReplica(t, newProgram)
 	r.reopen() // writes its LeaderStart before it has applied the log

@@ -20,21 +20,21 @@ import (
 // announcedLimit finds the milliseconds of --max-lease in a challenge.
 var announcedLimit = regexp.MustCompile(`\.[a-z]*m(\d+)[a-z]*\.d\.q\n$`)
 
-// serveWithMaxLease starts a server whose limit is a minute. Its store is from before the limit, so there is no
+// serveWithMaxLease starts a server with the given limit. Its store is from before the limit, so there is no
 // waiting period. The key "old" is held from that time, with the first token and for an hour.
-func (v version) serveWithMaxLease(t *testing.T) *cluster.Server {
+func (v version) serveWithMaxLease(t *testing.T, limit string) *cluster.Server {
 	d := newStandalone(t, t.TempDir())
 	n := d.nodes[0]
 	d.startAll(v.server(t, "--token-floor", tokenFloor))
 	connect2(t, n.Addr, "").exchange(acquire2(0, 3600, 1, "old"), 1)
-	d.startAll(v.server(t, "--token-floor", tokenFloor, "--max-lease", "1m"))
+	d.startAll(v.server(t, "--token-floor", tokenFloor, "--max-lease", limit))
 	return n.Server
 }
 
 // observeMaxLease notes what --max-lease refuses. Every request names its lease, because what
 // happens to a default lease above the limit is up to the client.
 func observeMaxLease(t *testing.T, v version, f *facts) {
-	s := v.serveWithMaxLease(t)
+	s := v.serveWithMaxLease(t, "1m")
 	if m := announcedLimit.FindStringSubmatch(dialWire(t, s.Addr, nil).readLine()); m != nil {
 		f.add("the limit in the nonce", m[1])
 	}

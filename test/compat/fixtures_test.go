@@ -68,6 +68,11 @@ var fixtures = map[string]fixture{
 	"stale-store":       {observeStaleStore, since(release140)},
 	"memory":            {observeClusterInMemory, since(release140)},
 
+	// What came with release 1.5.0.
+	"inspect-and-reserved": {observeInspectAndReserved, since(release150)},
+	"waiting-period":       {observeWaitingPeriod, since(release150)},
+	"default-lease":        {observeDefaultLease, since(release150)},
+
 	// The facts of a store are those of one archive, so each has one release.
 	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},
 	"store-members":           {rules2Stores.observeMembers, []version{rules2Stores.release}},

@@ -25,6 +25,7 @@ type gate struct {
 	registry          admission.Registry // the authenticated connections, by name and host
 	tls               *tls.Config        // queues each handshake, and then uses Config.TLS
 	enrolments        chan struct{}      // bounds the TLS clients that wait for a loop
+	fullUntil         atomic.Uint64      // a time of Config.Clock; see Server.Full
 
 	descriptors  int           // how many file descriptors conns and lent may use together
 	lent         quota         // descriptors in use by HTTP connections and gateways
@@ -73,6 +74,7 @@ func (s *Server) screen(nc net.Conn, c *conn, close func()) proto.Reason {
 		s.metrics.rejected(proto.ShuttingDown)
 		return proto.ShuttingDown
 	}
+	s.noteFull()
 	peer := hostOf(nc.RemoteAddr().String())
 	name, host := "", peer
 	if s.cfg.Rights != nil {

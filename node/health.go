@@ -37,6 +37,8 @@ type MemberHealth struct {
 	// number that no member has. It is nil if the member does not report: it is down, or runs
 	// release 1.0.0 or 1.1.0.
 	Reaches []bool
+	// Shortages are from its own report. Releases up to 1.5.0 report none.
+	Shortages Shortages
 }
 
 // checkHealth renews this node's report when that is due.
@@ -97,6 +99,9 @@ func (n *Node) unfit(id consensus.NodeID) string {
 // ownReport says what this node sees for itself. It passes on nothing that it was told.
 func (n *Node) ownReport() (r report) {
 	r.redirecting = n.keepsRedirecting()
+	if n.cfg.Shortages != nil {
+		r.shortages = n.cfg.Shortages()
+	}
 	self := &r.members[n.cfg.Consensus.Node-1]
 	self.reaches, self.condition = true, n.ownCondition()
 	for i := range n.others {
@@ -164,6 +169,7 @@ func (n *Node) clusterHealth() []MemberHealth {
 			members[i].Condition = max(members[i].Condition, r.members[i].condition)
 		}
 		members[from-1].Reaches = reaches
+		members[from-1].Shortages = r.shortages
 	}
 	add(n.cfg.Consensus.Node, new(n.ownReport()))
 	for i := range n.others {

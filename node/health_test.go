@@ -66,6 +66,30 @@ func TestAllMembersLearnOfASickStoreInAnIdleCluster(t *testing.T) {
 	}
 }
 
+func TestAllMembersLearnOfAShortageAndOfItsEnd(t *testing.T) {
+	var shortages [3]Shortages
+	tr, _, _, _ := healthyTrio(t, func(cfg *Config) {
+		cfg.Shortages = func() Shortages { return shortages[cfg.Consensus.Node-1] }
+	})
+	for i := range shortages {
+		for _, shortages[i] = range []Shortages{{DiskSpace: true}, {DiskSpace: true, Connections: true}, {Connections: true}, {}} {
+			tr.wait(testElection / 2)
+			tr.expectHealth(tr.replicas[:], func(want []MemberHealth) { want[i].Shortages = shortages[i] })
+		}
+	}
+}
+
+// Releases 1.2.0 to 1.5.0 read the top four bits and the low 57.
+func TestShortagesLeaveTheRestOfAReportAsReleasedMembersReadIt(t *testing.T) {
+	const readByReleases = 0xf<<60 | (1<<57 - 1)
+	plain := report{members: [consensus.MaxMembers]memberReport{{true, Behind}}}
+	short := plain
+	short.shortages = Shortages{DiskSpace: true, Connections: true}
+	if got, want := short.ping(2).Commit&readByReleases, plain.ping(2).Commit; got != want {
+		t.Errorf("they read %#x, want %#x", got, want)
+	}
+}
+
 func TestAFollowerThatGetsNoEntriesIsBehind(t *testing.T) {
 	tr, leader, a, _ := healthyTrio(t)
 	tr.drop = func(_ consensus.NodeID, s *consensus.Send) bool {

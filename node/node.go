@@ -28,6 +28,8 @@ type Config struct {
 	WallClock func() int64
 	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.
 	StoreCondition func() Condition
+	// Shortages returns at once what the server has run out of. Nil: nothing.
+	Shortages func() Shortages
 	// CPUWait returns at once how long the process has lately had to wait for a CPU, or 0 if that is
 	// not known. It may be nil.
 	CPUWait func() consensus.MonotonicTime

@@ -16,17 +16,25 @@ const (
 	StoreLost
 )
 
+// Shortages are what a member has run out of. They inform operators, and decide nothing. They are no Condition,
+// because released members would take a new one for a failing disk, and would hold back a change of the members.
+type Shortages struct {
+	DiskSpace   bool // its disk has no room for the next log file
+	Connections bool // it refuses lock clients at its limit of connections
+}
+
 // report is what one member tells the others about the cluster's health. It informs operators,
 // holds back a change of the members, and names the successor of a leader that no client reaches.
 // The safety of the log does not depend on it.
 //
 // Releases 1.0.0 and 1.1.0 reject unknown messages, so it travels in the commit index of a ping,
-// which they only require to be huge. From the top, that has the bits 0110, three unused bits, and
-// redirectingBit, which releases up to 1.4.0 ignore. Each of the low seven bytes is for one member:
-// reachesBit, and the condition below it.
+// which they only require to be huge. From the top, that has the bits 0110, an unused bit, two bits
+// for the Shortages, which releases up to 1.5.0 ignore, and redirectingBit, which releases up to 1.4.0
+// ignore. Each of the low seven bytes is for one member: reachesBit, and the condition below it.
 type report struct {
 	members     [consensus.MaxMembers]memberReport
-	redirecting bool // the sender keeps sending lock clients to the leader
+	redirecting bool      // the sender keeps sending lock clients to the leader
+	shortages   Shortages // of the sender
 }
 
 type memberReport struct {
@@ -37,6 +45,8 @@ type memberReport struct {
 const (
 	reportMark      = 0b0110
 	reportMarkShift = 60
+	connectionsBit  = 1 << 58
+	diskSpaceBit    = 1 << 57
 	redirectingBit  = 1 << 56
 	reachesBit      = 0x80
 )
@@ -47,6 +57,12 @@ func (r *report) ping(from consensus.NodeID) consensus.Message {
 	m.Commit = reportMark << reportMarkShift
 	if r.redirecting {
 		m.Commit |= redirectingBit
+	}
+	if r.shortages.DiskSpace {
+		m.Commit |= diskSpaceBit
+	}
+	if r.shortages.Connections {
+		m.Commit |= connectionsBit
 	}
 	for i, member := range r.members {
 		b := consensus.Slot(member.condition)
@@ -64,6 +80,7 @@ func reportIn(m *consensus.Message) (r report, ok bool) {
 		return r, false
 	}
 	r.redirecting = m.Commit&redirectingBit != 0
+	r.shortages = Shortages{DiskSpace: m.Commit&diskSpaceBit != 0, Connections: m.Commit&connectionsBit != 0}
 	for i := range r.members {
 		b := byte(m.Commit >> (8 * i))
 		r.members[i] = memberReport{reaches: b&reachesBit != 0, condition: Condition(b &^ reachesBit)}

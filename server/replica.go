@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"ticketing/consensus"
 	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
+	"ticketing/loop"
 	"ticketing/node"
 	"ticketing/proto/peer"
 	"ticketing/server/internal/backend"
@@ -44,6 +46,15 @@ type replica struct {
 	health     *backend.StoreHealth // nil with Config.Memory
 	stopProbes context.CancelFunc
 	cpu        cpuProbe // runs only in a member
+
+	// loop is nil until loop.Start has returned it. By then the loop's goroutines are already asking for the shortages.
+	loop atomic.Pointer[loop.Server]
+}
+
+// shortages returns at once what the server has run out of.
+func (r *replica) shortages() node.Shortages {
+	running := r.loop.Load()
+	return node.Shortages{DiskSpace: r.health.DiskFull(), Connections: running != nil && running.Full()}
 }
 
 // openReplica opens the store and recovers the node from it.
@@ -71,6 +82,7 @@ func openReplica(c *Config) (*replica, error) {
 	r.logIsNew = isEmpty(recovered)
 	cfg, err := c.nodeConfig(recovered, chunks)
 	cfg.StoreCondition = r.health.Condition
+	cfg.Shortages = r.shortages
 	cfg.CPUWait = func() consensus.MonotonicTime { return consensus.MonotonicTime(r.cpu.wait.Load()) }
 	if err == nil && recovered.Membership != nil {
 		_, err = memberlist.DecodeRecord(recovered.Membership)

@@ -103,6 +103,7 @@ func (s *Server) open(set *metrics.Set) (err error) {
 		return err
 	}
 	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set, queue, s.transportConfig()))
+	s.replica.loop.Store(s.loop)
 	return portError(err)
 }
 

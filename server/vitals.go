@@ -17,7 +17,7 @@ func (s *Server) describe(status *api.Status) {
 	v.ElectionTimeoutS = c.ElectionTimeout.Seconds()
 	v.Certificates, v.Outdated = c.Credentials.certificates(), c.Credentials.outdated()
 	v.Limits = []api.Limit{
-		{Name: api.LimitConns, Used: uint64(status.Conns), Max: uint64(s.loop.ConnsMax())},
+		{Name: api.LimitConns, Used: uint64(s.loop.ConnsUsed()), Max: uint64(s.loop.ConnsMax())},
 		{Name: api.LimitHTTPWaiters, Used: uint64(s.web.gateway.Waiting()), Max: uint64(c.MaxHTTPWaiters)},
 		{Name: api.LimitWatchers, Used: uint64(s.web.watching.Load()), Max: uint64(c.MaxWatchers)},
 	}

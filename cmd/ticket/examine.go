@@ -329,6 +329,7 @@ func (e *examination) views() []*api.Status {
 	if main.Cluster != "" && main.Ready {
 		main.completeUnreported()
 	}
+	main.completeShortages()
 	return main.allViews()
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 )
 
 // completeUnreported completes s with the view of each member whose health the server does not
@@ -25,6 +26,14 @@ func (s *serverStatus) completeUnreported() {
 			adoptView(s.Members, m, view)
 		}
 		s.hasUncheckedDisk = s.hasUncheckedDisk || m.Unreported || answered && view.released()
+	}
+}
+
+// completeShortages completes s with the full disks and connections of the members that have answered.
+// Those of releases up to 1.5.0 do not tell the others.
+func (s *serverStatus) completeShortages() {
+	for _, view := range s.allViews() {
+		checkup.AddShortages(&s.Status, view)
 	}
 }
 

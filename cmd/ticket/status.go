@@ -69,6 +69,7 @@ func (f *statusFlags) Run(a *adminClient, out *output) error {
 		s.completeUnreported()
 		s.completeLearners()
 	}
+	s.completeShortages()
 	parts := []string{out.paint.as(s.verdict()) + "\n"}
 	if s.Cluster != "" {
 		parts = append(parts, s.memberTable().render(out.paint))
@@ -169,18 +170,21 @@ func checkReady(a *adminClient, out *output) error {
 
 // verdict says in one line whether all is well.
 func (s *serverStatus) verdict() (textStyle, string) {
-	cluster, full := api.Assess(&s.Status), checkup.FullTable(&cmp.Or(s.leaderView(), s).Status)
+	cluster := api.Assess(&s.Status)
+	full := s.reachedLimit()
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
 	case s.splitBrain != nil:
 		return red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
-	case s.GrantsInS > 0:
+	case s.GrantsInS > 0 && !cluster.Has(api.FaultDiskFull): // waiting does not mend a disk
 		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that any leases of an earlier cluster or store can end"
 	case checkup.AtRisk(&s.Status):
 		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s; %s", s.Cluster, cluster.Summary(), checkup.RestartRisk)
 	case s.Cluster != "" && cluster.Summary() != "":
 		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
+	case cluster.Has(api.FaultDiskFull): // of a standalone server
+		return red, "DEGRADED: " + checkup.FullDisk
 	case full != "" && s.Cluster != "": // raising the limit takes a rolling restart
 		return red, "DEGRADED: " + full + "; the members are healthy"
 	case full != "":
@@ -206,6 +210,17 @@ func (s *serverStatus) verdict() (textStyle, string) {
 	return green, verdict + "; it would survive the loss of any one"
 }
 
+// reachedLimit says what the leader refuses because it is at a limit, or returns "".
+func (s *serverStatus) reachedLimit() string {
+	if full := checkup.FullTable(&cmp.Or(s.leaderView(), s).Status); full != "" {
+		return full
+	}
+	if checkup.FullLeader(&s.Status) != 0 {
+		return checkup.RefusedClients
+	}
+	return ""
+}
+
 // memberState is the column STATE.
 func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
 	switch {
@@ -217,6 +232,8 @@ func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
 		return red, "waiting"
 	case !m.Up:
 		return red, "down"
+	case m.DiskFull:
+		return red, api.FaultDiskFull
 	case m.Condition != "" && m.Condition != m.Role && m.Condition != m.Kind:
 		return yellow, m.Condition
 	}

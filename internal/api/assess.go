@@ -32,6 +32,7 @@ var memberFaults = []struct {
 	{ConditionStoreLost, "without a store", "%s has lost its store", "%s have lost their stores"},
 	{ConditionDiskHung, "stalled", "the disk of %s hangs", "the disks of %s hang"},
 	{FaultDown, "down", "%s does not answer", "%s do not answer"},
+	{FaultDiskFull, "out of disk space", "the disk of %s has no room for its next log file", "the disks of %s have no room for their next log files"},
 	{FaultApplicant, "waiting", "%s waits to become a member", "%s wait to become members"},
 	{ConditionStopping, "stopping", "%s is stopping", "%s are stopping"},
 	{ConditionLearner, "joining", "%s does not vote yet", "%s do not vote yet"},
@@ -41,6 +42,7 @@ var memberFaults = []struct {
 // The kinds of Fault that are no condition of a member.
 const (
 	FaultDown      = "down"
+	FaultDiskFull  = "disk_full"
 	FaultApplicant = "applicant"
 	FaultLink      = "link"
 	FaultTwoVoters = "two_voters"
@@ -56,6 +58,8 @@ func (m *Member) state() string {
 		return FaultApplicant
 	case !m.Up:
 		return FaultDown
+	case m.DiskFull:
+		return FaultDiskFull
 	case m.Role == "learner", !m.IsVoter():
 		return ConditionLearner
 	}
@@ -89,6 +93,11 @@ func Assess(s *Status) Assessment {
 		a.Doubt = "it is unknown whether " + NameNodes(numbers(unreported)) + " reach each other"
 	}
 	return a
+}
+
+// Has reports whether there is a fault of that kind.
+func (a *Assessment) Has(kind string) bool {
+	return slices.ContainsFunc(a.Faults, func(f Fault) bool { return f.Kind == kind })
 }
 
 // Summary lists the faults, or else gives the doubt. It is empty if all is well.

@@ -151,6 +151,10 @@ type Member struct {
 	Lag *uint64 `json:"lag"`
 	// Condition is what keeps it from standing in for a member that fails. Empty: nothing known.
 	Condition string `json:"condition"`
+	// DiskFull: its disk has no room for the next log file. RefusesClients: it is at --max-conns, or a new client
+	// has found it so in the last ten seconds. Both are its own report, which releases up to 1.5.0 do not make.
+	DiskFull       bool `json:"disk_full"`
+	RefusesClients bool `json:"refuses_clients"`
 	// Unreached are the nodes that do not answer it, by its own report.
 	Unreached []int `json:"unreached"`
 	// Unreported: this node has no report from it, because it is down or runs release 1.0.0

@@ -28,6 +28,14 @@ type Disk struct {
 	SizeBytes uint64  `json:"size_bytes"`
 }
 
+// logFileBytes is the room that a store reserves for each log file: a memtable of 16 MiB, and a tenth more.
+// When a log file is used again, the memtable that is flushed at that moment needs about as much.
+const logFileBytes = 16 << 20 * 11 / 10
+
+// Full reports whether the disk is known to have no room for the store's next log file. The server
+// still works until it has used up the present one, which takes seconds under load, and then exits.
+func (d *Disk) Full() bool { return d.SizeBytes > 0 && d.FreeBytes < logFileBytes }
+
 // Limit says how much of something is in use.
 type Limit struct {
 	// Name is that of the flag that sets it, or LimitMemory.

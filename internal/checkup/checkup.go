@@ -49,7 +49,7 @@ const (
 // cluster's health is judged by the first status, and the others add what only they know.
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
 	found := slices.Concat(health(views), inMemory(views), staleStores(views), addresses(views), roundTrips(views),
-		slowLeader(views), settings(views), maxLeases(views), certificates(now, views))
+		fullDisks(views[0]), refusedClients(views), slowLeader(views), settings(views), maxLeases(views), certificates(now, views))
 	for _, s := range views {
 		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {
@@ -84,11 +84,14 @@ func finding(check, severity string, nodes []int, what, advice string) api.Findi
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 // name is how a text refers to the server that gave s.
-func name(s *api.Status) string {
+func name(s *api.Status) string { return nameOf(s, s.Node) }
+
+// nameOf is how a text refers to one of the members in s.
+func nameOf(s *api.Status, node int) string {
 	if s.Cluster == "" {
 		return "the server"
 	}
-	return fmt.Sprint("node ", s.Node)
+	return fmt.Sprint("node ", node)
 }
 
 // duration rounds to what matters for a disk or a network.

@@ -58,9 +58,16 @@ func TestWhereEachCheckBegins(t *testing.T) {
 		"a long timeout": {func(v views) {
 			v[0].Vitals.ElectionTimeoutS, v[0].Vitals.Disk.SyncPeakS, v[0].Members[1].RoundTripS = 3, 1.5, 0.6
 		}, ""},
-		"a full disk":   {func(v views) { v[0].Vitals.Disk.FreeBytes-- }, "warning disk_space: The disk of node 1 is nearly full: 999 of 10000 MB"},
-		"a large disk":  {func(v views) { v[0].Vitals.Disk.FreeBytes, v[0].Vitals.Disk.SizeBytes = 5e9, 1e12 }, ""},
-		"unknown space": {func(v views) { v[0].Vitals.Disk = new(api.Disk) }, ""},
+		"a full disk": {func(v views) { v[1].Vitals.Disk.FreeBytes = 0; AddShortages(v[0], v[1]) }, "critical disk_space: The disk of node 2 has no room"},
+		"a spare's full disk": {func(v views) {
+			v[0].Members = append(v[0].Members, api.Member{Node: 4, Kind: api.KindSpare, Up: true, DiskFull: true})
+		},
+			"warning disk_space: The disk of node 4 has no room"},
+		"a leader that was full a moment ago": {func(v views) { v[0].Members[1].Role = "leader"; v[0].Members[1].RefusesClients = true },
+			"critical limit: Node 2 has in the last seconds reached a limit"},
+		"a nearly full disk": {func(v views) { v[0].Vitals.Disk.FreeBytes-- }, "warning disk_space: The disk of node 1 is nearly full: 999 of 10000 MB"},
+		"a large disk":       {func(v views) { v[0].Vitals.Disk.FreeBytes, v[0].Vitals.Disk.SizeBytes = 5e9, 1e12 }, ""},
+		"unknown space":      {func(v views) { v[0].Vitals.Disk = new(api.Disk) }, ""},
 		"a round trip, seen from both ends": {func(v views) { v[0].Members[2].RoundTripS, v[2].Members[0].RoundTripS = 0.101, 0.101 },
 			"warning round_trips: A round trip between nodes 1 and 3 takes 101ms, which is too long for --election-timeout 500ms."},
 		"near a limit":  {func(v views) { v[0].Vitals.Limits[0].Used++ }, "warning limit: Node 1 is near a limit: 900 of 1000 keys."},

@@ -9,7 +9,7 @@ import (
 )
 
 // faultAdvice says what to do about each kind of api.Fault. A member that is down is left to
-// addresses, which can say more.
+// addresses, which can say more, and a full disk to fullDisks.
 var faultAdvice = map[string]struct{ severity, text string }{
 	api.ConditionStoreLost: {api.Critical, `Its files were deleted, moved or replaced. Read "Disk failures" in the manual before you restart it`},
 	api.ConditionDiskHung:  {api.Critical, "Check the kernel log and the volume. The member carries on by itself when the disk recovers"},

@@ -52,7 +52,7 @@ func isMuchLonger(seconds, than float64) bool {
 func fitToLead(m *api.Member, views []*api.Status) bool {
 	badDisk := slices.ContainsFunc(views, func(s *api.Status) bool { return s.Node == m.Node && s.Vitals != nil && disk(s) != nil })
 	cutOff := slices.ContainsFunc(m.Unreached, func(node int) bool { return views[0].Member(node).Up })
-	return m.Condition == "" && !cutOff && !badDisk
+	return m.Condition == "" && !m.DiskFull && !cutOff && !badDisk
 }
 
 // shortDuration is duration for figures that may be below a millisecond.

@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,21 +14,21 @@ func Problem(s *api.Status) *api.Problem {
 	if !s.Ready {
 		return outage(s, "This node")
 	}
-	if s.GrantsInS > 0 {
-		return waitingPeriod(s)
-	}
-	if s.Mode == "single" {
-		return tableFull(s)
-	}
 	a := api.Assess(s)
 	switch {
+	case s.GrantsInS > 0 && !a.Has(api.FaultDiskFull): // waiting does not mend a disk
+		return waitingPeriod(s)
+	case s.Mode == "single" && a.Has(api.FaultDiskFull):
+		return &api.Problem{Title: "Disk full", What: capitalize(FullDisk), Meaning: "locks still work, but the server exits when it needs that file."}
+	case s.Mode == "single":
+		return cmp.Or(tableFull(s), connectionsFull(s))
 	case a.Doubt != "":
 		return &api.Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
 			"Members of an older release do not report their health; \"ticket status\" asks them."}
 	case a.Faults == nil && s.Role == "leader": // a fault comes first, since raising the limit takes a rolling restart
-		return tableFull(s)
+		return cmp.Or(tableFull(s), connectionsFull(s))
 	case a.Faults == nil:
-		return nil
+		return connectionsFull(s)
 	}
 	p := &api.Problem{Title: capitalize(a.Faults[0].Title), What: capitalize(a.Summary()), ForS: a.Faults[0].ForS,
 		Meaning: "locks still work, but not if another node fails."}
@@ -49,6 +50,14 @@ func tableFull(s *api.Status) *api.Problem {
 		return nil
 	}
 	return &api.Problem{Title: "Table full", What: full, Meaning: `held locks stay held. "ticket top" shows who has filled it.`}
+}
+
+// connectionsFull returns nil if the leader takes new clients.
+func connectionsFull(s *api.Status) *api.Problem {
+	if FullLeader(s) == 0 {
+		return nil
+	}
+	return &api.Problem{Title: "Connections full", What: RefusedClients, Meaning: `held locks stay held. "ticket top" shows who has the connections.`}
 }
 
 func waitingPeriod(s *api.Status) *api.Problem {

@@ -8,7 +8,7 @@ import (
 	"ticketing/internal/api"
 )
 
-// disk finds a disk that is slow or nearly full.
+// disk finds a disk that is slow or nearly full. One that is full is left to fullDisks.
 func disk(s *api.Status) (found []api.Finding) {
 	d, timeout := s.Vitals.Disk, duration(s.Vitals.ElectionTimeoutS)
 	if d == nil {
@@ -27,7 +27,7 @@ func disk(s *api.Status) (found []api.Finding) {
 		found = append(found, finding(SlowDisk, api.Warning, []int{s.Node},
 			fmt.Sprintf("the disk of %s keeps stalling: several synced writes have taken %v or more in the last half minute", name(s), peak), effect+". "+remedy))
 	}
-	if 100*d.FreeBytes < freeMinPercent*d.SizeBytes && d.FreeBytes < freeMinBytes {
+	if !d.Full() && 100*d.FreeBytes < freeMinPercent*d.SizeBytes && d.FreeBytes < freeMinBytes {
 		found = append(found, finding(DiskSpace, api.Warning, []int{s.Node},
 			fmt.Sprintf("the disk of %s is nearly full: %d of %d MB are free", name(s), d.FreeBytes/1e6, d.SizeBytes/1e6),
 			"The server exits when a write fails. Free up space, or enlarge the volume"))

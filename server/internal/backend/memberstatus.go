@@ -15,8 +15,9 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 	st := &v.node.Consensus
 	lag := uint64(st.Heard - st.Applied)
 	if b.cfg.Member == nil {
-		return []api.Member{{Node: 1, Client: self.Leader, Kind: api.KindVoter, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag,
-			Condition: conditionNames[v.node.Health[0].Condition], Unreached: []int{}}}
+		only := api.Member{Node: 1, Client: self.Leader, Kind: api.KindVoter, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag}
+		describeHealth(&only, &v.node.Health[0])
+		return []api.Member{only}
 	}
 	var list []api.Member
 	for _, m := range v.list.Members {
@@ -79,6 +80,8 @@ var conditionNames = map[node.Condition]string{
 // describeHealth fills in what the members have reported.
 func describeHealth(m *api.Member, h *node.MemberHealth) {
 	m.Condition, m.Unreached, m.Unreported = conditionNames[h.Condition], []int{}, h.Reaches == nil
+	m.DiskFull = h.Shortages.DiskSpace
+	m.RefusesClients = h.Shortages.Connections
 	for i, reaches := range h.Reaches {
 		if !reaches {
 			m.Unreached = append(m.Unreached, i+1)

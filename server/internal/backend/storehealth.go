@@ -24,15 +24,17 @@ const (
 // StoreHealth watches the server's own store. Its methods never wait for the disk, and any
 // goroutine may call them. A nil *StoreHealth, for --memory, is always healthy.
 type StoreHealth struct {
-	store                *storage.Store
-	patience             time.Duration
-	freeBytes, sizeBytes atomic.Uint64 // as of the last probe
+	store    *storage.Store
+	patience time.Duration
+	space    atomic.Pointer[api.Disk] // FreeBytes and SizeBytes as of the last probe
 }
 
 // NewStoreHealth returns the health of a store. It notices an idle store's faults only while
 // Probe runs.
 func NewStoreHealth(store *storage.Store, electionTimeout time.Duration) *StoreHealth {
-	return &StoreHealth{store: store, patience: max(diskPatience, electionTimeout)}
+	h := &StoreHealth{store: store, patience: max(diskPatience, electionTimeout)}
+	h.space.Store(new(api.Disk))
+	return h
 }
 
 // Probe keeps testing the store until ctx ends.
@@ -44,9 +46,11 @@ func (h *StoreHealth) Probe(ctx context.Context) {
 
 func (h *StoreHealth) measureSpace() {
 	free, size := h.store.ProbeSpace()
-	h.freeBytes.Store(free)
-	h.sizeBytes.Store(size) // last, so that nobody sees a disk that has a size and nothing free
+	h.space.Store(&api.Disk{FreeBytes: free, SizeBytes: size})
 }
+
+// DiskFull reports whether the disk had no room for the next log file at the last probe.
+func (h *StoreHealth) DiskFull() bool { return h != nil && h.space.Load().Full() }
 
 // disk returns nil without a store.
 func (h *StoreHealth) disk() *api.Disk {
@@ -54,7 +58,8 @@ func (h *StoreHealth) disk() *api.Disk {
 		return nil
 	}
 	syncs := h.store.Syncs()
-	return &api.Disk{SyncS: syncs.Typical.Seconds(), SyncPeakS: syncs.Peak.Seconds(), SizeBytes: h.sizeBytes.Load(), FreeBytes: h.freeBytes.Load()}
+	space := h.space.Load()
+	return &api.Disk{SyncS: syncs.Typical.Seconds(), SyncPeakS: syncs.Peak.Seconds(), SizeBytes: space.SizeBytes, FreeBytes: space.FreeBytes}
 }
 
 // busy reports whether an operation is waiting for the disk.

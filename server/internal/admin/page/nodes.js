@@ -37,6 +37,7 @@ function health(m, status) {
   if (!votes(m) && m.node === status.node && m.condition === "learner") return ["warn", conditions.learner];
   if (m.applicant) return ["bad", "waits to become a member"];
   if (!m.up) return [votes(m) ? "bad" : "warn", m.node === status.node ? "not ready" : "not responding"];
+  if (m.disk_full) return [votes(m) ? "bad" : "warn", "disk full"];
   if (m.condition) return ["warn", conditions[m.condition]];
   const cutOff = status.members.filter((o) => o.up && votes(o) && (m.unreached?.includes(o.node) || o.unreached?.includes(m.node)));
   if (cutOff.length > 0) return ["warn", "no link to " + cutOff.map((o) => o.node).join(", ")];

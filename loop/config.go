@@ -50,6 +50,8 @@ type Config struct {
 	WriteOnLoop bool
 	// StoreIsMemory says that Store.Write returns at once, so that a member too can write within the round.
 	StoreIsMemory bool
+	// StoreLost, if set, returns an error once the store's files are gone. Store.Write then blocks for ever. Any goroutine.
+	StoreLost func() error
 
 	// IOLoops is the number of event loops, from 1 to IOLoopsMax.
 	IOLoops int

@@ -126,6 +126,9 @@ type writer struct {
 
 func newWriter(s *Server) *writer {
 	slow := newWatchdog(slowWrite, func() {
+		if s.cfg.StoreLost != nil && s.cfg.StoreLost() != nil {
+			return // the loss has been logged, and the disk may be fine
+		}
 		s.cfg.Log.Warn("slow disk: a write has taken more than 1s; clients are waiting for it")
 	})
 	return &writer{store: s.cfg.Store, metrics: s.metrics, fail: s.life.end, slow: slow}

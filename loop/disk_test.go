@@ -156,6 +156,20 @@ func TestSlowWriteIsLogged(t *testing.T) {
 	}
 }
 
+// A lost store blocks its writes on purpose.
+func TestOnlyAStoreThatIsNotLostIsCalledSlow(t *testing.T) {
+	for _, lost := range []error{nil, errors.New("the store is lost")} {
+		ts := start(t, func(cfg *Config) {
+			cfg.Store = &fakeStore{}
+			cfg.StoreLost = func() error { return lost }
+		})
+		newWriter(ts.Server).slow.report()
+		if blamed := ts.log.has("slow disk"); blamed != (lost == nil) {
+			t.Errorf("the loss is %v, and the log has\n%s", lost, ts.log.text())
+		}
+	}
+}
+
 // Do respects its context while the loop is blocked.
 func TestDoHasATimeLimit(t *testing.T) {
 	store := &fakeStore{}

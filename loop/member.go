@@ -1,10 +1,12 @@
 package loop
 
 import (
+	"context"
 	"net"
 
 	"github.com/panjf2000/gnet/v2"
 
+	"ticketing/consensus"
 	"ticketing/loop/internal/socket"
 	"ticketing/loop/transport"
 )
@@ -38,6 +40,11 @@ func (s *Server) SilentMembers() []string {
 		return nil
 	}
 	return s.transport.Silent()
+}
+
+// AskRedirectedHosts asks another member whose lock clients it has lately sent to the leader. Any goroutine.
+func (s *Server) AskRedirectedHosts(ctx context.Context, member consensus.NodeID) ([]string, error) {
+	return s.transport.AskRedirectedHosts(ctx, member)
 }
 
 func (m *memberConn) WriteLast(b []byte) {

@@ -92,7 +92,7 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 	n.stats.Redirects += s.Counts.Redirects
 	n.countRedirects(s.Redirected)
 	if s.Counts.SentToLeader > 0 {
-		n.noteSentToLeader()
+		n.noteSentToLeader(s.LastSentToLeader)
 	}
 	n.stats.GivenBack += s.Counts.GivenBack
 	s.Reset()

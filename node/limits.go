@@ -79,6 +79,9 @@ const (
 	// redirectingSpan is how long a follower must have redirected clients before it tells the leader. By then
 	// the first of them has arrived there, if it can.
 	redirectingSpan = 2 * second
+
+	// sentToLeaderMax is how many of the hosts that it has redirected a follower remembers for the leader's warning.
+	sentToLeaderMax = 8
 	// makeWayTenure is how long clients get to find a new leader before it may make way.
 	makeWayTenure = 13 * second
 	// makeWayInterval is the least time between two attempts of one member to make way. If a client never

@@ -46,7 +46,7 @@ func (n *Node) countRedirects(addresses []string) {
 	}
 	r.hosts = slices.DeleteFunc(r.hosts, n.redirectsEnded)
 	for _, address := range addresses {
-		host := strings.Trim(address[:max(0, strings.LastIndexByte(address, ':'))], "[]")
+		host := withoutPort(address)
 		if i := slices.IndexFunc(r.hosts, func(h Redirected) bool { return h.Host == host }); i >= 0 {
 			r.hosts[i].Count++
 			r.hosts[i].Last = n.now
@@ -54,6 +54,10 @@ func (n *Node) countRedirects(addresses []string) {
 			r.hosts = append(r.hosts, Redirected{host, 1, n.now, n.now})
 		}
 	}
+}
+
+func withoutPort(address string) string {
+	return strings.Trim(address[:max(0, strings.LastIndexByte(address, ':'))], "[]")
 }
 
 func (n *Node) redirectsEnded(h Redirected) bool { return n.now >= h.Last+redirectsGap }

@@ -1,6 +1,10 @@
 package node
 
-import "ticketing/consensus"
+import (
+	"slices"
+
+	"ticketing/consensus"
+)
 
 // Only the leader serves lock clients. If a firewall cuts them off from it while the members still reach it, no
 // election follows, and the followers go on sending everybody to a leader that nobody reaches.
@@ -17,16 +21,35 @@ import "ticketing/consensus"
 type unreached struct {
 	// The first and the last of this follower's latest redirects, which have no gap of redirectsGap between them.
 	firstRedirect, lastRedirect consensus.MonotonicTime
+	// hosts are where the last of those redirects went, the latest last. Unlike Node.Redirected, they include
+	// clients that only probe, and outlast a change of leader.
+	hosts []string
 	// nextAttempt is when this member may make way again.
 	nextAttempt consensus.MonotonicTime
 }
 
-// noteSentToLeader records that this node has just redirected a lock client.
-func (n *Node) noteSentToLeader() {
+// noteSentToLeader records that this node has just redirected the lock client at address.
+func (n *Node) noteSentToLeader(address string) {
 	if !n.redirectedLately() {
 		n.unreached.firstRedirect = n.now
+		n.unreached.hosts = nil
 	}
 	n.unreached.lastRedirect = n.now
+
+	host := withoutPort(address)
+	hosts := slices.DeleteFunc(n.unreached.hosts, func(known string) bool { return known == host })
+	if len(hosts) == sentToLeaderMax {
+		hosts = slices.Delete(hosts, 0, 1)
+	}
+	n.unreached.hosts = append(hosts, host)
+}
+
+// SentToLeader returns some of the hosts whose lock clients this node has lately redirected, in alphabetical order.
+func (n *Node) SentToLeader() []string {
+	if !n.redirectedLately() {
+		return nil
+	}
+	return slices.Sorted(slices.Values(n.unreached.hosts))
 }
 
 func (n *Node) redirectedLately() bool {

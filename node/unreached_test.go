@@ -1,6 +1,8 @@
 package node
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"ticketing/consensus"
@@ -67,6 +69,36 @@ func TestALeaderMakesWayOnlyForAFollowerThatKeepsRedirecting(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheSuccessorKnowsWhichHostsItHasRedirected(t *testing.T) {
+	tr, leader, _, follower := healthyTrio(t)
+	connect := func(host string) *edge.Conn {
+		c := follower.edge.Open(edge.V2{}, edge.Client{Address: host + ":40000"})
+		c.Context = edge.V2{}
+		return c
+	}
+	expect := func(when string, want ...string) {
+		t.Helper()
+		if got := follower.node.SentToLeader(); !slices.Equal(got, want) {
+			t.Errorf("%s: the hosts are %q, want %q", when, got, want)
+		}
+	}
+	tr.visit(follower, 1, func(r *replica) { r.acquire(connect("192.0.2.1"), "k", 0, 5, 1) })
+	tr.wait(redirectsGap)
+	expect("long after a redirect")
+
+	var hosts []string
+	for i := range sentToLeaderMax + 1 {
+		hosts = append(hosts, fmt.Sprint("192.0.2.1", i))
+		tr.visit(follower, 1, func(r *replica) { r.release(connect(hosts[i]), "k", 1) })
+	}
+	expect("after too many hosts have probed", hosts[1:]...)
+
+	tr.wait(redirectsGap)
+	tr.visit(follower, 4, func(r *replica) { r.acquire(connect("[2001:db8::1]"), "k", 0, 5, 1) })
+	tr.handOver(leader, follower)
+	expect("after the hand-over", "2001:db8::1")
 }
 
 func TestALeaderThatIsHandingOverDoesNotMakeWayToo(t *testing.T) {

@@ -60,7 +60,7 @@ func CheckInMemory(cfg *Config, machines bootstrap.Machines) error {
 		return ConfigError{errors.New("a member in memory needs Memory, and no Member")}
 	case cfg.MaxLease == 0:
 		return ConfigError{errors.New("a cluster with --memory requires --max-lease, such as 1m: " +
-			"after it has lost its locks, it grants nothing for that long, so that no key gets two holders")}
+			"at its first start and after a loss of its locks, it grants nothing for that long, so that no key gets two holders")}
 	case storage.IsIn(cfg.FS, cfg.DataDir):
 		return ConfigError{fmt.Errorf("--memory: %s has a store, and a later return to it would repeat tokens: "+
 			"move it away, and until the cluster has granted its first lock, set --grant-after to the longest earlier lease", cfg.DataDir)}

@@ -38,6 +38,7 @@ func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queu
 	}
 	if r.store != nil {
 		cfg.Store = r.store
+		cfg.StoreLost = r.store.Lost
 	} else if c.Member != nil {
 		cfg.Store, cfg.StoreIsMemory = new(memstore.Store), true
 	}
@@ -93,6 +94,7 @@ func (s *Server) transportConfig() *transport.Config {
 		RecordClaim:     s.recordClaim,
 		Safeguards:      c.safeguards(),
 		AdoptSafeguards: s.adoptSafeguards,
+		RedirectedHosts: s.replica.node.SentToLeader,
 		Meet:            meet,
 		Dialled:         dialled,
 	}

@@ -43,8 +43,9 @@ func (s *Server) adoptSafeguards(from consensus.NodeID, theirs peer.Safeguards) 
 	}
 	r.adopted = before.Max(theirs)
 	r.node.RaiseSafeguards(lock.Time(r.adopted.WaitingPeriod), r.adopted.TokenFloor)
+	founder, _ := r.node.List().Member(from)
 	s.cfg.Log.Warn("another founder has a longer waiting period or a higher --token-floor, which the new cluster takes: give all the same settings",
-		"node", from, "waiting_period", r.adopted.WaitingPeriod, "token_floor", r.adopted.TokenFloor)
+		"node", from, "address", founder.Peer, "waiting_period", r.adopted.WaitingPeriod, "token_floor", r.adopted.TokenFloor)
 	if err := r.store.RecordSafeguards(r.adopted.WaitingPeriod, r.adopted.TokenFloor); err != nil {
 		s.cfg.Log.Error("could not record the other founder's settings; a restart before the first leader would lose them", "error", err)
 	}

@@ -50,7 +50,7 @@ func stopContextAfter(log *logqueue.Logger, holdBack func(context.Context)) (ctx
 		case sig != nil:
 			log.Warn("forced exit on second signal; acknowledged data is safe", "signal", sig.String())
 		default:
-			log.Error("shutdown timed out, probably because the disk is not responding; exiting (acknowledged data is safe)")
+			log.Error("shutdown timed out, probably because the disk is not responding or the store is lost; exiting, which loses no data that the store has")
 		}
 		time.AfterFunc(lastLineTimeout, func() { os.Exit(exitFailure) })
 		exit(log)

@@ -15,6 +15,7 @@ type leaderLog struct {
 	self    consensus.NodeID
 	clock   func() consensus.MonotonicTime
 	timeout consensus.MonotonicTime // of an election
+	address func() string           // of the current leader
 
 	current consensus.NodeID // who leads; 0: not known
 	// warnAt is when the present time without a leader gets its warning; 0: it has had it, or there is a leader.
@@ -38,7 +39,7 @@ func (l *leaderLog) observe(out *node.Output) {
 		case l.self:
 			l.log.Info("became leader")
 		default:
-			l.log.Info("following new leader", slog.Any("node", l.current))
+			l.log.Info("following new leader", slog.Any("node", l.current), slog.String("address", l.address()))
 		}
 	}
 	if l.warnAt == 0 {

@@ -32,7 +32,7 @@ func TestOnlyALostLeaderOrALongChangeIsAWarning(t *testing.T) {
 		var out node.Output
 		now := consensus.MonotonicTime(1)
 		l := leaderLog{
-			log: slog.New(slog.NewTextHandler(&text, nil)), self: 1,
+			log: slog.New(slog.NewTextHandler(&text, nil)), self: 1, address: func() string { return "b.example:5226" },
 			clock: func() consensus.MonotonicTime { return now }, timeout: consensus.MonotonicTime(time.Second),
 		}
 		for round := range strings.FieldsSeq(rounds) {
@@ -48,6 +48,9 @@ func TestOnlyALostLeaderOrALongChangeIsAWarning(t *testing.T) {
 		}
 		if got := strings.Count(text.String(), `level=WARN msg="no leader"`); got != want {
 			t.Errorf("%s: %d warnings, want %d:\n%s", rounds, got, want, &text)
+		}
+		if strings.Count(text.String(), "following new leader") != strings.Count(text.String(), "b.example") {
+			t.Errorf("%s: a leader is named only by its number:\n%s", rounds, &text)
 		}
 	}
 }

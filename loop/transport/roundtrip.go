@@ -37,7 +37,8 @@ func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 	if m.Type != consensus.MsgHeartbeatResponse && m.Type != consensus.MsgPromise {
 		return
 	}
-	if from.route.Load() == nil {
+	route := from.route.Load()
+	if route == nil {
 		return // it has become a contact in this very round, and has no histogram yet
 	}
 	now := t.driver.Clock()
@@ -52,7 +53,7 @@ func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 	if from.roundTrips.warningDue(m.Sent, now, t.cfg.ElectionTimeout) {
 		t.driver.Log.Warn("round trips are too long for --election-timeout: a leader steps down unless a majority answers "+
 			"within it; raise it on all members, or check the link and that member's load",
-			"node", from.id, "round_trip", took.Round(time.Millisecond).String(), "election_timeout", t.cfg.ElectionTimeout.String(),
+			"node", from.id, "address", route.address, "round_trip", took.Round(time.Millisecond).String(), "election_timeout", t.cfg.ElectionTimeout.String(),
 			"advised", (advisedRoundTrips * took).Round(10*time.Millisecond).String())
 	}
 }

@@ -56,6 +56,8 @@ type Config struct {
 	Safeguards peer.Safeguards
 	// AdoptSafeguards, if set, takes those of another founder. It is called inside a round.
 	AdoptSafeguards func(from consensus.NodeID, theirs peer.Safeguards)
+	// RedirectedHosts, if set, returns what this member answers to AskRedirectedHosts. It is called inside a round.
+	RedirectedHosts func() []string
 
 	// Meet is set in a cluster in memory, and answers the function Meet. A Transport calls it inside a round, and
 	// an ApplicantPort on any goroutine.
@@ -152,7 +154,7 @@ func Listen(cfg *Config, limits Limits, d Driver) (*Transport, error) {
 		ln: ln, lobby: socket.Lobby{Max: HandshakesMax}, chunks: make(chan consensus.ChunkRead, chunkReadsMax),
 	}
 	t.names = cmp.Or(cfg.Names, dial.NewNames(d.Log))
-	t.leader = leaderLog{log: d.Log, self: self, clock: d.Clock, timeout: consensus.MonotonicTime(cfg.ElectionTimeout)}
+	t.leader = leaderLog{log: d.Log, self: self, clock: d.Clock, timeout: consensus.MonotonicTime(cfg.ElectionTimeout), address: t.leaderAddress}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	for i := range t.members {
 		t.members[i] = &member{id: consensus.NodeID(i + 1)}

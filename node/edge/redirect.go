@@ -105,6 +105,7 @@ func (e *Edge) sendRedirect(c *Conn, id uint64, why refusal) (result lock.Result
 	}
 	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway { // a gateway knows every member
 		e.submission.Counts.SentToLeader++
+		e.submission.LastSentToLeader = c.client.Address
 		if !c.probed { // healthy clients probe the followers to which they keep spare connections
 			e.submission.AddRedirected(c.client.Address)
 		}

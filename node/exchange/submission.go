@@ -16,6 +16,8 @@ type Submission struct {
 	Counts Counts
 	// Redirected has the client's address for each of the first Counts.Redirects that named a leader.
 	Redirected []string
+	// LastSentToLeader is the client's address for the last of Counts.SentToLeader.
+	LastSentToLeader string
 	// Draining says that the edge admits no more requests, and has dealt with its
 	// first Answered answers.
 	Draining bool
@@ -96,6 +98,10 @@ func (s *Submission) MoveTo(dst *Submission) {
 	if s.Redirected != nil {
 		dst.AddRedirected(s.Redirected...)
 		s.Redirected = nil
+	}
+	if s.Counts.SentToLeader > 0 {
+		dst.LastSentToLeader = s.LastSentToLeader
+		s.LastSentToLeader = ""
 	}
 	dst.Counts.Conns += s.Counts.Conns
 	dst.Counts.Requests += s.Counts.Requests

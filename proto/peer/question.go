@@ -25,13 +25,16 @@ type JoinRequest struct {
 	InPlace   bool             // only if that member has the same peer address; release 1.2.0 ignores it
 }
 
-// Answer is what a member tells a visitor. All fields but the first three answer a JoinRequest.
+// Answer is what a member tells a visitor. All fields but the first four answer a JoinRequest.
 type Answer struct {
 	List consensus.MemberList // in force at that member
 	// Forming says that the member is a founder that has never had a vote.
 	Forming bool
 	// Safeguards are the member's own settings. Release 1.3.0 and earlier ones leave them zero.
 	Safeguards Safeguards
+	// RedirectedHosts are hosts whose lock clients the member has lately sent to the leader. Release 1.5.0 and
+	// earlier ones neither send nor read them.
+	RedirectedHosts []string
 	// Node is the number of the new member once it is in the list, and 0 until then.
 	Node consensus.NodeID
 	// WaitingFor says why it is not in the list yet.
@@ -69,6 +72,8 @@ type (
 		WaitingPeriodNanos int64  `json:"waiting_period_ns,omitempty"`
 		TokenFloor         uint64 `json:"token_floor,omitempty"`
 
+		RedirectedHosts []string `json:"redirected_hosts,omitempty"`
+
 		Presence *wirePresence `json:"presence,omitempty"`
 	}
 )
@@ -90,7 +95,7 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 	list, err := consensus.DecodeMemberList(a.List)
 	return Answer{
 		List: list, Forming: a.Forming, Safeguards: Safeguards{time.Duration(a.WaitingPeriodNanos), a.TokenFloor},
-		Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal,
+		Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal, RedirectedHosts: a.RedirectedHosts,
 	}, err
 }
 
@@ -120,7 +125,7 @@ func ReadQuestion(c io.Reader) (q Question, err error) {
 func WriteAnswer(c io.Writer, a Answer) error {
 	return writeJSON(c, wireAnswer{
 		consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal, a.Forming,
-		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor, nil,
+		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor, a.RedirectedHosts, nil,
 	})
 }
 

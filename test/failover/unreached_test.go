@@ -97,6 +97,11 @@ func TestASilentClientPreventsAHandOverUntilItLeaves(t *testing.T) {
 		require.Eventually(c.t, "the former leader has logged why", func() bool {
 			return strings.Contains(c.Log(c.leader), "no lock client reaches this leader")
 		})
+		for _, want := range []string{"removed secret", "redirected_hosts=127.0.0.1"} {
+			if !strings.Contains(c.Log(c.leader), want) {
+				c.t.Errorf("the warning lacks %q:\n%s", want, c.Log(c.leader))
+			}
+		}
 	}
 	runSideBySide(t, map[string]func(*calmCluster){
 		"wire 2": func(c *calmCluster) {

@@ -113,8 +113,8 @@ func TestMembersThatAreRefusedOverTLS(t *testing.T) {
 		cfg  *tls.Config // nil: none
 		want string
 	}{
-		{"no TLS", nil, "peer does not use TLS: set --peer-tls-cert on all members or on none"},
-		{"another authority", membersTLS(other, certtest.Options{}), "peer certificate failed verification against --peer-tls-ca"},
+		{"no TLS", nil, "peer does not use TLS: set --secrets-dir or --peer-tls-cert on all members or on none"},
+		{"another authority", membersTLS(other, certtest.Options{}), "peer certificate failed verification against this node's CA (in --secrets-dir, or --peer-tls-ca)"},
 		{"expired", membersTLS(authority(), certtest.Options{Begins: -2 * time.Hour, Ends: -time.Hour}), "expired"},
 		{"not for dialling", membersTLS(authority(), certtest.Options{ServerOnly: true}), "incompatible key usage"},
 		{"no certificate", &tls.Config{InsecureSkipVerify: true}, "certificate"},
@@ -145,8 +145,8 @@ func TestMembersThatThisNodeRefusesOverTLS(t *testing.T) {
 		cfg  *tls.Config // nil: none
 		want string
 	}{
-		{"no TLS", nil, "set --peer-tls-cert on all members"},
-		{"another authority", membersTLS(other, certtest.Options{}), "peer certificate failed verification against --peer-tls-ca"},
+		{"no TLS", nil, "set --secrets-dir or --peer-tls-cert on all members"},
+		{"another authority", membersTLS(other, certtest.Options{}), "peer certificate failed verification against this node's CA (in --secrets-dir, or --peer-tls-ca)"},
 		{"another address", elsewhere, "valid for 192.0.2.1, not 127.0.0.1"},
 		{"it refuses", distrusts, "rejected by peer: our certificate was not accepted"},
 	} {
@@ -175,6 +175,25 @@ func TestMembersThatThisNodeRefusesOverTLS(t *testing.T) {
 			}
 			require.Eventually(t, "it is logged", func() bool { return ms.log.has(tc.want) })
 		})
+	}
+}
+
+// The acceptor hangs up at a wrong secret, as one without TLS does a moment earlier.
+func TestAWrongClusterSecretIsNotBlamedOnTLS(t *testing.T) {
+	ms := startMember(t, byTLSPeers)
+	stranger := identity(2)
+	stranger.Secrets = [][]byte{[]byte("another")}
+	for range 2 { // only the second closed handshake is logged
+		nc := require.Value(ms.others[0].Accept())
+		_ = nc.SetDeadline(time.Now().Add(patience))
+		if _, err := peer.ServerHandshake(tls.Server(nc, good()), stranger); err == nil {
+			t.Error("they come to terms")
+		}
+		nc.Close()
+	}
+	require.Eventually(t, "it is logged", func() bool { return ms.log.has("wrong cluster secret") })
+	if ms.log.has("TLS") || ms.log.has("--peer-tls") {
+		t.Error(ms.log.text())
 	}
 }
 

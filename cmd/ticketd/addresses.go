@@ -103,16 +103,17 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 		flag, value string
 		hasSecrets  bool
 		want        string
+		file        string // what takes the place of want in --secrets-dir
 	}{
-		{"--listen", at.Listen, c.Clients.Required(), "--auth-token-file"},
-		{"--listen-tls", at.TLS, c.Clients.Required(), "--auth-token-file"},
-		{"--listen3", at.Wire3, c.Clients.Required(), "--auth-token-file"},
-		{"--listen3-tls", at.Wire3TLS, c.Clients.Required(), "--auth-token-file"},
-		{"--listen-https", at.HTTPS, c.Clients.Required(), "--auth-token-file"},
-		{"--listen-peer", at.Peer, c.ClusterSecrets != nil, "--cluster-secret-file"},
+		{"--listen", at.Listen, c.Clients.Required(), "--auth-token-file", clientenv.ClientSecretFile},
+		{"--listen-tls", at.TLS, c.Clients.Required(), "--auth-token-file", clientenv.ClientSecretFile},
+		{"--listen3", at.Wire3, c.Clients.Required(), "--auth-token-file", clientenv.ClientSecretFile},
+		{"--listen3-tls", at.Wire3TLS, c.Clients.Required(), "--auth-token-file", clientenv.ClientSecretFile},
+		{"--listen-https", at.HTTPS, c.Clients.Required(), "--auth-token-file", clientenv.ClientSecretFile},
+		{"--listen-peer", at.Peer, c.ClusterSecrets != nil, "--cluster-secret-file", clientenv.ClusterSecretFile},
 	} {
 		if a.value != "" && !a.hasSecrets && !f.Insecure && !loopback[a.value] {
-			return usage("%s %s is not a loopback address: %sset %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, f.folderAdvice(), a.want)
+			return usage("%s %s is not a loopback address: %sset %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, f.folderAdvice(a.file), a.want)
 		}
 	}
 	switch {
@@ -120,7 +121,7 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 		return nil
 	case c.AdminSecrets == nil && c.Clients.Rights == nil && !f.isOpenToAll(c):
 		return usage("--http %s is not a loopback address: %sset --admin-token-file, or bind to 127.0.0.1; "+
-			"a standalone server without any secret may pass --insecure --allow-plain-http instead", at.HTTP, f.folderAdvice())
+			"a standalone server without any secret may pass --insecure --allow-plain-http instead", at.HTTP, f.folderAdvice(clientenv.AdminSecretFile))
 	case f.AllowPlainHTTP && !c.Clients.Required() && !f.Insecure:
 		return usage("--http %s is not a loopback address, and --allow-plain-http serves lock calls there: "+
 			"set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP)
@@ -131,10 +132,10 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 	return nil
 }
 
-// folderAdvice begins a list of remedies with the easiest, unless the server has a folder already.
-func (f *serveFlags) folderAdvice() string {
+// folderAdvice begins a list of remedies with the easiest. file is what a secrets directory would have to hold.
+func (f *serveFlags) folderAdvice(file string) string {
 	if f.SecretsDir != "" {
-		return ""
+		return "put " + file + " into the directory, "
 	}
 	return `give --secrets-dir a directory from "ticketd certs", `
 }

@@ -60,11 +60,11 @@ func TestMembersThatTLSRejects(t *testing.T) {
 		here, there []string
 	}{
 		{"another authority's", memberArgs(t, other, other.PEM, certtest.Options{}),
-			[]string{"peer certificate failed verification against --peer-tls-ca"},
-			[]string{"peer certificate failed verification against --peer-tls-ca"}},
+			[]string{"peer certificate failed verification against this node's CA (in --secrets-dir, or --peer-tls-ca)"},
+			[]string{"peer certificate failed verification against this node's CA (in --secrets-dir, or --peer-tls-ca)"}},
 		{"no TLS", nil,
-			[]string{"peer does not use TLS: set --peer-tls-cert on all members or on none"},
-			[]string{"peer uses TLS but this node does not: set --peer-tls-cert on all members or on none"}},
+			[]string{"peer does not use TLS: set --secrets-dir or --peer-tls-cert on all members or on none"},
+			[]string{"peer uses TLS but this node does not: set --secrets-dir or --peer-tls-cert on all members or on none"}},
 	} {
 		out := c.leader()%3 + 1 // a follower
 		in := out%3 + 1

@@ -158,3 +158,17 @@ func TestAWrongSecretsDirStartsAndCreatesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestASecretThatTheDirectoryLacksIsNamedByItsFile(t *testing.T) {
+	for _, file := range []string{"client-secret", "admin-secret"} {
+		dir := t.TempDir()
+		certs(t, dir, "a")
+		if err := os.Remove(filepath.Join(dir, "a", file)); err != nil {
+			t.Fatal(err)
+		}
+		code, _, stderr := outcome(t, command("serve", "--memory", "--listen", ":0", "--http", ":0", "--secrets-dir", dir+"/a"))
+		if code != exitUsage || !strings.Contains(stderr, "put "+file+" into the directory") {
+			t.Errorf("without %s: exit code %d, %s", file, code, stderr)
+		}
+	}
+}

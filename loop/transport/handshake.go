@@ -28,11 +28,12 @@ func authenticate(nc net.Conn, cfg *tls.Config, address string, handshake func(n
 	cfg = cfg.Clone()
 	cfg.ServerName, _, _ = net.SplitHostPort(address)
 	secure := tls.Client(nc, cfg)
-	if err = secure.Handshake(); err == nil {
-		err = handshake(secure)
-	}
+	err = secure.Handshake()
 	if socket.IsClosed(err) { // an acceptor without TLS can't tell this side why
-		return secure, fmt.Errorf("peer closed the connection during the TLS handshake (set --peer-tls-cert on all members or on none); see its log: %w", err)
+		return secure, fmt.Errorf("peer closed the connection during the TLS handshake (%s); see its log: %w", peer.SameTLSAdvice, err)
+	}
+	if err == nil { // both sides use TLS, so a connection that ends from here on has another cause
+		err = handshake(secure)
 	}
 	return secure, explainTLSError(err)
 }
@@ -56,9 +57,9 @@ func explainTLSError(err error) error {
 	var unfit *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &header):
-		return &peer.RejectedError{Why: "peer does not use TLS: set --peer-tls-cert on all members or on none"}
+		return &peer.RejectedError{Why: "peer does not use TLS: " + peer.SameTLSAdvice}
 	case errors.As(err, &unfit):
-		return &peer.RejectedError{Why: fmt.Sprintf("peer certificate failed verification against --peer-tls-ca: %v", unfit.Err)}
+		return &peer.RejectedError{Why: fmt.Sprintf("peer certificate failed verification against this node's CA (in --secrets-dir, or --peer-tls-ca): %v", unfit.Err)}
 	case socket.Alert(err) != nil:
 		return &peer.RejectedError{Why: fmt.Sprintf("our certificate was not accepted (%v); see the peer's log", socket.Alert(err)), ByRemote: true}
 	}

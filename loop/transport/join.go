@@ -281,7 +281,7 @@ func tryEndpoint(ctx context.Context, cfg *JoinConfig, address, endpoint string)
 	if err != nil {
 		_ = nc.Close()
 		if cfg.TLS == nil && errors.Is(err, peer.ErrNoHello) {
-			err = fmt.Errorf("%w (is that the peer port? If the members use TLS, set --peer-tls-cert, --peer-tls-key and --peer-tls-ca)", err)
+			err = fmt.Errorf("%w (is that the peer port? If the members use TLS, set --secrets-dir, or else --peer-tls-cert, --peer-tls-key and --peer-tls-ca)", err)
 		}
 		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
 	}

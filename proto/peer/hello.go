@@ -66,6 +66,9 @@ func (h *hello) append(b []byte) []byte {
 	return append(b, h.cluster...)
 }
 
+// SameTLSAdvice is for members of which only one uses TLS. Either flag turns it on.
+const SameTLSAdvice = "set --secrets-dir or --peer-tls-cert on all members or on none"
+
 // ErrNoHello says that the other side has ended the connection, or stayed silent, instead of
 // introducing itself.
 var ErrNoHello = errors.New("no hello from peer")
@@ -78,7 +81,7 @@ func readHello(r io.Reader) (*hello, []byte, error) {
 		return nil, nil, fmt.Errorf("%w: %w", ErrNoHello, err)
 	}
 	if raw[0] == recordHandshake {
-		return nil, nil, &RejectedError{Why: "peer uses TLS but this node does not: set --peer-tls-cert on all members or on none"}
+		return nil, nil, &RejectedError{Why: "peer uses TLS but this node does not: " + SameTLSAdvice}
 	}
 	if !bytes.HasPrefix(raw, []byte(magic)) {
 		return nil, nil, &RejectedError{Why: "unknown protocol on a peer connection: check that the address is a member's peer address, not one for clients"}

@@ -47,7 +47,7 @@ func (c *Config) sharedSettings() map[string]string {
 		api.SettingGrantAfter: c.GrantAfter.String(), api.SettingTokenFloor: fmt.Sprint(c.TokenFloor),
 	}
 	for flag, set := range map[string]bool{
-		"release-on-disconnect": c.ReleaseOnDisconnect, "allow-plain-http": c.AllowPlainHTTP, "secrets-dir": c.TLSOnly,
+		"release-on-disconnect": c.ReleaseOnDisconnect, "allow-plain-http": c.AllowPlainHTTP, api.SettingSecretsDir: c.TLSOnly,
 		clientSecretsFlag: k.Clients.Unnamed != nil, rightsFlag: k.Clients.Rights != nil, adminSecretsFlag: k.AdminSecrets != nil,
 		clusterSecretsFlag: k.ClusterSecrets != nil, tlsFlag: k.TLS != nil, peerTLSFlag: k.PeerTLS != nil,
 	} {

@@ -33,7 +33,7 @@ func (*doctorFlags) Help() string {
     ticket doctor --json
     ticket doctor --report ticketd-report.txt
 
-Asks every member, and checks for a second cluster of the same name. It also checks addresses, disks, round trips, settings, rights, secrets, certificates and limits, and that no lease exceeds --max-lease. It changes nothing. If all is well it prints nothing and exits with 0. It exits with 3 if it has found a problem, and with 1 if no server could be asked or the report could not be written.`
+Asks every member, and checks for a second cluster of the same name. It also checks addresses, disks, round trips, settings, rights, secrets, certificates and limits, and that no lease exceeds --max-lease. It changes nothing. If all is well it prints nothing and exits with 0. A cluster that would have no waiting period after the loss of all its disks gets a note on standard error, which does not change the exit code. It exits with 3 if it has found a problem, and with 1 if no server could be asked or the report could not be written.`
 }
 
 // Run examines the server or cluster.
@@ -90,11 +90,14 @@ func (f *doctorFlags) settle(examine func() (*examination, error)) (*examination
 	}
 }
 
-// print lists the findings on standard output, and what was left out on standard error.
+// print lists the findings on standard output, and the notes and what was left out on standard error.
 func (e *examination) print(out *output) error {
 	if !out.json {
 		for _, text := range e.Unchecked {
 			out.warnf("%s", harmless(text))
+		}
+		for _, note := range e.Notes {
+			out.warnf("note: %s %s", note.What, note.Advice)
 		}
 	}
 	return out.result(e, "%s", renderFindings(e.Findings, out.paint))

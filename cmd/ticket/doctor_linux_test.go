@@ -69,6 +69,19 @@ func TestDoctorSaysNothingAboutAHealthyServer(t *testing.T) {
 	}
 }
 
+func TestDoctorMentionsAMissingWaitingPeriodAndSucceeds(t *testing.T) {
+	t.Parallel()
+	s := stageCluster(t, func(_ int, cfg *server.Config) { cfg.GrantAfter = 0 })
+	code, stdout, stderr := s.ticket("doctor", "--settle", patience.String())
+	if code != 0 || stdout != "" || !hasPieces(stderr, "all disks…no waiting period…--grant-after") {
+		t.Errorf("exit code %d, and\n%s%s", code, stdout, stderr)
+	}
+	code, stdout, stderr = s.ticket("doctor", "--json", "--settle", patience.String())
+	if code != 0 || stderr != "" || !hasPieces(stdout, `"findings":[],…"notes":[{"check":"no_waiting_period"`) {
+		t.Errorf("with --json: exit code %d, and\n%s%s", code, stdout, stderr)
+	}
+}
+
 func TestDoctorFindsAMemberThatIsNotAtItsListedAddresses(t *testing.T) {
 	t.Parallel()
 	s := stageCluster(t, unchanged)
@@ -285,7 +298,7 @@ func TestDoctorFindsCertificatesThatExpireSoon(t *testing.T) {
 	})
 	s.trust(ca)
 	s.awaitFindings(
-		"certificate: The certificate of node 2 (--peer-tls-cert, --tls-cert) expires in 5 days…Renew it",
+		"certificate: The certificate (in --secrets-dir, or --peer-tls-cert, --tls-cert) of node 2 expires in 5 days…Renew it",
 		`certificate: The CA certificate "CN=test authority" of nodes 1, 2 and 3 expires in 20 days`)
 }
 
@@ -303,7 +316,7 @@ func TestDoctorFindsAnExpiringCAThatOnlyClientsHave(t *testing.T) {
 		t.Fatal(err)
 	}
 	reload <- syscall.SIGHUP
-	s.awaitFindings(expiring, "file_outdated: The server could not reload --tls-cert")
+	s.awaitFindings(expiring, "file_outdated: The server could not reload a file (in --secrets-dir, or --tls-cert)")
 }
 
 func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {

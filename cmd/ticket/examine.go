@@ -24,9 +24,6 @@ import (
 // two seconds to say so.
 const examinePatience = 4 * time.Second
 
-// secretsDirFlag is the setting that is api.Set if all ports of a server speak TLS.
-const secretsDirFlag = "secrets-dir"
-
 var errStranger = errors.New("a server of another cluster answers there")
 
 // examination is one look at a server or cluster. It collects what package checkup judges. The
@@ -35,8 +32,12 @@ type examination struct {
 	Findings []api.Finding `json:"findings"`
 	// Unchecked says what could not be looked at, and why.
 	Unchecked []string `json:"unchecked"`
+	// Notes are about dangers that the operator may have accepted. They do not change the exit code.
+	Notes []api.Finding `json:"notes,omitempty"`
 
 	a *adminClient
+	// cluster is the status whose members are examined. It is nil if no server gave one.
+	cluster *api.Status
 	// patients are the members by rising number, or the servers of --http if none gave its status.
 	patients        []*patient
 	electionTimeout time.Duration // 0: not known
@@ -53,11 +54,11 @@ type patient struct {
 	err    error // why status is nil
 }
 
-func (p *patient) name() string {
+func (e *examination) name(p *patient) string {
 	if p.node == 0 {
 		return "the server at " + showHost(p.server)
 	}
-	return fmt.Sprint("node ", p.node)
+	return e.cluster.NameNodes(p.node)
 }
 
 // examine fails only if no server can be asked. trusted are the CAs in --tls-ca.
@@ -68,6 +69,7 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 	if first == nil {
 		return e, e.withoutStatus(given)
 	}
+	e.cluster = &first.Status
 	e.leaveOutStrangers(given, first)
 	if first.Cluster == "" {
 		e.patients = []*patient{{server: first.server, status: first}}
@@ -84,9 +86,10 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 	e.checkLongestQueue(mostInformed(e.patients))
 	e.checkLongestLease(mostInformed(e.patients), checkup.LowestMaxLease(views))
 	e.compareCredentials()
-	// A healthy cluster can have a note, so those are left to "ticket status".
+	// A healthy cluster can have a note, so those of Examine are left to "ticket status".
 	e.Findings = slices.DeleteFunc(append([]api.Finding{}, e.Findings...), func(f api.Finding) bool { return f.Severity == api.Note })
 	checkup.Sort(e.Findings)
+	e.Notes = checkup.MissingWaitingPeriod(views)
 	return e, nil
 }
 
@@ -159,7 +162,7 @@ func (e *examination) withoutStatus(given []*patient) error {
 	for _, p := range given {
 		errs = append(errs, p.err)
 		if why, unready := whyUnready(p.err); unready {
-			e.Findings = append(e.Findings, checkup.Unready(0, p.name(), why))
+			e.Findings = append(e.Findings, checkup.Unready(0, e.name(p), why))
 		}
 	}
 	if e.patients = given; len(e.Findings) == 0 {
@@ -224,7 +227,7 @@ func (e *examination) visitMembers(n network, given []*patient, first *serverSta
 			p = given[j]
 		}
 		if e.patients = append(e.patients, p); p.status == nil {
-			e.skip("node %d was not examined: %v", m.Node, p.err)
+			e.skip("%s was not examined: %v", e.name(p), p.err)
 		}
 	}
 	if !slices.ContainsFunc(e.patients, func(p *patient) bool { return p.node == first.Node }) { // it has just been removed
@@ -245,7 +248,7 @@ func (e *examination) askListed(given []*patient, first *serverStatus, server ur
 	case checkup.DifferentClusters(&p.status.Status, &first.Status):
 		p.status, p.err = nil, errStranger
 	case p.status.Node != node:
-		p.status, p.err = nil, fmt.Errorf("node %d answers there", p.status.Node)
+		p.status, p.err = nil, fmt.Errorf("%s answers there", first.NameNodes(p.status.Node))
 	}
 	p.node = node
 	return &p
@@ -259,7 +262,7 @@ func whyNotForHere(first *serverStatus, m *api.Member, p *patient) string {
 		return "" // it has answered
 	case isLocal(p.server) && m.Peer != "" && !isLocal(url.URL{Host: m.Peer}):
 		return "it serves HTTP only on the loopback address of its machine"
-	case errors.Is(p.err, http.ErrSchemeMismatch) && first.Settings[secretsDirFlag] != api.Set:
+	case errors.Is(p.err, http.ErrSchemeMismatch) && first.Settings[api.SettingSecretsDir] != api.Set:
 		return "it speaks no HTTPS at its listed address, and is not asked in clear"
 	}
 	return ""
@@ -270,9 +273,9 @@ func (e *examination) judgeFailure(first *serverStatus, m *api.Member, p *patien
 	why, unready := whyUnready(p.err)
 	switch {
 	case responseCode(p.err) == http.StatusUnauthorized:
-		e.Findings = append(e.Findings, checkup.SecretRefused(m.Node))
+		e.Findings = append(e.Findings, checkup.SecretRefused(&first.Status, m.Node))
 	case unready && m.Condition == "":
-		e.Findings = append(e.Findings, checkup.Unready(m.Node, p.name(), why))
+		e.Findings = append(e.Findings, checkup.Unready(m.Node, e.name(p), why))
 	case !unready && m.Up:
 		cause := p.err
 		if failed, ok := errors.AsType[*url.Error](cause); ok {
@@ -299,7 +302,7 @@ func takesClients(n network, first *serverStatus, m *api.Member) error {
 		if err != nil {
 			return err
 		}
-		if address == m.TLS || m.TLS == "" && first.Settings[secretsDirFlag] == api.Set {
+		if address == m.TLS || m.TLS == "" && first.Settings[api.SettingSecretsDir] == api.Set {
 			// Hanging up at once would count as a failed handshake in the member's metrics. Nothing is
 			// sent afterwards, so it does not matter who answers.
 			secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
@@ -323,7 +326,7 @@ func (e *examination) views() []*api.Status {
 			main.views[i] = p.status
 		}
 		if p.status.Vitals == nil {
-			e.skip("%s runs an older release, which does not report on its disk, round trips, settings, certificates or limits", p.name())
+			e.skip("%s runs an older release, which does not report on its disk, round trips, settings, certificates or limits", e.name(p))
 		}
 	}
 	if main.Cluster != "" && main.Ready {

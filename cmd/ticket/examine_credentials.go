@@ -11,9 +11,6 @@ import (
 	"ticketing/internal/checkup"
 )
 
-// rightsFlag is how the servers name their rights file.
-const rightsFlag = "rights-file"
-
 // memberCredentials is what one member has said about its rights and secrets.
 type memberCredentials struct {
 	*patient
@@ -41,7 +38,7 @@ func (e *examination) compareCredentials() {
 			rights[m.node] = m.settings.Rights
 		}
 	}
-	different := checkup.Rights(rights)
+	different := checkup.Rights(e.cluster, rights)
 	e.Findings = append(e.Findings, different...)
 	members = e.answered(inParallel(members, func(m *memberCredentials) *memberCredentials { return e.blindAgain(m, members) }))
 	byFlag := map[string]map[int]*api.BlindedSecrets{}
@@ -54,11 +51,11 @@ func (e *examination) compareCredentials() {
 		}
 	}
 	if different != nil { // the same repair covers the secrets in that file
-		delete(byFlag, rightsFlag)
+		delete(byFlag, api.SettingRightsFile)
 	}
 	for _, flag := range slices.Sorted(maps.Keys(byFlag)) {
 		of := byFlag[flag]
-		e.Findings = append(e.Findings, checkup.Secrets(flag, slices.Collect(maps.Keys(of)), func(a, b int) bool {
+		e.Findings = append(e.Findings, checkup.Secrets(e.cluster, flag, slices.Collect(maps.Keys(of)), func(a, b int) bool {
 			return of[a].Again[of[b].Own[flag]] == of[b].Again[of[a].Own[flag]]
 		})...)
 	}
@@ -90,11 +87,11 @@ func (e *examination) answered(members []*memberCredentials) (answered []*member
 		case responseCode(m.failure) == http.StatusForbidden:
 			forbidden = append(forbidden, m.node)
 		default:
-			e.skip("the rights and secrets of node %d were not compared: %v", m.node, m.failure)
+			e.skip("the rights and secrets of %s were not compared: %v", e.name(m.patient), m.failure)
 		}
 	}
 	if forbidden != nil {
-		e.skip("the rights and secrets of %s were not compared: that takes the admin secret (--admin-token-file)", api.NameNodes(forbidden))
+		e.skip("the rights and secrets of %s were not compared: that takes the admin secret (--admin-token-file)", e.cluster.NameNodes(forbidden...))
 	}
 	return answered
 }

@@ -15,8 +15,8 @@ import (
 func (s *serverStatus) remarks(paint painter) string {
 	var text strings.Builder
 	if leader := s.unreachedLeader(); leader != nil {
-		fmt.Fprintf(&text, "This is the view of node %d, because the leader has not answered over HTTP. "+
-			"If clients cannot reach node %d either, choose another leader with \"ticket member lead\" on its machine.\n", s.Node, leader.Node)
+		fmt.Fprintf(&text, "This is the view of %s, because the leader has not answered over HTTP. "+
+			"If clients cannot reach %s either, choose another leader with \"ticket member lead\" on its machine.\n", s.NameNodes(s.Node), s.NameNodes(leader.Node))
 	}
 	if s.Change != nil {
 		fmt.Fprintf(&text, "A change of the members is %s: %s.\n", changePhases[s.Change.Phase], s.Change.What)

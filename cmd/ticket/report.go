@@ -71,14 +71,14 @@ type reportSection struct {
 // may show why.
 func (e *examination) reportOn(p *patient) (sections []reportSection) {
 	if _, unready := whyUnready(p.err); p.status == nil && !unready {
-		return []reportSection{{title: p.name(), err: p.err}}
+		return []reportSection{{title: e.name(p), err: p.err}}
 	}
 	for _, path := range reportRoutes {
 		body, err := e.a.ask(context.Background(), p.server, http.MethodGet, path, nil)
 		if path == "/goroutines" && responseCode(err) == http.StatusNotFound { // an older release has them only with --pprof
 			body, err = e.a.ask(context.Background(), p.server, http.MethodGet, "/debug/pprof/goroutine", url.Values{"debug": {"1"}})
 		}
-		sections = append(sections, reportSection{p.name() + " " + path, string(body), err})
+		sections = append(sections, reportSection{e.name(p) + " " + path, string(body), err})
 	}
 	return sections
 }

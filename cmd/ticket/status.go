@@ -199,7 +199,7 @@ func (s *serverStatus) verdict() (textStyle, string) {
 	}
 	// This is not DEGRADED, because scripts wait for OK on machines to which the leader's HTTP port is always closed.
 	if leader := s.unreachedLeader(); leader != nil {
-		return yellow, fmt.Sprintf("%s, but this machine has not reached the leader, node %d", verdict, leader.Node)
+		return yellow, fmt.Sprintf("%s, but this machine has not reached the leader, %s", verdict, s.NameNodes(leader.Node))
 	}
 	if voters == 1 {
 		return green, verdict
@@ -270,7 +270,7 @@ func (s *serverStatus) details() *table {
 	add("leader", s.Leader)
 	for _, m := range s.Members {
 		if m.Fallback != "" {
-			add("fallback", fmt.Sprintf("node %d is dialled at %s, because its listed name does not answer", m.Node, m.Fallback))
+			add("fallback", fmt.Sprintf("%s is dialled at %s, because its listed name does not answer", s.NameNodes(m.Node), m.Fallback))
 		}
 	}
 	add("version", s.Version)

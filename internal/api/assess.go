@@ -3,7 +3,6 @@ package api
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -81,7 +80,7 @@ func Assess(s *Status) Assessment {
 	members, quorum := s.Electorate()
 	change := s.Change
 	// During a change, a majority of two lists is needed, and this looks at only one of them.
-	a := Assessment{Faults: slices.Concat(faultsOfMembers(members), faultsOfLinks(members), faultsOfList(members, change)), SurvivesLoss: change == nil}
+	a := Assessment{Faults: slices.Concat(faultsOfMembers(s, members), faultsOfLinks(s, members), faultsOfList(members, change)), SurvivesLoss: change == nil}
 	var unreported []Member
 	for _, m := range members {
 		a.SurvivesLoss = a.SurvivesLoss && survivesWithout(members, quorum, m.Node)
@@ -90,7 +89,7 @@ func Assess(s *Status) Assessment {
 		}
 	}
 	if !a.SurvivesLoss && a.Faults == nil && len(unreported) > 1 {
-		a.Doubt = "it is unknown whether " + NameNodes(numbers(unreported)) + " reach each other"
+		a.Doubt = "it is unknown whether " + s.NameNodes(numbers(unreported)...) + " reach each other"
 	}
 	return a
 }
@@ -109,7 +108,7 @@ func (a *Assessment) Summary() string {
 	return strings.Join(texts, ", and ") + a.Doubt
 }
 
-func faultsOfMembers(members []Member) (faults []Fault) {
+func faultsOfMembers(s *Status, members []Member) (faults []Fault) {
 	for _, kind := range memberFaults {
 		sick := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.state() != kind.state })
 		if len(sick) == 0 {
@@ -120,18 +119,19 @@ func faultsOfMembers(members []Member) (faults []Fault) {
 			text, forS = kind.several, min(forS, m.DownS)
 		}
 		nodes := numbers(sick)
-		faults = append(faults, Fault{kind.state, nodes, NameNodes(nodes) + " " + kind.title, fmt.Sprintf(text, NameNodes(nodes)), forS})
+		names := s.NameNodes(nodes...)
+		faults = append(faults, Fault{kind.state, nodes, names + " " + kind.title, fmt.Sprintf(text, names), forS})
 	}
 	return faults
 }
 
 // faultsOfLinks leaves out members that are down, which nobody is expected to reach.
-func faultsOfLinks(members []Member) (faults []Fault) {
+func faultsOfLinks(s *Status, members []Member) (faults []Fault) {
 	for i, a := range members {
 		for _, b := range members[i+1:] {
 			if a.Up && b.Up && separated(&a, &b) {
 				nodes := []int{a.Node, b.Node}
-				pair := NameNodes(nodes)
+				pair := s.NameNodes(nodes...)
 				faults = append(faults, Fault{Kind: FaultLink, Nodes: nodes, Title: pair + " disconnected", What: pair + " do not reach each other"})
 			}
 		}
@@ -176,17 +176,4 @@ func numbers(members []Member) (nodes []int) {
 		nodes = append(nodes, m.Node)
 	}
 	return nodes
-}
-
-// NameNodes returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3". There must be at least one.
-func NameNodes(nodes []int) string {
-	var texts []string
-	for _, node := range nodes {
-		texts = append(texts, strconv.Itoa(node))
-	}
-	last := len(texts) - 1
-	if last == 0 {
-		return "node " + texts[0]
-	}
-	return "nodes " + strings.Join(texts[:last], ", ") + " and " + texts[last]
 }

@@ -93,6 +93,13 @@ const (
 	SettingTokenFloor = "token-floor"
 )
 
+// The keys in Status.Settings that say whether a server has a secrets directory, and a rights file.
+// With a secrets directory, all its ports speak TLS.
+const (
+	SettingSecretsDir = "secrets-dir"
+	SettingRightsFile = "rights-file"
+)
+
 // The values in Status.Settings of a flag that is a switch or names a file.
 const (
 	Set    = "set"

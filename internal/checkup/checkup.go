@@ -8,7 +8,6 @@ package checkup
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -43,6 +42,7 @@ const (
 	RepairBlocked   = "repair_blocked"
 	LocksLost       = "locks_lost"
 	TokensAhead     = "tokens_ahead"
+	NoWaitingPeriod = "no_waiting_period"
 )
 
 // Examine returns the findings in the statuses of some members of one cluster, worst first. The
@@ -91,7 +91,17 @@ func nameOf(s *api.Status, node int) string {
 	if s.Cluster == "" {
 		return "the server"
 	}
-	return fmt.Sprint("node ", node)
+	return s.NameNodes(node)
+}
+
+// nameFile is how a text refers to the file that some flags name. With --secrets-dir, the operator has
+// most likely never given them.
+func nameFile(s *api.Status, flags ...string) string {
+	text := "--" + strings.Join(flags, ", --")
+	if s.Settings[api.SettingSecretsDir] == api.Set && flags[0] != api.SettingRightsFile {
+		return "in --secrets-dir, or " + text
+	}
+	return text
 }
 
 // duration rounds to what matters for a disk or a network.

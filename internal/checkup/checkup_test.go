@@ -3,6 +3,8 @@ package checkup
 import (
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +42,28 @@ func summary(found []api.Finding) string {
 		lines = append(lines, f.Severity+" "+f.Check+": "+f.What+" "+f.Advice)
 	}
 	return strings.Join(lines, "\n")
+}
+
+// wantHosts checks that the findings and the banner name the host of each member that they concern.
+func wantHosts(t *testing.T, name string, spoil func([]*api.Status)) {
+	t.Helper()
+	views := healthy()
+	spoil(views)
+	for _, s := range views {
+		for i := range s.Members {
+			s.Members[i].Peer = fmt.Sprintf("host%d.example:5226", s.Members[i].Node)
+		}
+	}
+	for _, f := range Examine(now, views...) {
+		for _, node := range f.Nodes {
+			if !strings.Contains(f.What, fmt.Sprintf("host%d.example", node)) {
+				t.Errorf("%s: node %d has no host in %q", name, node, f.What)
+			}
+		}
+	}
+	if p := Problem(views[0]); p != nil && regexp.MustCompile(`(?i)nodes? \d( [^(]|[^ ]|$)`).MatchString(p.What) {
+		t.Errorf("%s: a node has no host in the banner %q", name, p.What)
+	}
 }
 
 func TestWhereEachCheckBegins(t *testing.T) {
@@ -81,7 +105,7 @@ func TestWhereEachCheckBegins(t *testing.T) {
 		"a newer quota": {withQuota(api.QuotaUse{Quota: "max_x", Used: 5, Max: 5}), "warning quota: The name team has reached its quota on node 1: it uses 5, and max_x is 5. Raise it"},
 		"a newer limit": {func(v views) { v[0].Vitals.Limits[0] = api.Limit{Name: "max-x", Used: 9, Max: 10} }, "warning limit: Node 1 is near a limit: 9 of 10 for --max-x."},
 		"a certificate": {func(v views) { v[2].Vitals.Certificates[0].Expires = now.Add(14 * day) },
-			"warning certificate: The certificate of node 3 (--tls-cert) expires in 14 days, on 2030-01-15 00:00 UTC."},
+			"warning certificate: The certificate (--tls-cert) of node 3 expires in 14 days, on 2030-01-15 00:00 UTC."},
 		"an expired certificate": {func(v views) { v[2].Vitals.Certificates[0].Expires = now.Add(-time.Second) }, "critical certificate: "},
 		"a CA": {func(v views) { v[2].Vitals.Certificates[1].Expires = now.Add(30 * day) },
 			`warning certificate: The CA certificate "CN=ca" of node 3 expires in 30 days, on 2030-01-31 00:00 UTC. Every certificate that it has signed ends with it. Get a new intermediate`},
@@ -91,7 +115,7 @@ func TestWhereEachCheckBegins(t *testing.T) {
 		"a short-lived certificate that was not renewed": {func(v views) {
 			v[2].Vitals.Certificates[0].ValidFrom, v[2].Vitals.Certificates[0].Expires = now.Add(-3*day), now.Add(day)
 		},
-			"warning certificate: The certificate of node 3 (--tls-cert) expires in less than two days"},
+			"warning certificate: The certificate (--tls-cert) of node 3 expires in less than two days"},
 		"a short-lived CA": {func(v views) {
 			v[2].Vitals.Certificates[1].ValidFrom, v[2].Vitals.Certificates[1].Expires = now, now.Add(7*day)
 		}, ""},
@@ -111,6 +135,7 @@ func TestWhereEachCheckBegins(t *testing.T) {
 		"the waiting period": {func(v views) { v[0].GrantsInS = 9 }, "warning waiting_period: No lock is granted yet."},
 		"redirects":          {func(v views) { v[1].Redirected = []api.Redirected{{Host: "h"}} }, "note redirects: "},
 	} {
+		wantHosts(t, name, c.spoil)
 		v := healthy()
 		c.spoil(v)
 		if got := summary(Examine(now, v...)); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "\n") {
@@ -133,6 +158,7 @@ func TestAStaleMajorityIsNotTakenForAProblemOfTheNetwork(t *testing.T) {
 
 func TestEveryFaultOfAMemberHasAFinding(t *testing.T) {
 	for _, condition := range []string{api.ConditionBehind, api.ConditionLearner, api.ConditionStopping, api.ConditionDiskHung, api.ConditionStoreLost} {
+		wantHosts(t, condition, func(v []*api.Status) { v[0].Members[1].Condition = condition })
 		v := healthy()
 		v[0].Members[1].Condition = condition
 		if found := Examine(now, v...); len(found) != 1 || found[0].Check != condition {

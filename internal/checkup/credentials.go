@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ticketing/internal/api"
@@ -29,15 +28,15 @@ func certificates(now time.Time, views []*api.Status) (found []api.Finding) {
 			if i < 0 {
 				i, uses = len(uses), append(uses, &use{Certificate: c})
 			}
-			uses[i].nodes, uses[i].flags = append(uses[i].nodes, s.Node), append(uses[i].flags, "--"+c.Flag)
+			uses[i].nodes, uses[i].flags = append(uses[i].nodes, s.Node), append(uses[i].flags, c.Flag)
 		}
 	}
 	for _, u := range uses {
 		nodes, owner := distinct(u.nodes), "the server"
 		if views[0].Cluster != "" {
-			owner = api.NameNodes(nodes)
+			owner = views[0].NameNodes(nodes...)
 		}
-		which := fmt.Sprintf("the certificate of %s (%s)", owner, strings.Join(distinct(u.flags), ", "))
+		which := fmt.Sprintf("the certificate (%s) of %s", nameFile(views[0], distinct(u.flags)...), owner)
 		if u.CA {
 			which = fmt.Sprintf("the CA certificate %q of %s", u.Subject, owner)
 		}
@@ -104,7 +103,7 @@ func TrustedCAs(now time.Time, trusted []*x509.Certificate, views []*api.Status)
 func outdatedFiles(s *api.Status) (found []api.Finding) {
 	for _, flag := range s.Vitals.Outdated {
 		found = append(found, finding(FileOutdated, api.Warning, []int{s.Node},
-			fmt.Sprintf("%s could not reload --%s, and still uses what it had before", name(s), flag),
+			fmt.Sprintf("%s could not reload a file (%s), and still uses what it had before", name(s), nameFile(s, flag)),
 			`It would not start with that file. Look for "reload failed" in its log, and repair the file`))
 	}
 	return found

@@ -25,7 +25,7 @@ func group(nodes []int, agree func(a, b int) bool) (groups [][]int) {
 
 // difference returns a text such as "1s on nodes 1 and 2; 2s on node 3", and the nodes in it. The
 // text is empty if all have the same value.
-func difference(values map[int]string) (text string, nodes []int) {
+func difference(s *api.Status, values map[int]string) (text string, nodes []int) {
 	nodes = slices.Sorted(maps.Keys(values))
 	groups := group(nodes, func(a, b int) bool { return values[a] == values[b] })
 	if len(groups) < 2 {
@@ -33,7 +33,7 @@ func difference(values map[int]string) (text string, nodes []int) {
 	}
 	var parts []string
 	for _, g := range groups {
-		parts = append(parts, values[g[0]]+" on "+api.NameNodes(g))
+		parts = append(parts, values[g[0]]+" on "+s.NameNodes(g...))
 	}
 	return strings.Join(parts, "; "), nodes
 }
@@ -50,11 +50,11 @@ func settings(views []*api.Status) (found []api.Finding) {
 			byFlag[flag][s.Node] = value
 		}
 	}
-	if text, nodes := difference(versions); text != "" {
+	if text, nodes := difference(views[0], versions); text != "" {
 		found = append(found, finding(SettingsDiffer, api.Warning, nodes, "the members run different versions: "+text, "Finish the upgrade, or roll it back"))
 	}
 	for _, flag := range slices.Sorted(maps.Keys(byFlag)) {
-		if text, nodes := difference(byFlag[flag]); text != "" {
+		if text, nodes := difference(views[0], byFlag[flag]); text != "" {
 			found = append(found, finding(SettingsDiffer, api.Warning, nodes, fmt.Sprintf("the members differ in --%s: %s", flag, text),
 				effectOfDifference(flag)+". Give all the same value, and restart one at a time"))
 		}
@@ -69,8 +69,8 @@ func effectOfDifference(flag string) string {
 	return "What clients see then depends on which member leads or is asked"
 }
 
-// Rights compares the rights files of the members that have one, by node.
-func Rights(files map[int][]api.NamedRights) (found []api.Finding) {
+// Rights compares the rights files of the members of s that have one, by node.
+func Rights(s *api.Status, files map[int][]api.NamedRights) (found []api.Finding) {
 	byName := map[string]map[int]string{}
 	for node, file := range files {
 		for _, r := range file {
@@ -84,7 +84,7 @@ func Rights(files map[int][]api.NamedRights) (found []api.Finding) {
 		for node := range files {
 			byName[name][node] = cmp.Or(byName[name][node], "missing")
 		}
-		if text, nodes := difference(byName[name]); text != "" {
+		if text, nodes := difference(s, byName[name]); text != "" {
 			found = append(found, finding(RightsDiffer, api.Warning, nodes, fmt.Sprintf("the rights of %s differ between the members: %s", name, text),
 				"What that client may do changes with the leader. Copy the same rights file to all members; they need no restart"))
 		}
@@ -104,21 +104,21 @@ func describeQuota(q quota.Quota) (text string) {
 const secretsAdvice = "Whoever has a secret that only some members accept is turned away by the others. " +
 	"Finish the rotation, or copy the same file to all members; they need no restart"
 
-// Secrets compares the secrets in the file of one flag, among the nodes that have that file.
-func Secrets(flag string, nodes []int, same func(a, b int) bool) []api.Finding {
+// Secrets compares the secrets in the file of one flag, among the members of s that have that file.
+func Secrets(s *api.Status, flag string, nodes []int, same func(a, b int) bool) []api.Finding {
 	groups := group(nodes, same)
 	if len(groups) < 2 {
 		return nil
 	}
 	var parts []string
 	for _, g := range groups {
-		parts = append(parts, api.NameNodes(g))
+		parts = append(parts, s.NameNodes(g...))
 	}
 	return []api.Finding{finding(SecretsDiffer, api.Warning, slices.Sorted(slices.Values(nodes)),
-		fmt.Sprintf("the members accept different secrets (--%s): one set on %s", flag, strings.Join(parts, "; another on ")), secretsAdvice)}
+		fmt.Sprintf("the members accept different secrets (%s): one set on %s", nameFile(s, flag), strings.Join(parts, "; another on ")), secretsAdvice)}
 }
 
-// SecretRefused is about a member that refuses the secret that another has accepted.
-func SecretRefused(node int) api.Finding {
-	return finding(SecretsDiffer, api.Warning, []int{node}, fmt.Sprintf("node %d refuses this command, although another member accepts it: their secrets differ", node), secretsAdvice)
+// SecretRefused is about a member of s that refuses the secret that another has accepted.
+func SecretRefused(s *api.Status, node int) api.Finding {
+	return finding(SecretsDiffer, api.Warning, []int{node}, s.NameNodes(node)+" refuses this command, although another member accepts it: their secrets differ", secretsAdvice)
 }

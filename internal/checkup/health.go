@@ -88,7 +88,7 @@ func staleStores(views []*api.Status) []api.Finding {
 		return nil
 	}
 	if views[0].Memory != nil {
-		return []api.Finding{staleMemory(stale)}
+		return []api.Finding{staleMemory(views[0], stale)}
 	}
 	advice := `If it is a second process on a copy, stop it. Otherwise stop that member, and read "Replace a machine" in the manual`
 	voters := api.Voters(views[0].Members)
@@ -98,7 +98,7 @@ func staleStores(views []*api.Status) []api.Finding {
 			`as "Recover from the loss of a majority" in the manual says`
 	}
 	return []api.Finding{finding(StaleStore, api.Critical, stale,
-		fmt.Sprintf("the store is a stale copy on %s, as after a disk was reverted to a snapshot", api.NameNodes(stale)),
+		fmt.Sprintf("the store is a stale copy on %s, as after a disk was reverted to a snapshot", views[0].NameNodes(stale...)),
 		"Restart no member: a stale copy can then pass for current, and a token be issued twice. "+advice)}
 }
 
@@ -131,9 +131,10 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 		return f, false
 	}
 	slices.Sort(witnesses)
-	what, advice := fmt.Sprintf("node %d does not answer", m.Node), "Tried by "+api.NameNodes(witnesses)
+	what := views[0].NameNodes(m.Node) + " does not answer"
+	advice := "Tried by " + views[0].NameNodes(witnesses...)
 	if m.Peer != "" { // releases 1.0.0 and 1.1.0 do not show it
-		what += " at its listed address " + m.Peer
+		what = fmt.Sprintf("node %d does not answer at its listed address %s", m.Node, m.Peer)
 	}
 	if dialError != "" {
 		advice += " (" + dialError + ")"
@@ -141,7 +142,7 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 	inMemory := views[0].Memory != nil
 	switch {
 	case m.Applicant:
-		what = fmt.Sprintf("node %d runs, and waits to become a member", m.Node)
+		what = views[0].NameNodes(m.Node) + " runs, and waits to become a member"
 		advice = "After a restart it takes back its place by itself, once the others have a leader or found a new cluster. " +
 			"If this lasts, read its log, which says what it waits for"
 	case fallback != "" && inMemory:
@@ -177,7 +178,7 @@ func UnreachableFromHere(s *api.Status, node int, kind, address string, why erro
 func redirects(s *api.Status) (found []api.Finding) {
 	for _, r := range s.Redirected {
 		found = append(found, finding(Redirects, api.Note, []int{s.Node},
-			fmt.Sprintf("clients on %s keep being redirected: %d times in %s by node %d", r.Host, r.Count, api.Seconds(r.ForS), s.Node),
+			fmt.Sprintf("clients on %s keep being redirected: %d times in %s by %s", r.Host, r.Count, api.Seconds(r.ForS), name(s)),
 			fmt.Sprintf(`If they do not know the leader, %s, they have no service: add it to their settings, or use "ticket member lead"`, s.Leader)))
 	}
 	return found

@@ -25,23 +25,25 @@ func slowLeader(views []*api.Status) []api.Finding {
 	}
 	delay := func(m api.Member) float64 { return m.QuorumRoundTripS + wakeUpsPerCall*m.CPUWaitS }
 	best := slices.MinFunc(others, func(a, b api.Member) int { return cmp.Compare(delay(a), delay(b)) })
+	leaderName := views[0].NameNodes(leader.Node)
+	bestName := views[0].NameNodes(best.Node)
 	var what, otherwise string
 	switch {
 	case delay(leader) < 2*delay(best):
 		return nil // it would only trade one problem for the other
 	case isMuchLonger(wakeUpsPerCall*leader.CPUWaitS, wakeUpsPerCall*best.CPUWaitS):
-		what = fmt.Sprintf("the leader, node %d, is starved of CPU: it waits %v for a CPU whenever it wakes up, and node %d only %v",
-			leader.Node, shortDuration(leader.CPUWaitS), best.Node, shortDuration(best.CPUWaitS))
+		what = fmt.Sprintf("the leader, %s, is starved of CPU: it waits %v for a CPU whenever it wakes up, and %s only %v",
+			leaderName, shortDuration(leader.CPUWaitS), bestName, shortDuration(best.CPUWaitS))
 		otherwise = "Then check its CPU limit, and what else runs on its machine. If the problem follows the leadership, all members need more CPU"
 	case isMuchLonger(leader.QuorumRoundTripS, best.QuorumRoundTripS):
-		what = fmt.Sprintf("the leader, node %d, is far from the other members: a round trip to a quorum takes it %v, and node %d only %v",
-			leader.Node, shortDuration(leader.QuorumRoundTripS), best.Node, shortDuration(best.QuorumRoundTripS))
+		what = fmt.Sprintf("the leader, %s, is far from the other members: a round trip to a quorum takes it %v, and %s only %v",
+			leaderName, shortDuration(leader.QuorumRoundTripS), bestName, shortDuration(best.QuorumRoundTripS))
 		otherwise = "If it should lead because the clients are next to it, move another voter there"
 	default:
 		return nil
 	}
 	return []api.Finding{finding(SlowLeader, api.Warning, []int{leader.Node}, what,
-		fmt.Sprintf(`That slows down every call. Let node %d lead: "ticket member lead %d". %s`, best.Node, best.Node, otherwise))}
+		fmt.Sprintf(`That slows down every call. Let %s lead: "ticket member lead %d". %s`, bestName, best.Node, otherwise))}
 }
 
 func isMuchLonger(seconds, than float64) bool {

@@ -16,7 +16,7 @@ func maxLeases(views []*api.Status) []api.Finding {
 			limits[s.Node] = duration(s.MaxLeaseS).String()
 		}
 	}
-	text, nodes := difference(limits)
+	text, nodes := difference(views[0], limits)
 	if text == "" {
 		return nil
 	}

@@ -72,7 +72,7 @@ func repairBlocked(views []*api.Status) []api.Finding {
 	}
 	slices.Sort(witnesses)
 	return []api.Finding{finding(RepairBlocked, api.Warning, witnesses,
-		fmt.Sprintf("a member at %s has another --cluster, --members or --max-lease, or no --memory, and keeps contacting %s", where, api.NameNodes(witnesses)),
+		fmt.Sprintf("a member at %s has another --cluster, --members or --max-lease, or no --memory, and keeps contacting %s", where, views[0].NameNodes(witnesses...)),
 		"While it runs, this cluster cannot repair itself after a loss. Stop it, or restart it with the settings of the others")}
 }
 
@@ -126,8 +126,8 @@ func outageInMemory(s *api.Status, self string) *api.Problem {
 }
 
 // staleMemory is about members that the others reject as stale copies.
-func staleMemory(nodes []int) api.Finding {
+func staleMemory(s *api.Status, nodes []int) api.Finding {
 	return finding(StaleStore, api.Critical, nodes,
-		fmt.Sprintf("the memory is a stale copy on %s, as after a virtual machine was restored from a snapshot", api.NameNodes(nodes)),
+		fmt.Sprintf("the memory is a stale copy on %s, as after a virtual machine was restored from a snapshot", s.NameNodes(nodes...)),
 		"If it is a second process, stop it. Otherwise restart the stale members, and no other: a stale copy could then pass for current")
 }

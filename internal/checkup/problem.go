@@ -82,7 +82,7 @@ func outage(s *api.Status, self string) *api.Problem {
 		p.Title, p.What = "Two clusters", self+" is not ready (another cluster of this name has dialled it)"
 		p.Meaning = "it grants nothing, or a key could have a holder in each cluster; held locks stay held."
 	case staleNodes(s) != nil: // likewise
-		p.Title, p.What = "Stale store", self+" is not ready (the store is a stale copy on "+api.NameNodes(staleNodes(s))+")"
+		p.Title, p.What = "Stale store", self+" is not ready (the store is a stale copy on "+s.NameNodes(staleNodes(s)...)+")"
 		p.Meaning = "nobody gets a lock through it. Restart no member, or a token could be issued twice."
 	case s.Mode == "single":
 		p.Meaning = "nobody gets a lock until it is."

@@ -51,7 +51,7 @@ func roundTrips(views []*api.Status) (found []api.Finding) {
 			reported[pair] = true
 			const step = 100 * time.Millisecond
 			found = append(found, finding(RoundTrips, api.Warning, pair[:],
-				fmt.Sprintf("a round trip between %s takes %v, which is too long for --election-timeout %v", api.NameNodes(pair[:]), took, timeout),
+				fmt.Sprintf("a round trip between %s takes %v, which is too long for --election-timeout %v", s.NameNodes(pair[:]...), took, timeout),
 				fmt.Sprintf("Leaders may not last. Check the link and the load of both. If they are that far apart, set --election-timeout to at least %v on all members",
 					(roundTripsPerTimeout*took).Truncate(step)+step)))
 		}

@@ -29,13 +29,17 @@ type alarms struct {
 
 // alarm is a field of its owner. The mu of alarms guards at and position.
 type alarm struct {
-	owner ringer
-	// wakeful alarms ring soon after a suspend. Go's timers stand still during one, so while
-	// there is such an alarm, the timer looks at the clock every suspendCheck.
-	wakeful  bool
+	owner    ringer
 	at       time.Duration // by the client's clock
-	position int           // in the heap, from 1; 0 if it is not set
+	position int32         // in the heap, from 1; 0 if it is not set
 	isSet    atomic.Bool   // for its owner to read without mu; it is cleared before the alarm rings
+}
+
+// isWakeful reports whether a must ring soon after a suspend, as that of a lock must. Go's timers stand still
+// during one, so while there is such an alarm, the timer looks at the clock every suspendCheck.
+func (a *alarm) isWakeful() bool {
+	_, isOfLock := a.owner.(*grant)
+	return isOfLock
 }
 
 // ringer owns an alarm. ring must not block. It can run just after the alarm was cancelled or
@@ -47,7 +51,7 @@ func (s *alarms) set(a *alarm, at, now time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a.at = at; a.position > 0 {
-		heap.Fix(&s.pending, a.position-1)
+		heap.Fix(&s.pending, int(a.position)-1)
 	} else {
 		heap.Push(&s.pending, a)
 		s.count(a, 1)
@@ -60,7 +64,7 @@ func (s *alarms) cancel(a *alarm) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a.position > 0 {
-		heap.Remove(&s.pending, a.position-1)
+		heap.Remove(&s.pending, int(a.position)-1)
 		s.count(a, -1)
 		s.stopIfUnused()
 	}
@@ -68,7 +72,7 @@ func (s *alarms) cancel(a *alarm) {
 
 func (s *alarms) count(a *alarm, n int) {
 	a.isSet.Store(n > 0)
-	if a.wakeful {
+	if a.isWakeful() {
 		s.wakeful += n
 	}
 }
@@ -160,12 +164,13 @@ func (h alarmHeap) Less(i, j int) bool { return h[i].at < h[j].at }
 
 func (h alarmHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].position, h[j].position = i+1, j+1
+	h[i].position = int32(i + 1)
+	h[j].position = int32(j + 1)
 }
 
 func (h *alarmHeap) Push(x any) {
 	*h = append(*h, x.(*alarm))
-	x.(*alarm).position = len(*h)
+	x.(*alarm).position = int32(len(*h))
 }
 
 func (h *alarmHeap) Pop() any {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -10,7 +11,9 @@ import (
 // answer or with an error. Either one goroutine at a time waits for that, or renews is told.
 type call struct {
 	request request
-	renews  *grant // set for a renewal in the background, which no goroutine waits for
+	// These two are set for a renewal in the background, which no goroutine waits for.
+	renews   *grant
+	renewsOn *conn
 
 	number      uint64        // on its connection, from 1; 0 if it was never queued
 	sentAt      time.Duration // by the client's clock, before the bytes left
@@ -42,9 +45,10 @@ const (
 
 // answer is what a server decided. Times are by the client's clock.
 type answer struct {
-	op      byte // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
+	op      byte   // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
+	unknown bool   // an earlier try may have taken effect as well
+	place   uint16 // in a semaphore
 	token   uint64
-	place   uint16      // in a semaphore
 	refusal error       // why an acquire timed out or an inspect failed, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
 	found   *Inspection // for OpInspect, unless there is a refusal
 	from    *conn
@@ -52,7 +56,6 @@ type answer struct {
 	sentAt  time.Duration // of the try that was answered
 	since   time.Duration // the decision was made no earlier than this
 	lease   time.Duration // that this try asked for
-	unknown bool          // an earlier try may have taken effect as well
 }
 
 // newCall reuses a call if it can, so that a request allocates nothing.
@@ -68,17 +71,38 @@ func (c *Client) newCall(r *request) *call {
 
 // recycle takes back a completed call that nothing refers to any more.
 func (c *Client) recycle(cl *call) {
-	cl.request, cl.renews, cl.number, cl.next = request{}, nil, 0, nil
+	cl.request, cl.number, cl.next = request{}, 0, nil
 	cl.readsAnswer, cl.abandoned, cl.removed = false, false, false
 	cl.answer, cl.err = answer{}, nil
 	cl.done.Store(false)
 	c.spareCalls.Put(cl)
 }
 
+// spareRenewals holds the calls of background renewals that have ended. All Clients share it, so that a process
+// needs only as many as are open at one time.
+var spareRenewals = sync.Pool{New: func() any { return new(call) }}
+
+// newRenewalCall returns a call that renews l on cn. It needs neither wake nor alarm.
+func newRenewalCall(l *grant, cn *conn, r *request) *call {
+	cl := spareRenewals.Get().(*call)
+	cl.request = *r
+	cl.renews = l
+	cl.renewsOn = cn
+	return cl
+}
+
+// recycleRenewal takes back a call of newRenewalCall that neither its connection nor its lock refers to.
+func recycleRenewal(cl *call) {
+	*cl = call{}
+	spareRenewals.Put(cl)
+}
+
 // complete publishes answer or err. The caller holds no mutex, and must not use cl afterwards.
 func (cl *call) complete() {
 	if cl.renews != nil {
 		cl.renews.renewalEnded(cl)
+		recycleRenewal(cl)
+		return
 	}
 	cl.done.Store(true)
 	cl.ring()

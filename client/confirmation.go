@@ -14,8 +14,7 @@ import "time"
 type confirmation struct {
 	dueAt    time.Duration
 	leaseEnd time.Duration // one lease after the grant arrived
-	// wantedUntil is the deadline that the lock would have had without the wait. It is 0 for a lock
-	// that needs no confirmation.
+	// wantedUntil is the deadline that the lock would have had without the wait.
 	wantedUntil time.Duration
 }
 
@@ -37,7 +36,7 @@ func (l *grant) planConfirmation(a *acquireOptions) {
 	// The gateway only passes the deadline on to its caller, and keeps no lock.
 	canConfirm := l.pool.features.renewal && !l.forGateway
 	if hasWaited && canConfirm && !l.autoRenew {
-		l.confirmation = confirmation{
+		l.confirmation = &confirmation{
 			dueAt:       l.arrivedAt + a.workTime(l.lease)/2,
 			leaseEnd:    l.arrivedAt + l.lease,
 			wantedUntil: wantedUntil,
@@ -47,7 +46,9 @@ func (l *grant) planConfirmation(a *acquireOptions) {
 
 // needsConfirmation reports whether the wait still shortens the deadline. Any renewal that reaches far
 // enough ends that, also one that the application has asked for. The caller holds mu.
-func (l *grant) needsConfirmation() bool { return l.until < l.confirmation.wantedUntil }
+func (l *grant) needsConfirmation() bool {
+	return l.confirmation != nil && l.until < l.confirmation.wantedUntil
+}
 
 // confirmsAt reports whether a renewal that the client sends at this time is a confirmation. The caller holds mu.
 func (l *grant) confirmsAt(now time.Duration) bool {

@@ -95,7 +95,8 @@ type conn struct {
 	// reads it without mu.
 	answered     atomic.Bool
 	lastAnswerAt time.Duration
-	doubt        *doubt // nil unless an answer is late
+	doubt        *doubt        // nil unless an answer is late
+	behindUntil  time.Duration // see isBehind
 	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
 	// when it has last found the silence almost too long.
 	missedAt, lastChanceAt time.Duration

@@ -39,8 +39,8 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 	if c.answered.Load() && now < c.lastAnswerAt+patience {
 		return false, c.lastAnswerAt + patience
 	}
-	if c.doubt == nil && hasUnread(c.nc) { // this process is slow, and a new connection would slow it further
-		return false, now + answerTimeMin
+	if c.doubt == nil && c.isBehind(now) { // a new connection would slow this process further
+		return false, c.behindUntil
 	}
 	first := c.doubt == nil
 	c.beginDoubt(now, cl.sentAt+answerTime)
@@ -50,6 +50,15 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 		c.pool.passOverSilent(cl.sentAt)
 	}
 	return true, now + answerTime
+}
+
+// isBehind reports whether this process is slow to read what has arrived. A yes stands for answerTimeMin. Otherwise every
+// open renewal would make a system call of its own, and keep the reader from the processor. The caller holds mu.
+func (c *conn) isBehind(now time.Duration) bool {
+	if now >= c.behindUntil && hasUnread(c.nc) {
+		c.behindUntil = now + answerTimeMin
+	}
+	return now < c.behindUntil
 }
 
 // beginDoubt is called with mu held, before the connection has ended.

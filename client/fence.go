@@ -53,7 +53,7 @@ func Fence(ctx context.Context, tx *sql.Tx, held Held) error {
 		return invalid("the fence needs a transaction")
 	}
 	for _, key := range l.keys { // they are in byte order, so two sets cannot deadlock
-		_, err := tx.ExecContext(ctx, "SELECT ticket_fence($1, $2, $3, $4)", []byte(key), int64(l.token), max(l.place, 0), l.limit == 0)
+		_, err := tx.ExecContext(ctx, "SELECT ticket_fence($1, $2, $3, $4)", []byte(key), int64(l.token), max(int(l.place), 0), l.limit == 0)
 		if sqlState(err) == staleToken {
 			return fmt.Errorf("%w: %w", ErrFencedOff, err)
 		} else if err != nil {

@@ -27,10 +27,12 @@ type leaseState struct {
 	mu      sync.Mutex
 	until   time.Duration // by the client's clock; never decreases
 	latest  wholeLease
-	failure error  // of the latest renewal; nil if that succeeded
+	failure error  // of the latest renewal; nil if that succeeded; see explainFailure
 	ending  ending // never goes back to notEnded
 	unread  bool   // there was a renewal before renewed was made
 	warned  bool   // a call of the same Client has waited behind it, and said so
+
+	autoRenew bool // it is renewed until it ends
 
 	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
 	// alarm: a lock that is just acquired and released needs none.
@@ -42,7 +44,7 @@ type leaseState struct {
 	renewed chan struct{} // made on demand
 
 	renewal      backgroundRenewal
-	confirmation confirmation
+	confirmation *confirmation // nil unless a wait has shortened a fixed lease
 
 	// Each of these is nil without its option, and implies watched. The first three never change.
 	stop        *earlyStop
@@ -88,14 +90,14 @@ func (l *grant) leftAt(now time.Duration) time.Duration {
 func (l *grant) renewalErr() error {
 	switch {
 	case l.ending != notEnded, l.failure == nil && !l.renewal.underWay():
-		return l.failure
+		return l.explainFailure()
 	case l.pool.refused.Load():
 		// A server takes a second to refuse a secret, and the renewal may not have waited that long.
 		return ErrAuth
 	case l.failure == nil:
 		return l.pool.withCauses(l.pool.unanswered())
 	}
-	return l.pool.withCauses(l.failure)
+	return l.pool.withCauses(l.explainFailure())
 }
 
 // watch returns what is left of the lease, and makes sure that the lock has its alarm. The
@@ -183,8 +185,8 @@ func (l *grant) endLocked(how ending) {
 		close(l.lost)
 	}
 	l.interruptHolders(ErrLost)
-	l.renewal.sent.drop()
-	l.renewal.late.drop()
+	l.renewal.dropSent()
+	l.renewal.dropLate()
 }
 
 // notHeld records that a server has answered a renewal with "not held". tooLong is set if the renewal was above the
@@ -210,15 +212,23 @@ func (l *grant) releaseRefused() {
 // is not the one of the caller who will get the error. The caller holds mu.
 func (l *grant) renewalFailed(err error) {
 	switch {
-	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
-		if l.failure == nil { // an earlier error says more
-			l.failure = l.pool.unanswered()
-		}
-	case final(err), errors.Is(err, ErrUnavailable), errors.Is(err, ErrClosed):
+	case !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded):
 		l.failure = err
+	case l.failure == nil: // an earlier error says more
+		l.failure = l.pool.unanswered()
+	}
+}
+
+// explainFailure returns the failure of the latest renewal as an error of this package, or nil. That is put off until
+// somebody asks, because during an outage every lock fails at each step of the search. The caller holds mu.
+func (l *grant) explainFailure() error {
+	switch err := l.failure; {
+	case err == nil, final(err):
+	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrClosed), errors.Is(err, ErrLeaseTooLong):
 	default:
 		l.failure = fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
+	return l.failure
 }
 
 // isLost reports whether the lock has ended against its holder's will.
@@ -252,7 +262,7 @@ func (l *grant) whyEndedLocked() error {
 	case l.ending == forgotten:
 		return fmt.Errorf("%w: the server no longer knows it (%w)", ErrLost, ErrNotHeld)
 	case l.failure != nil:
-		return fmt.Errorf("%w: the lease ran out while renewal failed: %w", ErrLost, l.failure)
+		return fmt.Errorf("%w: the lease ran out while renewal failed: %w", ErrLost, l.explainFailure())
 	}
 	return fmt.Errorf("%w: the lease ran out before it was renewed", ErrLost)
 }

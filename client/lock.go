@@ -27,19 +27,20 @@ type Lock struct{ *grant }
 
 // grant is the state of a Lock. The Client refers only to this, so that it can notice when the
 // application has dropped a Lock that is still being renewed.
+//
+// A program may hold a million, so small fields stand together, and what few locks need is behind a pointer.
 type grant struct {
 	handle Lock // saves an allocation for all but renewingHandle and droppableHandle
 
 	pool       *pool
 	keys       []string
 	token      uint64
-	place      int
 	lease      time.Duration // that it asks for, unless it follows a lower limit; see latest
 	grantedOn  *conn
+	place      int32
 	limit      uint16 // that the acquire asked for
 	forGateway bool   // the gateway drops the Lock at once, and an alarm would keep it for the whole lease
 	inBlock    bool   // Do, DoSet or Elect releases it
-	autoRenew  bool   // it is renewed until it ends
 
 	lowestLimit time.Duration // see request.lowestLimit
 	atLeast     time.Duration // see WithAtLeast
@@ -62,7 +63,7 @@ const (
 )
 
 func newGrant(p *pool, r *request, got answer) *grant {
-	l := &grant{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedOn: got.from, limit: r.limit, forGateway: r.caller != nil}
+	l := &grant{pool: p, keys: r.keys, token: got.token, place: int32(got.place), lease: r.lease, grantedOn: got.from, limit: r.limit, forGateway: r.caller != nil}
 	l.handle.grant, l.holders = l, l.room[:0]
 	if r.limit == 0 || len(r.keys) > 1 {
 		l.place = -1
@@ -71,7 +72,7 @@ func newGrant(p *pool, r *request, got answer) *grant {
 	l.latest = wholeLease{got.since, got.lease}
 	l.until = got.since + guaranteedPart(got.lease)
 	l.renewal.breaks = got.breaks
-	l.alarm.owner, l.alarm.wakeful = l, true
+	l.alarm.owner = l
 	got.from.grants.Add(1)
 	return l
 }
@@ -169,7 +170,7 @@ func (l *Lock) Token() uint64 { return l.state().token }
 // Place returns a number from 0 to the limit minus one (see WithLimit) that no other
 // holder of the key has. Use it to pick one of several resources. It is -1 for a
 // shared lock and for several keys.
-func (l *Lock) Place() int { return l.state().place }
+func (l *Lock) Place() int { return int(l.state().place) }
 
 // Err returns nil while the lock is guaranteed to be held, and afterwards ErrLost with the cause.
 // It asks the clock, so it is right even if the process has just been paused or suspended.

@@ -21,49 +21,52 @@ import (
 
 // backgroundRenewal is the state of a lock's renewal. The lock's mu guards it.
 type backgroundRenewal struct {
-	queued bool        // it is with the renewer
-	sent   sentRenewal // the latest, unless it is late
+	queued bool  // it is with the renewer
+	sent   *call // the latest, while it is neither answered nor late
 	// late is the first of the late ones. It keeps its connection from becoming idle, because the
 	// server may always be that slow. Later ones do not, or a stall would pile up connections.
-	late sentRenewal
+	late *call
 	// breaks is the pool's count when a server last confirmed the lock. If the count has grown,
 	// the server may have lost the lock or given it away, and the holder should know now.
 	breaks uint64
 }
 
-// sentRenewal is an unanswered renewal, or nothing.
-type sentRenewal struct {
-	call *call
-	conn *conn
-}
-
-// drop stops waiting for it. Its answer still goes to renewalEnded.
-func (s *sentRenewal) drop() {
-	if s.call != nil {
-		s.conn.abandon(s.call)
-		*s = sentRenewal{}
+// dropSent stops waiting for sent, if there is one. Its answer still goes to renewalEnded.
+func (r *backgroundRenewal) dropSent() {
+	if r.sent != nil {
+		r.sent.renewsOn.abandon(r.sent)
+		r.sent = nil
 	}
 }
 
-func (r *backgroundRenewal) underWay() bool { return r.queued || r.sent.call != nil }
+// dropLate is the same for late.
+func (r *backgroundRenewal) dropLate() {
+	if r.late != nil {
+		r.late.renewsOn.abandon(r.late)
+		r.late = nil
+	}
+}
+
+func (r *backgroundRenewal) underWay() bool { return r.queued || r.sent != nil }
 
 // advanceRenewal starts a renewal if one is due, and another if it is late. It returns when
 // to call it again. The caller holds mu.
 func (l *grant) advanceRenewal(now time.Duration) (next time.Duration) {
 	r := &l.renewal
-	if cl := r.sent.call; cl != nil && !l.pool.client.closing.Load() {
+	if cl := r.sent; cl != nil && !l.pool.client.closing.Load() {
 		patience := answerTimeOf(&cl.request)
 		if lateAt := cl.sentAt + patience; now < lateAt {
 			return lateAt
 		}
-		if doubted, again := r.sent.conn.answerIsLate(cl, patience); !doubted {
+		if doubted, again := cl.renewsOn.answerIsLate(cl, patience); !doubted {
 			return again
 		}
 		l.renewalFailed(errSilent)
-		if r.late.call == nil {
-			r.late, r.sent = r.sent, sentRenewal{}
+		if r.late == nil {
+			r.late = cl
+			r.sent = nil
 		}
-		r.sent.drop()
+		r.dropSent()
 	}
 	switch due := l.renewalDue(); {
 	case r.underWay():
@@ -123,10 +126,12 @@ func (l *grant) sendRenewal(cn *conn) {
 	} else {
 		r.lease = l.fixedLeaseToAsk(l.pool.client.now(), cn.features.unit)
 	}
-	cl := l.pool.client.newCall(&r)
-	cl.renews = l
-	if l.renewal.queued = false; cn.queue(cl, false) == nil {
-		l.renewal.sent = sentRenewal{cl, cn}
+	l.renewal.queued = false
+	cl := newRenewalCall(l, cn, &r)
+	if cn.queue(cl, false) == nil {
+		l.renewal.sent = cl
+	} else {
+		recycleRenewal(cl)
 	}
 	l.advance()
 }
@@ -148,14 +153,16 @@ func (l *grant) renewalRequest() request {
 
 // renewalEnded takes the result of a background renewal. An answer counts even if the renewal was
 // late: a server that is always that slow would otherwise cost the lock.
+//
+// The lock must not refer to cl afterwards, because that is reused for another lock.
 func (l *grant) renewalEnded(cl *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if cl.err == nil || l.renewal.late.call == cl {
-		l.renewal.late.drop()
+	if cl.err == nil || l.renewal.late == cl {
+		l.renewal.dropLate()
 	}
-	if l.renewal.sent.call == cl {
-		l.renewal.sent = sentRenewal{}
+	if l.renewal.sent == cl {
+		l.renewal.sent = nil
 	} else if cl.err != nil { // it was late, and another has taken its place
 		return
 	}
@@ -181,7 +188,7 @@ func (l *grant) renewalRefused(cl *call) {
 	wasConfirmation := cl.request.lease < l.lease
 	if tooLong != nil && wasConfirmation {
 		// The server has got a lower limit since the grant. The lock keeps the deadline that it has.
-		l.confirmation = confirmation{}
+		l.confirmation = nil
 		l.advance()
 		return
 	}
@@ -254,15 +261,16 @@ func (w *renewer) start() {
 	}
 }
 
-// take returns the queued locks, and their deadline. If there are none, run must end.
-func (w *renewer) take(interrupt func()) (queue []queuedLock, deadline time.Duration) {
+// take returns the queued locks, and their deadline. If there are none, run must end. The next locks are queued in spare.
+func (w *renewer) take(interrupt func(), spare []queuedLock) (queue []queuedLock, deadline time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case w.pool.client.closing.Load():
+	case w.pool.client.closing.Load(), len(w.queue) == 0:
 		w.queue = nil
 	case w.pauses == 0:
-		queue, w.queue = w.queue, nil
+		queue = w.queue
+		w.queue = spare
 	}
 	w.running, w.attemptDeadline, w.interrupt = len(queue) > 0, w.deadline, interrupt
 	return queue, w.deadline
@@ -270,35 +278,32 @@ func (w *renewer) take(interrupt func()) (queue []queuedLock, deadline time.Dura
 
 func (w *renewer) run() {
 	defer w.pool.client.calls.Done()
+	// During an outage, each attempt queues all locks again. So two slices take turns as the queue.
+	var spare []queuedLock
 	for more := true; more; {
 		ctx, interrupt := context.WithCancel(context.Background())
-		queue, deadline := w.take(interrupt)
+		queue, deadline := w.take(interrupt, spare)
 		if more = len(queue) > 0; more {
-			w.send(ctx, mostUrgentFirst(queue), deadline)
+			slices.SortFunc(queue, func(a, b queuedLock) int { return cmp.Compare(a.rank, b.rank) })
+			w.send(ctx, queue, deadline)
+			clear(queue)
+			spare = queue[:0]
 		}
 		interrupt()
 	}
 }
 
-func mostUrgentFirst(queue []queuedLock) []*grant {
-	slices.SortFunc(queue, func(a, b queuedLock) int { return cmp.Compare(a.rank, b.rank) })
-	locks := make([]*grant, len(queue))
-	for i, q := range queue {
-		locks[i] = q.lock
-	}
-	return locks
-}
-
 // send makes one attempt to find a connection for locks. If that fails, they are queued again.
-func (w *renewer) send(ctx context.Context, locks []*grant, deadline time.Duration) {
+func (w *renewer) send(ctx context.Context, locks []queuedLock, deadline time.Duration) {
 	p, c := w.pool, w.pool.client
-	r := slices.MinFunc(locks, func(a, b *grant) int { return cmp.Compare(a.lease, b.lease) }).renewalRequest()
+	r := slices.MinFunc(locks, func(a, b queuedLock) int { return cmp.Compare(a.lock.lease, b.lock.lease) }).lock.renewalRequest()
 	r.deadline, r.patient = deadline, true
 	var err error
 	for len(locks) > 0 && err == nil {
 		var cn *conn
 		if cn, err = p.connectionFor(ctx, &r); err == nil {
-			locks = slices.DeleteFunc(locks, func(l *grant) bool {
+			locks = slices.DeleteFunc(locks, func(q queuedLock) bool {
+				l := q.lock
 				if !cn.carries(new(l.renewalRequest())) { // a member that lags behind offers less
 					r.lease = l.lease
 					return false
@@ -314,8 +319,8 @@ func (w *renewer) send(ctx context.Context, locks []*grant, deadline time.Durati
 	if final(err) && p.current.Load() != nil {
 		sleep.For(c.open, p.redialPause(&r))
 	}
-	for _, l := range locks {
-		l.requeue(err)
+	for _, q := range locks {
+		q.lock.requeue(err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // starvedConn belongs to a process that needs lag to get round to reading. Until then the bytes wait in a real socket.
@@ -83,6 +84,42 @@ func TestAClientThatReadsLateDialsNobody(t *testing.T) {
 	withStarvedHolder(t, answerTime+time.Second, func(t *testing.T, c *playedCluster) {
 		pass(2 * time.Minute)
 		c.wantDials(1, 1, 1)
+	})
+}
+
+// lookCounter counts the looks at a socket for unread bytes.
+type lookCounter struct {
+	starvedConn
+	looks *atomic.Int64
+}
+
+func (c lookCounter) SyscallConn() (syscall.RawConn, error) {
+	c.looks.Add(1)
+	return c.starvedConn.SyscallConn()
+}
+
+func TestAClientThatReadsLateLooksAtItsSocketOnceForAllLocks(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		var lag, looks atomic.Int64
+		env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+			starved, err := starve(t, require.Value(env.dial(ctx, addr)), &lag)
+			if err != nil {
+				return nil, err
+			}
+			return lookCounter{starved.(starvedConn), &looks}, nil
+		}
+		env.serve("a:1", new(thriftyServer).serve)
+		wantAllHeld := env.holdMany()
+		const lateBy = time.Second
+		lag.Store(int64(answerTime + lateBy))
+		looks.Store(0)
+		pass(DefaultLease/3 + answerTime + lateBy - time.Millisecond)
+		if got, want := looks.Load(), int64(lateBy/answerTimeMin); got != want {
+			t.Errorf("%d looks for %d late renewals, want %d", got, manyLocks, want)
+		}
+		lag.Store(0)
+		pass(time.Second)
+		wantAllHeld()
 	})
 }
 

@@ -33,7 +33,7 @@ const (
 func TestSpringGuideShowsTheTestedExample(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/SPRING.md")
 	require.NoError(t, err)
-	for _, class := range []string{"Account", "Bank"} {
+	for _, class := range []string{"Account", "Bank", "RefreshingBank"} {
 		source, err := os.ReadFile("testdata/spring/src/test/java/example/bank/" + class + ".java")
 		require.NoError(t, err)
 		// The guide shows a class from its first annotation to its end, or to this comment.

@@ -1,26 +1,21 @@
 package example.bank;
 
-import jakarta.persistence.EntityManager;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.stereotype.Service;
 import org.springframework.transaction.annotation.Transactional;
 import ticketlock.spring.TicketLock;
 import ticketlock.spring.TransactionFence;
 
-/** The example of docs/SPRING.md. A test in spring_fence_test.go checks that the two agree. */
+/** The first example of docs/SPRING.md. A test in spring_fence_test.go checks that the two agree. */
 @Service
 public class Bank {
     @Autowired private AccountRepository accounts;
-    @Autowired private EntityManager entities;
     @Autowired private TransactionFence fence;
 
     @TicketLock(key = "'account/' + #name", waitAtMost = "30s")
     @Transactional
     public void deposit(String name, long amount) {
         fence.claim();
-        entities.flush();             // the refresh would discard unflushed changes
-        Account account = accounts.findById(name).orElseThrow();
-        entities.refresh(account);    // it may have been loaded before the claim
-        account.add(amount);
+        accounts.findById(name).orElseThrow().add(amount);
     }
 }

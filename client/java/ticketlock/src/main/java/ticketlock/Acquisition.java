@@ -14,6 +14,7 @@ final class Acquisition {
     private final Options options;
     private final long wait;
     private final long waitEndsAt;
+    private final long earlierSetUpTime;
     /** It is null without an observer. */
     private final Observation observation;
     // Of the latest turn.
@@ -29,6 +30,7 @@ final class Acquisition {
         clock = router.loop.clock;
         long now = clock.now();
         waitEndsAt = now + wait;
+        earlierSetUpTime = router.setUpTime.total();
         observation = router.settings.observer() == null ? null : new Observation(router, options.keys, now);
     }
 
@@ -136,7 +138,8 @@ final class Acquisition {
     }
 
     private long deadline() {
-        return waitEndsAt + router.settings.leaderTimeout();
+        long setUpTime = router.setUpTime.total() - earlierSetUpTime;
+        return waitEndsAt + router.settings.leaderTimeout() + setUpTime;
     }
 
     /** Reports whether the try has ended only because the protocol could not express the whole wait. */

@@ -319,6 +319,7 @@ public final class Client implements AutoCloseable {
          * Sets how long a call looks for a leader and waits for its answer, beyond its wait for a key: from 1 ms to 49 days, and six
          * seconds by default. It does not limit the renewals of a {@link Held}, or the releases that go on in the background. An
          * election takes about a second, and so does the refusal of a secret, which a shorter time reports as "no server answered".
+         * The time in which the JVM loads TLS for the client's first connection does not count, up to a minute.
          */
         public Builder leaderTimeout(Duration time) {
             leaderTimeout = Limits.checked("the leader timeout", time, Limits.MILLISECOND);

@@ -35,6 +35,7 @@ final class Dial {
     private final Loop loop;
     private final Credentials credentials;
     private final Greetings greetings;
+    private final SetUpTime setUpTime;
     private final ByteBuffer greeting = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
     private boolean hasThread;
     /** A full server has the digest, and will send a keep-alive or close. */
@@ -49,13 +50,15 @@ final class Dial {
      * SharesName is whether the endpoint's name also stands for another server.
      * With wantsReserve, it asks a full server for the reserve that it keeps for holders.
      */
-    Dial(Endpoint endpoint, boolean sharesName, boolean wantsReserve, Loop loop, Credentials credentials, Greetings greetings, long now) {
+    Dial(Endpoint endpoint, boolean sharesName, boolean wantsReserve, Loop loop, Credentials credentials, Greetings greetings,
+            SetUpTime setUpTime, long now) {
         this.endpoint = endpoint;
         this.sharesName = sharesName;
         this.wantsReserve = wantsReserve;
         this.loop = loop;
         this.credentials = credentials;
         this.greetings = greetings;
+        this.setUpTime = setUpTime;
         beganAt = now;
     }
 
@@ -153,8 +156,7 @@ final class Dial {
         try {
             if (transport == null) {
                 greetings.accepted();
-                SSLContext tls = credentials.tls();
-                transport = tls == null ? new Transport(channel) : new TlsTransport(channel, tls, endpoint.address(), sessionPort());
+                transport = newTransport();
             }
             nonce = transport.shakeHands() ? readChallenge() : null;
         } catch (SSLException e) {
@@ -177,6 +179,19 @@ final class Dial {
             throw new IOException("the socket has no room for the answer to the challenge");
         }
         return !awaitsAdmission || isAdmitted();
+    }
+
+    private Transport newTransport() throws IOException {
+        SSLContext tls = credentials.tls();
+        if (tls == null) {
+            return new Transport(channel);
+        }
+        setUpTime.resume();
+        try {
+            return new TlsTransport(channel, tls, endpoint.address(), sessionPort(), setUpTime);
+        } finally {
+            setUpTime.pause();
+        }
     }
 
     /** Like readNonce, but it answers the rejection of a full server with a keep-alive, which asks for the reserve. */

@@ -17,6 +17,9 @@ final class Limits {
     /** How often the client asks for a thread again while the process can start none. */
     static final long THREAD_RETRY_EVERY = 100 * MILLISECOND;
 
+    /** The most that loading TLS can add to the deadline of a call. */
+    static final long SET_UP_TIME_MAX = 60 * SECOND;
+
     /** How long the client waits for a warning to be written. */
     static final long LOG_FLUSH_TIME = 200 * MILLISECOND;
 

@@ -39,7 +39,7 @@ final class Pool {
         this.credentials = credentials;
         loop = router.loop;
         directory = new Directory(addresses, resolver, loop, log);
-        search = new Search(this, directory, log);
+        search = new Search(this, directory, log, router.setUpTime);
         spares = new Spares(this, directory);
         failures = new Failures(directory, greetings);
     }
@@ -104,7 +104,7 @@ final class Pool {
 
     Dial dial(Endpoint endpoint, long now) {
         boolean wantsReserve = current == null && router.needsServerForHeldLock();
-        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), wantsReserve, loop, credentials, greetings, now);
+        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), wantsReserve, loop, credentials, greetings, router.setUpTime, now);
         dials.add(dial);
         dial.start();
         router.routeSoon();
@@ -153,6 +153,7 @@ final class Pool {
             dialFailed(dial, e);
             return;
         }
+        router.setUpTime.stop();
         boolean isOnlyOne = connectionTo(dial.endpoint) == null;
         connections.add(connection);
         dials.remove(dial);

@@ -23,6 +23,8 @@ final class Request {
     private long heldLease;
     /** When to stop trying. */
     long deadline;
+    /** How much of the client's set-up time had passed before this request, or has been added to its deadline. */
+    long setUpTimeSeen;
     /** Whether it is the client's own renewal, a probe or an entry of the backlog, which outlast every failure. */
     boolean inBackground;
     /** Is told of the answer to each try of a renewal. It is null until the grant has become a lock. */
@@ -75,6 +77,12 @@ final class Request {
         this.keys = keys;
         this.id = id;
         this.deadline = deadline;
+    }
+
+    /** Moves the deadline by the set-up time that has passed since it was last moved. */
+    void allowForSetUp(long total) {
+        deadline += total - setUpTimeSeen;
+        setUpTimeSeen = total;
     }
 
     boolean isForHeldLock() {

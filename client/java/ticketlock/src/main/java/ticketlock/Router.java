@@ -22,6 +22,7 @@ final class Router implements Loop.Owner {
     final Settings settings;
     final Callbacks callbacks;
     final Misuse misuse;
+    final SetUpTime setUpTime;
     /** It is set only for the threads that have entered a LockView. */
     final ThreadLocal<Holds> holds = new ThreadLocal<>();
     /** The locks that have not ended. */
@@ -52,6 +53,7 @@ final class Router implements Loop.Owner {
         loop = new Loop(clock, threads, this);
         callbacks = new Callbacks(loop);
         misuse = new Misuse(this, foreground);
+        setUpTime = new SetUpTime(clock);
         pool = new Pool(this, log, addresses, resolver, credentials);
         backlog = new Backlog(log);
         routing = loop.newAlarm(this::route);
@@ -152,6 +154,7 @@ final class Router implements Loop.Owner {
     private boolean admit(Request request) {
         request.alarm = loop.newAlarm(() -> overdue(request));
         request.submittedAt = loop.clock.now();
+        request.setUpTimeSeen = setUpTime.total();
         if (closed || closing && !request.cleansUp() && request.kind != Request.Kind.PROBE) {
             finish(request, null, new ClientClosedException());
             return false;
@@ -297,6 +300,7 @@ final class Router implements Loop.Owner {
 
     private void dispatch(Request request, Connection connection, long now) {
         String missing = connection.features.missing(request);
+        request.allowForSetUp(setUpTime.total());
         if (now >= request.deadline || request.tries == TRIES_MAX) {
             fail(request, pool.unavailable());
         } else if (!request.inBackground && request.hasNothingNewFor(connection)) {
@@ -319,6 +323,7 @@ final class Router implements Loop.Owner {
     /** Handles a request whose deadline may have come, or whose answer may be late. */
     private void overdue(Request request) {
         long now = loop.clock.now();
+        request.allowForSetUp(setUpTime.total());
         Call call = request.call;
         long lateAt = call == null ? request.deadline : Math.max(call.sentAt + call.wait, call.connection.decidedAt) + request.answerTime();
         if (now >= request.deadline) {

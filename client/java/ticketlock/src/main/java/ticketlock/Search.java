@@ -20,6 +20,7 @@ final class Search {
     private final Pool pool;
     private final Directory directory;
     private final Log log;
+    private final SetUpTime setUpTime;
 
     /** The leader that a server has named and that has not been tried since, or null. */
     private String named;
@@ -44,13 +45,15 @@ final class Search {
     /** When the dial or probe of previous began that has a head start, or NONE. */
     private long aheadSince = NONE;
     private long headStartBeganAt;
+    /** It is on a clock that stands still during the set-up, or the warning would blame the servers for that. */
     private long warnAt = Long.MAX_VALUE;
     private long arrivedSince;
 
-    Search(Pool pool, Directory directory, Log log) {
+    Search(Pool pool, Directory directory, Log log, SetUpTime setUpTime) {
         this.pool = pool;
         this.directory = directory;
         this.log = log;
+        this.setUpTime = setUpTime;
     }
 
     boolean isUnderWay() {
@@ -137,20 +140,22 @@ final class Search {
 
     /** Makes the tries that are due, and returns when to call it again. */
     long advance(long now, Pace pace) {
+        long nowWithoutSetUp = now - setUpTime.total();
         if (!pace.callerWaits()) {
             callerRounds = 0;
             warnAt = Long.MAX_VALUE;
-        } else if (now >= warnAt) {
+        } else if (nowWithoutSetUp >= warnAt) {
             log.trouble("a call is still waiting for a lock server", pool.whyUnanswered());
-            warnAt = now + Timers.QUIET_SEARCH_TIME;
+            warnAt = nowWithoutSetUp + Timers.QUIET_SEARCH_TIME;
         } else {
-            warnAt = Math.min(warnAt, now + Timers.QUIET_SEARCH_TIME);
+            warnAt = Math.min(warnAt, nowWithoutSetUp + Timers.QUIET_SEARCH_TIME);
         }
         long next = now;
         while (next <= now && pool.current() == null) {
             next = step(now, pace);
         }
-        return pool.current() == null ? Math.min(next, warnAt) : Long.MAX_VALUE;
+        long warningDueAt = pace.callerWaits() ? now + warnAt - nowWithoutSetUp : Long.MAX_VALUE;
+        return pool.current() == null ? Math.min(next, warningDueAt) : Long.MAX_VALUE;
     }
 
     /** Returns when the next step is due. */

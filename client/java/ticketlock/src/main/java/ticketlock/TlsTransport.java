@@ -17,14 +17,16 @@ final class TlsTransport extends Transport {
 
     private final SSLEngine engine;
     private final ServerName name;
+    private final SetUpTime setUpTime;
     // Between calls, each buffer is ready to be read from.
     private final ByteBuffer received;
     private final ByteBuffer decrypted;
     private final ByteBuffer encrypted;
 
     /** The certificate must be for the address's host. The context resumes its last session with that host and sessionPort. */
-    TlsTransport(SocketChannel channel, SSLContext context, Address address, int sessionPort) throws IOException {
+    TlsTransport(SocketChannel channel, SSLContext context, Address address, int sessionPort, SetUpTime setUpTime) throws IOException {
         super(channel);
+        this.setUpTime = setUpTime;
         name = new ServerName(address);
         engine = context.createSSLEngine(name.text(), sessionPort);
         engine.setUseClientMode(true);
@@ -40,6 +42,21 @@ final class TlsTransport extends Transport {
 
     @Override
     boolean shakeHands() throws IOException {
+        do {
+            setUpTime.resume();
+            try {
+                if (computeHandshake()) {
+                    return true;
+                }
+            } finally {
+                setUpTime.pause();
+            }
+        } while (receive() > 0);
+        return false;
+    }
+
+    /** Goes on with the handshake as far as it can without waiting for the server, and reports whether it is complete. */
+    private boolean computeHandshake() throws IOException {
         while (write(NOTHING)) {
             if (engine.getHandshakeStatus() == HandshakeStatus.NOT_HANDSHAKING) {
                 if (name.isRefusedByJdk()) {
@@ -47,7 +64,7 @@ final class TlsTransport extends Transport {
                 }
                 return true;
             }
-            if (!decrypt() && receive() == 0) {
+            if (!decrypt()) {
                 break;
             }
         }

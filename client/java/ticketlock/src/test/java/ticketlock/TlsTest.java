@@ -1,10 +1,16 @@
 package ticketlock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.Socket;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ServerSocketFactory;
 import javax.net.ssl.KeyManagerFactory;
@@ -15,13 +21,15 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the conformance suite does not see of TLS: members that share a name, and a handshake that gets no thread. */
+/** What the conformance suite does not see of TLS: members that share a name, and a handshake that is slow or gets no thread. */
 class TlsTest extends Scene {
     private static final String PASSWORD = "password";
     private static KeyManagerFactory keys;
 
     /** A resumed session has no certificate to check. */
     private final AtomicInteger fullHandshakes = new AtomicInteger();
+    /** Until this is complete, the check of a certificate does not return, as in a JVM that is still loading TLS. */
+    private volatile CompletableFuture<Void> loading = CompletableFuture.completedFuture(null);
 
     @BeforeAll
     static void makeCertificate(@TempDir Path directory) throws Exception {
@@ -47,6 +55,7 @@ class TlsTest extends Scene {
             @Override
             public void checkServerTrusted(X509Certificate[] chain, String type) {
                 fullHandshakes.incrementAndGet();
+                CompletableFuture.anyOf(loading, stallIsOver).join();
             }
 
             @Override
@@ -71,6 +80,68 @@ class TlsTest extends Scene {
         a.hangUp();
         a.expect('P');
         assertEquals(2, fullHandshakes.get());
+    }
+
+    /** Returns the server's side of a handshake whose client is busy with the certificate. It ends with the first request. */
+    private Caller<FakeServer.Frame> awaitSlowHandshake() throws Exception {
+        Caller<FakeServer.Frame> server = new Caller<>(a::next);
+        await(() -> fullHandshakes.get() > 0);
+        return server;
+    }
+
+    @Test
+    void loadingTlsDoesNotCountAgainstTheServers() throws Exception {
+        loading = new CompletableFuture<>();
+        Caller<Held> caller = new Caller<>(client.lock("k").lease(Duration.ofSeconds(10)).waitAtMost(Duration.ZERO)::acquire);
+        Caller<FakeServer.Frame> server = awaitSlowHandshake();
+        pass(2 * Timers.RETRY_TIME);
+        assertFalse(caller.isDone());
+        loading.complete(null);
+        FakeServer.Frame acquire = server.get();
+        pass(2 * SECOND); // so late a grant is renewed first, and that request must get the added time too
+        a.answer(acquire, 'A');
+        a.answer(a.expect('P'), 'K');
+        assertTrue(caller.get().isValid());
+        assertEquals(List.of(), warningsWith("no server answered"));
+    }
+
+    @Test
+    void theLeaderTimeoutGoesOnAfterTheLoading() throws Exception {
+        loading = new CompletableFuture<>();
+        Caller<Void> ping = Caller.running(client::ping);
+        Caller<FakeServer.Frame> server = awaitSlowHandshake();
+        pass(2 * Timers.RETRY_TIME);
+        loading.complete(null);
+        server.get();
+        pass(Timers.RETRY_TIME - 1);
+        assertFalse(ping.isDone());
+        pass(1);
+        ping.failsWith(UnavailableException.class);
+    }
+
+    @Test
+    void aTrustManagerThatHangsDoesNotHoldACallForEver() throws Exception {
+        loading = new CompletableFuture<>();
+        Caller<Void> ping = Caller.running(client::ping);
+        awaitSlowHandshake();
+        pass(Limits.SET_UP_TIME_MAX + Timers.RETRY_TIME);
+        ping.failsWith(UnavailableException.class);
+    }
+
+    @Test
+    void theWaitForASilentServerDoesCount() throws Exception {
+        a.close();
+        a = new FakeServer(".d.q", a.ip(), a.port(), ServerSocketFactory.getDefault());
+        Caller<Void> ping = Caller.running(client::ping);
+        try (Socket silent = a.stallNextDial()) {
+            assertTrue(silent.getInputStream().read() > 0); // the client has sent its hello
+            while (!ping.isDone()) { // it may still be computing for a moment
+                pass(SECOND);
+                ping.thread.join(20);
+            }
+        }
+        assertTrue(clock.now < Limits.SET_UP_TIME_MAX, "the wait has counted as set-up");
+        assertTrue(ping.failsWith(UnavailableException.class).getMessage().contains("HTTP port"));
     }
 
     @Test

@@ -196,4 +196,11 @@ class FixedLeaseTest extends Scene {
         assertThrows(LockLostException.class, oldest::unlock);
         assertThrows(IllegalMonitorStateException.class, oldest::unlock);
     }
+
+    @Test
+    void aForwardJumpOfTheWallClockEndsIt() throws Exception {
+        Held held = hold(request().renewOnlyOnRequest(), a);
+        clock.wall += 2 * HOUR.toNanos();
+        assertThrows(LockLostException.class, held::check);
+    }
 }

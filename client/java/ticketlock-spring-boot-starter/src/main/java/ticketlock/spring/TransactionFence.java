@@ -31,7 +31,7 @@ import ticketlock.spring.frozen.LoadedEntities;
  *
  * <p>Load what the lock protects for the first time after the claim. A JPA entity that was loaded earlier keeps its old values, even if
  * the program looks it up again. If that can happen, as with {@code spring.jpa.open-in-view} or in a caller's transaction, then claim,
- * flush, and refresh the entity.
+ * flush, and refresh the entity. The refresh replaces its collections, so read docs/SPRING.md first.
  *
  * <p>The commit fails if the database has refused the claim or aborted the transaction, even if the program has caught that error.
  * A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.

@@ -21,7 +21,7 @@ const (
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
 	// adapterVersion is the version of the commands in README.md. Those of release 1.2.0 had no number.
-	adapterVersion = 4
+	adapterVersion = 5
 )
 
 // client is a client under test.
@@ -156,6 +156,8 @@ func (c *client) excuse(s scenario) string {
 // release returns the last release whose commands an outdated adapter knows.
 func (c *client) release() string {
 	switch c.version {
+	case 4:
+		return "1.5.0"
 	case 3:
 		return "1.4.0"
 	case 2:

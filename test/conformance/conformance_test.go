@@ -139,7 +139,7 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
 		r := worldForTests(t).runJob(job{client: old, scenario: s})
 		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":4.*"cannot"`).MatchString(got) {
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":5.*"cannot"`).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 		if excuse := current.excuse(s); excuse != "" {
@@ -160,20 +160,33 @@ func TestAnAdapterOfRelease130MissesOnlyWhatCameLater(t *testing.T) {
 	old := &client{version: 2}
 	for _, s := range allScenarios() {
 		cameLater := slices.Contains(s.needs, canThrottle) || slices.Contains(s.needs, keepsAllMembers) || s.group == limitOnLeases ||
-			s.group == limitedDefault
+			s.group == limitedDefault || cameAfterRelease150(s)
 		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != cameLater {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}
 }
 
-func TestAnAdapterOfRelease140MissesOnlyTheDefaultLease(t *testing.T) {
+func TestAnAdapterOfRelease140MissesOnlyWhatCameLater(t *testing.T) {
 	old := &client{version: 3}
 	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.4.0") != (s.group == limitedDefault) {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.4.0") != (s.group == limitedDefault || cameAfterRelease150(s)) {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}
+}
+
+func TestAnAdapterOfRelease150MissesOnlyWhatCameLater(t *testing.T) {
+	old := &client{version: 4}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.5.0") != cameAfterRelease150(s) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
+func cameAfterRelease150(s scenario) bool {
+	return s.group == namesTheCause || s.group == noSilentChange
 }
 
 func TestWhatASampleLeavesOutIsShown(t *testing.T) {

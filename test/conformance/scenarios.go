@@ -28,6 +28,8 @@ var recovery = []group{
 	{"Idle is free", idleIsFree},
 	{"Survives its host", survivesItsHost},
 	{"Never silent", neverSilent},
+	{namesTheCause, namingTheCause},
+	{noSilentChange, changingNothingInSilence},
 }
 
 // everydayCalls are the rules that let code move over from another lock, in any of the languages.
@@ -134,6 +136,8 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
+	case s.group == namesTheCause, s.group == noSilentChange:
+		return 5
 	case s.group == limitedDefault:
 		return 4
 	case slices.Contains(s.needs, canThrottle), slices.Contains(s.needs, keepsAllMembers), s.group == limitOnLeases:

@@ -136,14 +136,7 @@ var findsTheCluster = []scenario{
 	{name: "a slow leader is announced by its own name", needs: needs(lockProtocol), only: standalone, play: announceSlowLeader},
 	{name: "a full server asks who it is", needs: needs(lockProtocol), only: standalone, play: meetFullServer},
 	{name: refusedBesideHolders, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
-		s.ownServer("--max-conns=4")
-		for i := range 4 {
-			c := s.connectFrom(1)
-			_, err := c.Write(proto.AppendAcquire(nil, 0, math.MaxUint16, 1, fmt.Append(nil, "held", i)))
-			s.must(err)
-			_, err = c.ReadReply()
-			s.must(err)
-		}
+		s.ownFullServer()
 		s.expectFullServer(s.start())
 	}},
 	{name: "a holder gets back into a server that its own host has filled", needs: needs(lockProtocol), only: standalone,
@@ -153,6 +146,18 @@ var findsTheCluster = []scenario{
 }
 
 const refusedBesideHolders = "a full server refuses a call although its host holds locks"
+
+// ownFullServer gives the scene a server whose connections are all taken by holders on the client's host.
+func (s *scene) ownFullServer() {
+	s.ownServer("--max-conns=4")
+	for i := range 4 {
+		c := s.connectFrom(1)
+		_, err := c.Write(proto.AppendAcquire(nil, 0, math.MaxUint16, 1, fmt.Append(nil, "held", i)))
+		s.must(err)
+		_, err = c.ReadReply()
+		s.must(err)
+	}
+}
 
 // connectFrom connects to the server from 127.0.0.host, past the proxy. It tries again while the server is full.
 func (s *scene) connectFrom(host byte) (c *rawclient.Conn) {

@@ -23,6 +23,7 @@ var cannot = map[string]string{
 	"Who holds it":      otherCommands,
 	"Not behind itself": "each call is a new process, which knows no other grant",
 	"Fails fast":        "ticket run has no leader timeout, and ticket status is the health check",
+	"No silent change":  "cron would mail these warnings, and a waiting period has its own message and exit code",
 	"Observable":        "a script has the exit code instead of a callback",
 
 	"Time to stop/the lock stays valid, and is renewed": "a command that got SIGTERM has lost its lock",

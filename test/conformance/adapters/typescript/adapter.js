@@ -201,4 +201,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 4, cannot: CANNOT });
+emit("ready", { version: 5, cannot: CANNOT });

@@ -40,7 +40,7 @@ Asks every member, and checks for a second cluster of the same name. It also che
 func (f *doctorFlags) Run(a *adminClient, g *globals, out *output) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
-		return exitError{exitUsage, fmt.Errorf("--tls-ca: %w", err)}
+		return exitError{exitUsage, fmt.Errorf("%s: %w", sourceOf("--tls-ca", g.folder.givesCA), err)}
 	}
 	report, err := createReport(f.Report)
 	if err != nil {
@@ -96,6 +96,8 @@ func (e *examination) print(out *output) error {
 		for _, text := range e.Unchecked {
 			out.warnf("%s", harmless(text))
 		}
+	}
+	if out.hasAudience() { // cron would mail a note at every run
 		for _, note := range e.Notes {
 			out.warnf("note: %s %s", note.What, note.Advice)
 		}

@@ -57,7 +57,6 @@ func stageCluster(t *testing.T, change func(node int, cfg *server.Config)) *stag
 	configs := make([]server.Config, len(entries))
 	for i := range configs {
 		cfg := stagedConfig()
-		cfg.GrantAfter = time.Millisecond // without one, the doctor has a note
 		cfg.Member = require.Value(memberlist.New("staged", i+1, false, entries))
 		cfg.Addresses = server.MemberAddresses(cfg.Member.Own().Addresses)
 		if err := cfg.Member.CreateStore(cfg.FS, cfg.DataDir); err != nil {

@@ -147,7 +147,7 @@ type statusFlags struct {
 
 // Help is printed below the flags.
 func (*statusFlags) Help() string {
-	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. A server at --max-keys or --max-waiters is DEGRADED. One member's address shows its own view; several, or one name for all members, show the leader's. If the leader itself has not answered, an OK says so. Scripts should use --json or --ready.
+	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. A voter whose disk has no room for its next log file is DEGRADED, and so is a leader or standalone server at --max-keys, --max-waiters or --max-conns. One member's address shows its own view; several, or one name for all members, show the leader's. If the leader itself has not answered, an OK says so. Scripts should use --json or --ready.
 
 Examples:
 

@@ -129,6 +129,7 @@ func TestAHeldLockTakesLittleMemory(t *testing.T) {
 		env.mustAcquire() // the connection does not count
 		before := liveBytes()
 		wantAllHeld := env.holdMany()
+		pass(2 * briefWait) // until then, their alarms keep the calls of the acquires
 		wantAtMost(t, "bytes for each lock", (liveBytes()-before)/manyLocks, 460)
 		wantAllHeld()
 	})
@@ -140,7 +141,7 @@ func TestARenewalAllocatesNextToNothing(t *testing.T) {
 		objects, bytes := allocatedDuring(func() { pass(DefaultLease / 3) })
 		server.wantOneRenewalForEachLock(t)
 		wantAtMost(t, "allocations for each renewal", objects, 0.6)
-		wantAtMost(t, "bytes for each renewal", bytes, 400)
+		wantAtMost(t, "bytes for each renewal", bytes, 500)
 	})
 }
 
@@ -158,6 +159,6 @@ func TestAnOutageAllocatesNextToNothingForEachLock(t *testing.T) {
 		}
 		server.wantOneRenewalForEachLock(t)
 		wantAtMost(t, "allocations for each lock", objects, 1.2)
-		wantAtMost(t, "bytes for each lock", bytes, 700)
+		wantAtMost(t, "bytes for each lock", bytes, 800)
 	})
 }

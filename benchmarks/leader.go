@@ -40,17 +40,24 @@ func (c *Config) findLeader(ctx context.Context) (leader endpoint, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	var addr string
+	var leadersFailure error // the next follower's redirect must not replace it
 	next := 0
 	ended := cluster.Poll(ctx, func() bool {
-		if moved, ok := errors.AsType[movedError](err); ok {
+		moved, redirected := errors.AsType[movedError](err)
+		if redirected {
 			addr = string(moved)
 		} else {
 			addr, next = c.Addrs[next%len(c.Addrs)], next+1
 		}
 		leader, err = c.leaderAt(addr, checker)
+		if redirected && err != nil && !errors.As(err, new(movedError)) {
+			leadersFailure = fmt.Errorf("could not use the leader: %s: %w", addr, err)
+		}
 		return err == nil || credentialsHint(err) != ""
 	})
 	switch {
+	case ended != nil && leadersFailure != nil:
+		return endpoint{}, leadersFailure
 	case ended != nil:
 		return endpoint{}, fmt.Errorf("found no leader: %s: %w; check --addr and --tls", addr, err)
 	case err != nil:
@@ -77,9 +84,9 @@ func (c *Config) leaderAt(addr string, checker leaderChecker) (endpoint, error) 
 func credentialsHint(err error) string {
 	switch {
 	case errors.Is(err, client.ErrAuth):
-		return "pass the server's secret with --auth-token-file, or none if it has none"
+		return "give the server's secret in --secrets-dir or with --auth-token-file, or none if it has none"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "pass the CA certificate that signed it with --tls-ca"
+		return "give the CA certificate that signed it in --secrets-dir or with --tls-ca"
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return "--tls needs the server's TLS port in --addr"
 	}

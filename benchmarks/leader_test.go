@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -55,6 +56,18 @@ func TestTheFirstGrantComesAfterWhatFails(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := FirstGrant(t.Context(), "mysql", []string{dumb}); err == nil || !strings.Contains(err.Error(), "mysql") {
+		t.Errorf("error %v", err)
+	}
+}
+
+func TestAFollowersRedirectDoesNotHideTheLeadersFailure(t *testing.T) {
+	t.Parallel()
+	leader := freeAddr(t)
+	follower := fakeTicketd(t, func(*proto.Request) []byte { return proto.AppendMoved(nil, leader) })
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := (&Config{Target: "ticketd", Addrs: []string{follower}}).findLeader(ctx)
+	if !errors.Is(err, syscall.ECONNREFUSED) || strings.Contains(err.Error(), "--addr") {
 		t.Errorf("error %v", err)
 	}
 }

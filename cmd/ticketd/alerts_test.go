@@ -40,7 +40,7 @@ func healthyMember(id, version string) series {
 		"up": steady(1), info("prod", id, version): steady(1), "ticketd_keys": steady(5), "ticketd_leader_node": steady(1),
 		`ticketd_members{kind="voter"}`: steady(3), `ticketd_members{kind="learner"}`: steady(0),
 		"ticketd_cluster_faults": steady(0), "ticketd_peers_connected": steady(2), "ticketd_peer_dials_total": steady(2),
-		"ticketd_waiting_period_seconds": steady(0), "ticketd_leader_changes_total": steady(1),
+		"ticketd_waiting_period_seconds": steady(0), leaderChanges: steady(1), startTime: steady(1000),
 		"ticketd_log_last_slot": steady(5000), "ticketd_log_commit_slot": steady(5000), "ticketd_log_applied_slot": steady(5000),
 		"ticketd_disk_hung": steady(0), "ticketd_store_lost": steady(0), "ticketd_store_stalls_total": steady(0),
 		"ticketd_disk_free_bytes": steady(50), "ticketd_disk_size_bytes": steady(100),
@@ -56,6 +56,8 @@ func healthyMember(id, version string) series {
 }
 
 const (
+	leaderChanges      = "ticketd_leader_changes_total"
+	startTime          = "process_start_time_seconds"
 	quotaLabels        = `{name="billing",quota="max_keys"}`
 	quotaUsed          = "ticketd_quota_used" + quotaLabels
 	quotaRefusals      = "ticketd_quota_refusals_total" + quotaLabels
@@ -64,7 +66,7 @@ const (
 	certificateWarning = `ticketd_certificate_chain_warning_timestamp_seconds{flag="tls-cert"}`
 )
 
-// incident is what happens to a cluster of three members, and which alerts it must raise: these and no others.
+// incident is what happens to a cluster, and which alerts it must raise: these and no others.
 type incident struct {
 	name     string
 	alerts   string // without "Ticketd", and separated by spaces
@@ -72,6 +74,7 @@ type incident struct {
 	// These make all other series of the first member, or of all, end after two minutes.
 	oneGone, allGone bool
 	minutes          int // after which the alerts must fire, if not 12
+	members          int // if not 3
 }
 
 var ownInfo = info("prod", "1d", "1.5.0")
@@ -83,6 +86,17 @@ const (
 
 // foundedAnew is a cluster in memory that has another ID from the sixth minute.
 var foundedAnew = series{spareVotes: steady(1), ownInfo: "1x9 stale", info("prod", "2d", "1.5.0"): "_x12 1x128"}
+
+// restartedEarly is the first member of a rolling restart in the worst order, in which each stop is a hand-over.
+// Its counter starts again, and the first leader that the new process sees counts as one more change.
+func restartedEarly(members int) series {
+	return series{startTime: "1x21 2x100", leaderChanges: fmt.Sprintf("9x20 10 1+1x%d %dx100", members-1, members)}
+}
+
+// restartedLast is the last member of that restart.
+func restartedLast(members int) series {
+	return series{startTime: fmt.Sprintf("1x%d 2x100", 20+members), leaderChanges: fmt.Sprintf("9x20 10+1x%d 1x100", members-1)}
+}
 
 var incidents = []incident{
 	{name: "nothing", minutes: 65},
@@ -105,8 +119,8 @@ var incidents = []incident{
 		all: series{`ticketd_members{kind="voter"}`: steady(2), `ticketd_members{kind="learner"}`: steady(1)}},
 	{name: "a waiting period", alerts: "WaitingPeriod", all: series{"ticketd_waiting_period_seconds": steady(60)}},
 	{name: "nothing, in memory", all: series{spareVotes: steady(1), tokensAhead: steady(0)}},
-	{name: "a rolling restart in memory", all: series{spareVotes: "1x22 0 0 1x100", "ticketd_leader_changes_total": "1x20 4 7 10x100"}},
-	{name: "elections in memory", alerts: "LeaderChangesOften", all: series{spareVotes: steady(1), "ticketd_leader_changes_total": growing(1)}},
+	{name: "a rolling restart in memory", all: series{spareVotes: "1x22 0 0 1x100", leaderChanges: "1x20 4 7 10x100"}},
+	{name: "elections in memory", alerts: "LeaderChangesOften", all: series{spareVotes: steady(1), leaderChanges: growing(1)}},
 	{name: "no spare vote", alerts: "NoSpareVote", all: series{spareVotes: steady(0)}, one: series{spareVotes: steady(-2)}},
 	{name: "a learner in memory", alerts: "Degraded", minutes: 35, all: series{spareVotes: steady(1), "ticketd_cluster_faults": steady(1),
 		`ticketd_members{kind="voter"}`: steady(2), `ticketd_members{kind="learner"}`: steady(1)}},
@@ -122,7 +136,17 @@ var incidents = []incident{
 	{name: "a hung disk", alerts: "DiskHung", one: series{"ticketd_disk_hung": steady(1), "ticketd_keys": ""}},
 	{name: "a lost store", alerts: "StoreLost", one: series{"ticketd_store_lost": steady(1), "ticketd_keys": ""}},
 	{name: "a hung event loop", alerts: "Stuck", one: series{"up": steady(1)}, oneGone: true},
-	{name: "elections", alerts: "LeaderChangesOften", all: series{"ticketd_leader_changes_total": growing(1)}},
+	{name: "elections", alerts: "LeaderChangesOften", all: series{leaderChanges: growing(1)}},
+	{name: "six elections among three", alerts: "LeaderChangesOften", all: series{leaderChanges: "1x10 2+1x5 7x100"}},
+	{name: "eight elections among five", alerts: "LeaderChangesOften", members: 5, all: series{leaderChanges: "1x10 2+1x7 9x100"}},
+	{name: "a rolling restart of three", minutes: 20, all: restartedEarly(3), one: restartedLast(3)},
+	{name: "a rolling restart of five", minutes: 20, members: 5, all: restartedEarly(5), one: restartedLast(5)},
+	{name: "a rolling restart of five in memory", minutes: 20, members: 5,
+		all: series{spareVotes: steady(2), leaderChanges: "9x20 1 4+3x4 16x100"}},
+	{name: "four planned restarts in an hour", minutes: 55, all: series{startTime: "1x9 2x9 3x9 4x9 5x100"}},
+	{name: "a crash every minute", alerts: "KeepsCrashing", one: series{startTime: "1 1 2 2 3 3 4 4 5 5 6x100"}},
+	{name: "a crash every ten minutes", alerts: "KeepsCrashing", minutes: 55, one: series{startTime: "1x19 2x19 3x19 4x19 5x19 6x19"}},
+	{name: "all keep crashing", alerts: "KeepsCrashing", all: series{startTime: growing(30)}},
 	{name: "uncommitted entries", alerts: "MajorityDoesNotKeepUp", one: series{"ticketd_log_last_slot": steady(7000)}},
 	{name: "unapplied entries", alerts: "NodeBehind", one: series{"ticketd_log_applied_slot": steady(3000)}},
 	{name: "a full disk", alerts: "DiskFillsUp", one: series{"ticketd_disk_free_bytes": steady(5)}},
@@ -171,13 +195,16 @@ func (s series) scraped(cluster, instance string) (input []object) {
 	return input
 }
 
-// test returns a test for promtool. If the cluster has a label, a healthy one stands beside it, with another
+// test returns a test for promtool. If the cluster has a label, a healthy one of five stands beside it, with another
 // ID and version, but with the same name, as the playbook's default gives it, and the same instances, as in Kubernetes.
 func (i incident) test(cluster string) object {
 	var input, firing []object
-	for _, instance := range []string{"a", "b", "c"} {
+	instances := []string{"a", "b", "c", "d", "e"}
+	for _, instance := range instances[:cmp.Or(i.members, 3)] {
 		input = append(input, i.member(instance == "a").scraped(cluster, instance)...)
-		if cluster != "" {
+	}
+	if cluster != "" {
+		for _, instance := range instances {
 			input = append(input, healthyMember("5e", "1.6.0").scraped("staging", instance)...)
 		}
 	}

@@ -11,6 +11,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding"
           runbook: docs/OPERATIONS.md#disk-failures
+      - alert: TicketdKeepsCrashing
+        # A server that is back within a minute never raises TicketdDown. No metric tells a crash from a
+        # planned restart, so this allows for an upgrade, its rollback, and a second attempt at both.
+        expr: changes(process_start_time_seconds{job="ticketd"}[1h]) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in an hour: see in its log why it ends"
+          runbook: docs/OPERATIONS.md#a-server-keeps-crashing
       - alert: TicketdAllDown
         # TicketdNoLeader cannot fire if no member can be scraped.
         expr: max by (cluster) (up{job="ticketd"}) == 0
@@ -120,9 +128,13 @@ groups:
           summary: "{{ $labels.instance }} answers HTTP but decides no requests: see in its /readyz whether it waits to become a member, or check its disk, its CPU and its log"
           runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdLeaderChangesOften
-        # In a cluster in memory, each step of a rolling restart costs up to three planned changes.
+        # In the worst order, a rolling restart on disk costs one change for each member. A restarted member
+        # also counts the first leader that it sees, and increase() adds a fraction. So three members may
+        # show five changes, and five members seven. In memory, each step costs up to three planned changes.
         expr: >-
-          (max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 5 unless on (cluster) ticketd_memory_spare_votes)
+          (max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 5
+          unless on (cluster) (ticketd_memory_spare_votes or count by (cluster) (up{job="ticketd"}) > 3))
+          or (max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 7 unless on (cluster) ticketd_memory_spare_votes)
           or max by (cluster) (increase(ticketd_leader_changes_total[15m])) > 20
         labels: {severity: warning}
         annotations:

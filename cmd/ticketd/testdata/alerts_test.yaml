@@ -143,3 +143,12 @@ tests:
           - {labels: '{instance="short"}', value: 1}
           - {labels: '{instance="chain"}', value: 1}
           - {labels: '{instance="released"}', value: 1}
+  # Nearly every program has the metric of its start time. Only the servers' restarts count.
+  - interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="ticketd",instance="server"}', values: 0+60x10}
+      - {series: 'process_start_time_seconds{job="billing",instance="other"}', values: 0+60x10}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (instance) (ALERTS{alertname="TicketdKeepsCrashing",alertstate="firing"})
+        exp_samples: [{labels: '{instance="server"}', value: 1}]

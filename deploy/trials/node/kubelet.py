@@ -100,7 +100,11 @@ def directory_of(volume: Object, pod: Object) -> Path:
     claim = call("GET", "persistentvolumeclaims/" + volume["persistentVolumeClaim"]["claimName"])["metadata"]
     if "deletionTimestamp" in claim:
         raise LookupError(f"{claim['name']} is being deleted")
-    return WORK / "volumes" / str(claim["uid"])
+    directory = WORK / "volumes" / str(claim["uid"])
+    if not directory.exists():  # a file system of its own, which a trial can fill
+        directory.mkdir(parents=True)
+        run("mount", "-t", "tmpfs", "-o", "size=1g", "tmpfs", directory)
+    return directory
 
 
 class Sandbox:

@@ -1,4 +1,4 @@
-# The second verdict is that of a full lock table, whose limit takes a restart to raise.
+# The second verdict is that of a leader at its limit of keys, waiters or connections, which takes a restart to raise.
 - name: Wait until all members are healthy
   ansible.builtin.command: "{{ ticketd_status_command }}"
   register: ticketd_verdict

@@ -229,7 +229,7 @@ func TestStoresAreCreatedByHand(t *testing.T) {
 		r.follow(append(slices.Clone(blocks[0]), awaitThreeVoters))
 		h := r.hold()
 		r.follow([]string{"$ ticket member lead b.example", "# b has failed for good."})
-		r.await("ticket status", "node 2 does not answer")
+		r.await("ticket status", `node 2 \(b.example\) does not answer`)
 		r.follow([]string{
 			"d# ticketd join a.example --address d.example --replaces 2 --data-dir /var/lib/ticketd --secrets-dir " + serviceSecrets,
 			"d# systemctl start ticketd", awaitThreeVoters,

@@ -47,7 +47,7 @@ func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 		r.expectVoters("b c d as 2 3 4")
 
 		r.follow([]string{"d# systemctl stop ticketd"})
-		r.await("ticket status", "^DEGRADED.* node 4 does not answer")
+		r.await("ticket status", `^DEGRADED.* node 4 \(.*\) does not answer`)
 		if out, err := r.network.try(operator, r.exports+"ticket member remove 3"); err == nil || !strings.Contains(out, "cost the quorum") {
 			r.t.Errorf("a removal that leaves no majority: %v, %s", err, out)
 		}

@@ -131,7 +131,7 @@ func (f *topFlags) collect(a *adminClient) (*clusterUsage, error) {
 		return r
 	}) {
 		if other.err != nil {
-			u.Incomplete = append(u.Incomplete, fmt.Sprintf("connections and requests at node %d are left out: %v", others[i].Node, other.err))
+			u.Incomplete = append(u.Incomplete, fmt.Sprintf("connections and requests at %s are left out: %v", s.NameNodes(others[i].Node), other.err))
 		}
 		u.Names, u.Hosts = addMemberRows(u.Names, other.Names), addMemberRows(u.Hosts, other.Hosts)
 	}

@@ -46,7 +46,7 @@ const (
 	lanes
 )
 
-// waitMax leaves time to finish within the 10 s that a lock client has, and the 5 s of an HTTP caller.
+// waitMax leaves time to finish within the 10 s that a lock client has. Many HTTP callers and health checks give up sooner.
 var waitMax = [lanes]time.Duration{lockClients: 8 * time.Second, httpCallers: 4 * time.Second, proxyChecks: 4 * time.Second}
 
 // ErrDropped is the error of a handshake that was not computed, because its client had left or it had

@@ -11,7 +11,7 @@ const (
 
 	// readHeaderTimeout runs from the moment that a caller connects. It is as long as that of nginx, because browsers
 	// and pools connect ahead of time, and a program with a busy event loop sends its request late.
-	// Silent connections keep nobody out meanwhile, since a full listener closes them first.
+	// Silent connections keep nobody out meanwhile, since a full listener closes an old connection for each new one.
 	readHeaderTimeout = time.Minute
 
 	// These bound the cost of a client that does not finish its request, or sends too much.

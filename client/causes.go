@@ -53,18 +53,16 @@ func (e *endpoint) ownFailure() error {
 	return nil
 }
 
-// withCause adds to err the failure at addr, which may be nil.
+// withCause adds to err the text of the failure at addr, which may be nil. That failure has not ended the request,
+// so the error must not match it. A caller would otherwise take the timeout of a dial for its own deadline.
 func withCause(err error, addr string, failure error) error {
 	if failure == nil || strings.Contains(err.Error(), failure.Error()) {
 		return err
 	}
-	if final(failure) { // it has not ended this request, so the error must not match it
-		failure = errors.New(failure.Error())
-	}
 	if strings.Contains(failure.Error(), addr) {
-		return fmt.Errorf("%w (%w)", err, failure)
+		return fmt.Errorf("%w (%v)", err, failure)
 	}
-	return fmt.Errorf("%w (%s: %w)", err, addr, failure)
+	return fmt.Errorf("%w (%s: %v)", err, addr, failure)
 }
 
 // greetings finds out whether the Client may have been given a server's HTTP port. A port for locks speaks first,

@@ -211,6 +211,15 @@ func TestTheLeadersFailureChangesNoKindOfError(t *testing.T) {
 	})
 }
 
+func TestAnAddedCauseIsOnlyText(t *testing.T) {
+	for _, failure := range []error{context.DeadlineExceeded, context.Canceled, ErrAuth, io.EOF, errors.New("at a:1")} {
+		err := withCause(ErrUnavailable, "a:1", failure)
+		if !errors.Is(err, ErrUnavailable) || errors.Is(err, failure) || !strings.Contains(err.Error(), failure.Error()) {
+			t.Errorf("with the cause %q: %v", failure, err)
+		}
+	}
+}
+
 func TestAClientThatWasNeverGreetedSuggestsTheHTTPPort(t *testing.T) {
 	for name, port := range map[string]struct {
 		greet     greeting

@@ -61,11 +61,19 @@ func (f *secretsFolder) adviceOn(err error) string {
 }
 
 func (f *secretsFolder) adviceOnOutage(err error) string {
+	const (
+		ifFull       = "a server is at its limit on connections: stop some of its clients, or raise its --max-conns"
+		ifLeaderless = "check that a majority of its members is running"
+	)
+	full := strings.Contains(err.Error(), string(proto.TooManyConnections)) // the client has no error value for this
+	leaderless := errors.Is(err, client.ErrNoLeader)
 	switch {
-	case strings.Contains(err.Error(), string(proto.TooManyConnections)): // the server's word, for which the client has no error value
-		return "the server is at its limit on connections: stop some of its clients, or raise its --max-conns"
-	case errors.Is(err, client.ErrNoLeader):
-		return "check that a majority of its members is running"
+	case full && leaderless:
+		return ifLeaderless + "; also, " + ifFull
+	case full:
+		return ifFull
+	case leaderless:
+		return ifLeaderless
 	case f.https:
 		return "check " + f.addressSource() + ", and that the server is running"
 	}

@@ -28,7 +28,7 @@ func watchRenewals(lock renewingLock, warn func(text string)) (stop func()) {
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		if err := awaitFailingRenewals(ctx, lock); err != nil {
-			warn(fmt.Sprintf("renewals have failed for %v, and the command will be stopped unless one succeeds; %v of the lease is left: %v",
+			warn(fmt.Sprintf("renewals have failed for %v, and %v of the lease is left: %v",
 				renewalPatience, lock.Remaining().Round(time.Second), err))
 		}
 	})

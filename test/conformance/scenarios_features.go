@@ -192,7 +192,8 @@ var environment = []scenario{
 }
 
 func expectDistrust(s *scene) {
-	s.start().call(ask{once: true}).expectRefusal()
+	end := s.start().call(ask{once: true}).expectRefusal()
 	s.awaitFrame(proxy.Connect)
 	s.forbid(len(s.frames(proxy.Digest))+len(s.frames(proxy.Acquire)) > 0, "the client talked to a server that it must not trust")
+	s.forbid(strings.Contains(end.Message, "HTTP port"), "the error blames the port for a rejected certificate: %s", end.Message)
 }

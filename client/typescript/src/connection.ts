@@ -319,6 +319,10 @@ export class Connection extends Alarm implements Receiver {
     this.owner.greetings.wasAccepted = true;
   }
 
+  rejectedCertificate(): void {
+    this.owner.greetings.hasRejectedCertificate = true;
+  }
+
   receive(data: Buffer, end: number): number {
     let at = 0;
     this.heardAt = now();

@@ -9,8 +9,10 @@ export class Greetings {
   wasAccepted = false;
   /** Some address has spoken like a lock server, if only to turn the client away. */
   wasGreeted = false;
+  /** This explains the lack of a greeting, even at the right port. */
+  hasRejectedCertificate = false;
 
   addAdvice(message: string): string {
-    return this.wasAccepted && !this.wasGreeted ? `${message}; ${HTTP_PORT_ADVICE}` : message;
+    return this.wasAccepted && !this.wasGreeted && !this.hasRejectedCertificate ? `${message}; ${HTTP_PORT_ADVICE}` : message;
   }
 }

@@ -10,6 +10,8 @@ const BUFFER_BYTES = 32 * 1024;
 export interface Receiver {
   /** The other end has accepted the TCP connection. */
   connected(): void;
+  /** The certificate of the other end has failed the check. `end` follows. */
+  rejectedCertificate(): void;
   /** Handles the complete frames in `data` before `end`, and returns how many bytes they took. */
   receive(data: Buffer, end: number): number;
   end(cause: Error): void;
@@ -65,6 +67,9 @@ export class Transport {
   private watch(socket: Socket): void {
     socket.unref();
     socket.on("error", (error: NodeJS.ErrnoException) => {
+      if ("authorizationError" in socket && socket.authorizationError) {
+        this.receiver.rejectedCertificate();
+      }
       this.receiver.end(error.code === "ERR_SSL_WRONG_VERSION_NUMBER" ? new ProtocolError("this port does not use TLS") : error);
     });
     for (const event of ["end", "close"]) {

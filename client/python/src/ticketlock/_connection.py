@@ -29,6 +29,7 @@ class Disconnected(Exception):
     redirect: str | None = None  # where to repeat them; unless they were behind a probe, they had no effect here
     misconfigured: bool = False  # waiting will not help
     wrong_secret: bool = False
+    untrusted: bool = False  # the client has rejected the server's certificate
     broken: bool = False  # nothing speaks against the server
 
 
@@ -198,6 +199,7 @@ class Connection:
                 for request in requests:
                     request.repeated |= tag != wire.PROBE_TAG
         unanswered, self.pending = [each for each in self._requests() if each.is_open], {}
+        self._owner.greetings.has_rejected_certificate |= why.untrusted
         self._owner.on_end(self, why, unanswered)
 
     def _oldest_is_probe(self) -> bool:
@@ -334,7 +336,7 @@ def _nonce(greeting: bytes) -> bytes:
 def _explain(error: Exception) -> Disconnected:
     if (ssl := sys.modules.get("ssl")) and isinstance(error, ssl.SSLError):
         if isinstance(error, ssl.SSLCertVerificationError):
-            return Disconnected(f"untrusted certificate: {error.verify_message}", misconfigured=True)
+            return Disconnected(f"untrusted certificate: {error.verify_message}", misconfigured=True, untrusted=True)
         if getattr(error, "reason", None) in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
             return Disconnected("this port does not use TLS", misconfigured=True)
     match error:

@@ -160,6 +160,7 @@ final class Dial {
             }
             nonce = transport.shakeHands() ? readChallenge() : null;
         } catch (SSLException e) {
+            greetings.tlsFailed(e);
             throw new IOException("TLS: " + e.getMessage(), e);
         }
         if (nonce == null) {

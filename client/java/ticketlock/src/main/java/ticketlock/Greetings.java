@@ -1,5 +1,9 @@
 package ticketlock;
 
+import java.security.cert.CertificateException;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+
 /**
  * Whether a client's addresses have ever shown that they lead to a lock server. That speaks first, while an HTTP server waits for the
  * client. So the wrong port shows only as silence. Any thread may use this.
@@ -10,6 +14,7 @@ final class Greetings {
 
     private volatile boolean wasAccepted;
     private volatile boolean wasGreeted;
+    private volatile boolean hasRejectedCertificate;
 
     /** Records that an address has accepted a connection. */
     void accepted() {
@@ -23,7 +28,14 @@ final class Greetings {
         }
     }
 
+    /** Records a failure of TLS. A rejected certificate explains the lack of a greeting, even at the right port. */
+    void tlsFailed(SSLException failure) {
+        if (failure instanceof SSLPeerUnverifiedException || failure.getCause() instanceof CertificateException) {
+            hasRejectedCertificate = true;
+        }
+    }
+
     String addAdvice(String message) {
-        return wasAccepted && !wasGreeted ? message + "; " + HTTP_PORT_ADVICE : message;
+        return wasAccepted && !wasGreeted && !hasRejectedCertificate ? message + "; " + HTTP_PORT_ADVICE : message;
     }
 }

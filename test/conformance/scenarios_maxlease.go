@@ -104,7 +104,13 @@ func (s *scene) ownRestartableServer() (restart func(flags ...string)) {
 	s.must(err)
 	own.addrs, own.http = []string{fmt.Sprint("127.0.0.1:", ports[0])}, []string{fmt.Sprint("127.0.0.1:", ports[1])}
 	launch := func(flags ...string) error {
+		// The turn comes before the kill. On a busy machine, the wait for it would make the outage longer than a lease.
 		defer s.world.takeTurnToStart()()
+		if own.alone != nil {
+			if err := own.alone.Kill(); err != nil {
+				return err
+			}
+		}
 		args := []string{"--data-dir", dir + "/data", "--auth-token-file", own.secretFile, "--listen", own.addrs[0], "--http", own.http[0]}
 		started, err := cluster.Launch(cluster.Command{Program: s.world.ticketd, Args: append(args, flags...)}.Standalone())
 		if err == nil {
@@ -114,8 +120,5 @@ func (s *scene) ownRestartableServer() (restart func(flags ...string)) {
 	}
 	s.own(own, launch())
 	s.take(s.key + "/first") // the log is no longer new
-	return func(flags ...string) {
-		s.must(own.alone.Kill())
-		s.must(launch(flags...))
-	}
+	return func(flags ...string) { s.must(launch(flags...)) }
 }

@@ -198,7 +198,7 @@ describe("Released in the end", () => {
     const { world, held, leader } = scene;
     world.cut(leader, state);
     const askedAt = world.time;
-    await world.within(6000, release(held));
+    await world.within(6001, release(held)); // no timer sleeps for less than 1 ms, so a try just before the deadline delays it
     return { ...scene, askedAt };
   }
 

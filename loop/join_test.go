@@ -187,7 +187,7 @@ func TestJoinSaysWhyItFails(t *testing.T) {
 	}{
 		"wrong cluster secret":       {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.Secrets = [][]byte{[]byte("two")} }},
 		"connection refused":         {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.Address = closed.Addr().String() }},
-		"set --peer-tls-cert":        {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.TLS = good() }},
+		"all members or on none":     {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.TLS = good() }},
 		"--peer-tls-cert":            {member: startMember(t, byTLSPeers)},
 		"missing port":               {startMember(t, done), func(_ *transport.JoinConfig, r *peer.JoinRequest) { r.Addresses.Client = "new" }},
 		"the cluster is full":        {member: startMember(t, refusing(errors.New("the cluster is full")))},

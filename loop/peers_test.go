@@ -373,7 +373,7 @@ func TestMemberConnectionsHaveShortTimeouts(t *testing.T) {
 			fd := otherEnd(l)
 			user, _ := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
 			idle, _ := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE)
-			return user == 3000 && idle == 2
+			return user == 3000 && idle == 1
 		})
 	}
 }

@@ -36,7 +36,7 @@ const day = 24 * time.Hour
 
 func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 	t.Parallel()
-	s := stageCluster(t, unchanged)
+	s := stageCluster(t, func(_ int, cfg *server.Config) { cfg.GrantAfter = time.Millisecond }) // without one, --json has a note
 	s.wantSilence("just started")
 	s.keepBusy(8)
 	s.wantSilence("busy")

@@ -5,6 +5,8 @@ const limits = require("../dist/limits.js");
 const { holder, World } = require("./simulation.js");
 
 const HOUR = 3_600_000;
+// A release returns after 6 s without a server. No timer sleeps for less than 1 ms, so a try just before that can delay it.
+const RELEASE_TIME = 6001;
 
 async function addWaiter({ world, client }, signal) {
   client.acquire("taken", { signal }).catch(() => {});
@@ -198,7 +200,7 @@ describe("Released in the end", () => {
     const { world, held, leader } = scene;
     world.cut(leader, state);
     const askedAt = world.time;
-    await world.within(6001, release(held)); // no timer sleeps for less than 1 ms, so a try just before the deadline delays it
+    await world.within(RELEASE_TIME, release(held));
     return { ...scene, askedAt };
   }
 
@@ -267,7 +269,7 @@ describe("Released in the end", () => {
     const locks = await world.within(10, Promise.all(["a", "b", "c"].map((key) => client.acquire(key, { leaseMs: HOUR }))));
     world.cut(leader, "down");
     for (const lock of locks) {
-      await world.within(6000, lock.release());
+      await world.within(RELEASE_TIME, lock.release());
     }
     leader.state = "up";
     await world.pass(3000);
@@ -278,7 +280,7 @@ describe("Released in the end", () => {
   test("the dials of the backlog let the process exit within a second, at any moment", async (t) => {
     const { world, held } = await holder(t, 3, { leaseMs: HOUR });
     world.members.forEach((member) => world.cut(member, "vanished"));
-    await world.within(6000, held.release());
+    await world.within(RELEASE_TIME, held.release());
     const [dials, returnedAt] = [world.links.length, world.time];
     await world.pass(60_000);
     const background = world.links.slice(dials, -1);
@@ -298,8 +300,8 @@ describe("Released in the end", () => {
     const client = world.client("locks:5225");
     const [a, b] = await world.within(100, Promise.all(["a", "b"].map((key) => client.acquire(key, { leaseMs: HOUR }))));
     world.cut(old, "down");
-    await world.within(6000, a.release());
-    await world.within(6000, b.release());
+    await world.within(RELEASE_TIME, a.release());
+    await world.within(RELEASE_TIME, b.release());
     world.lookupMs = 5000;
     world.lookups = [];
     await world.pass(2100);
@@ -327,7 +329,7 @@ describe("Released in the end", () => {
     const second = world.client();
     const held = await world.within(100, second.acquire("k", { leaseMs: HOUR }));
     world.stalledUntil = world.time + 7000;
-    await world.within(6000, held.release());
+    await world.within(RELEASE_TIME, held.release());
     const closing = second.close();
     await world.pass(900);
     assert.ok(world.clientTimer.hasRef && world.open.length > 0);

@@ -60,6 +60,9 @@ const lossyLeaseMin = 3 * time.Second
 // grace is what the manual allows for the service to resume, beyond the leases, and for a vote to come back.
 const grace = 10 * time.Second
 
+// secondFounding is what the manual adds if a machine fails in the middle of a founding.
+const secondFounding = 5 * time.Second
+
 // runAnyFaults mixes crashes and stops of any number, pauses, partitions, one-way cuts, stale names, wrong wall clocks and
 // requests to remove a member. Service must resume in time once a majority is sound, and all votes once all machines are.
 func (w *world) runAnyFaults() {
@@ -164,6 +167,10 @@ func (w *world) expectRepair() {
 		w.lateOneIn = 0
 	}
 	w.pass(3 * time.Second) // for the messages that are late
+	allowance := grace
+	if w.losesAFounder(sound) {
+		allowance += secondFounding
+	}
 	restarted := 0
 	for _, h := range w.listed {
 		h.pausedUntil = 0
@@ -179,13 +186,20 @@ func (w *world) expectRepair() {
 		}
 	}
 	if len(sound) == len(w.listed) || restarted >= w.majority() {
-		w.expectService(w.maxLease + grace)
+		w.expectService(w.maxLease + allowance)
 	} else {
-		w.expectService(2*w.maxLease + grace)
+		w.expectService(2*w.maxLease + allowance)
 	}
 	w.heal()
 	w.startAll(w.listed)
 	w.expectWhole()
+}
+
+// losesAFounder reports whether enough machines are outside a cluster to be founding one, and one of them is not among the sound.
+func (w *world) losesAFounder(sound []*host) bool {
+	founders := w.where(func(h *host) bool { return h.process != nil && h.process.replica == nil })
+	isLost := func(h *host) bool { return !slices.Contains(sound, h) }
+	return len(founders) >= w.majority() && slices.ContainsFunc(founders, isLost)
 }
 
 func (w *world) expectService(within time.Duration) {

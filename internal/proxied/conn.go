@@ -104,7 +104,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// readHeader may be called again after a timeout.
+// readHeader keeps what it has read if it fails, so a later Read can go on with the header.
 func (c *conn) readHeader() error {
 	var failed error
 	for {

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -27,30 +25,20 @@ func (f *secretsFolder) advise(err error) error {
 }
 
 func (f *secretsFolder) adviceOn(err error) string {
+	if advice := f.AdviceOnCredentials(err); advice != "" {
+		return advice
+	}
 	if response, ok := errors.AsType[api.ResponseError](err); ok {
-		if advice := f.adviceOnResponse(response); advice != "" {
+		if advice := adviceOnResponse(response); advice != "" {
 			return advice
 		}
 	}
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
-	case errors.As(err, new(x509.HostnameError)):
-		return "address the server by a name in its certificate"
-	case errors.As(err, new(x509.CertificateInvalidError)):
-		return "check this machine's clock, or replace the server's certificate"
-	case untrusted && f.givesCA:
-		return f.adviceOnFile(clientenv.CAFile, "the CA that signed it")
-	case untrusted:
-		return "pass the CA certificate that signed it with --tls-ca"
-	case errors.Is(err, client.ErrAuth) && f.givesClientSecret:
-		return f.adviceOnFile(clientenv.ClientSecretFile, "a secret that the server accepts")
-	case errors.Is(err, client.ErrAuth):
-		return "pass the server's secret with --auth-token-file, or none if it has none"
 	case errors.Is(err, client.ErrDenied):
 		return "check the prefixes of this secret in the server's --rights-file"
 	case errors.Is(err, client.ErrLeaseTooLong):
 		return "give a shorter --lease, --at-least or --after"
-	case errors.Is(err, client.ErrProtocol) && f.https:
+	case errors.Is(err, client.ErrProtocol) && f.HTTPS:
 		return "check that the port in " + f.addressSource() + " is the server's port for locks over TLS"
 	case errors.Is(err, client.ErrProtocol):
 		return "check the port in " + f.addressSource() + ", and whether it needs --tls"
@@ -74,22 +62,17 @@ func (f *secretsFolder) adviceOnOutage(err error) string {
 		return ifFull
 	case leaderless:
 		return ifLeaderless
-	case f.https:
+	case f.HTTPS:
 		return "check " + f.addressSource() + ", and that the server is running"
 	}
 	return "check " + f.addressSource() + ", that the server is running, and whether it needs --secrets-dir or --tls"
 }
 
-func (f *secretsFolder) adviceOnResponse(response api.ResponseError) string {
-	unauthorized := response.Code == http.StatusUnauthorized
+func adviceOnResponse(response api.ResponseError) string {
 	switch {
-	case unauthorized && f.givesAdminSecret:
-		return f.adviceOnFile(clientenv.AdminSecretFile, "the server's admin secret")
-	case response.TakesClientSecrets && f.givesClientSecret:
-		return f.adviceOnFile(clientenv.ClientSecretFile, "a secret that the server accepts")
 	case response.TakesClientSecrets:
 		return "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
-	case unauthorized:
+	case response.Code == http.StatusUnauthorized:
 		return "pass the server's admin secret with --admin-token-file, or a host's directory with --secrets-dir; " +
 			`to see who holds one key, "ticket inspect KEY" needs only the client secret`
 	case response.Code == http.StatusBadRequest && strings.Contains(response.Body, "to an HTTPS server"): // the words of net/http
@@ -98,14 +81,10 @@ func (f *secretsFolder) adviceOnResponse(response api.ResponseError) string {
 	return ""
 }
 
-func (f *secretsFolder) adviceOnFile(name, wanted string) string {
-	return fmt.Sprintf("%s does not have %s: give --secrets-dir a current copy of this cluster's directory", filepath.Join(f.dir, name), wanted)
-}
-
 // addressSource returns where the user has given the addresses for locks.
 func (f *secretsFolder) addressSource() string {
 	if f.givesAddresses {
-		return filepath.Join(f.dir, clientenv.AddressesFile)
+		return filepath.Join(f.Dir, clientenv.AddressesFile)
 	}
 	return "--addr"
 }

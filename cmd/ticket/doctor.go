@@ -9,6 +9,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
+	"ticketing/internal/connection"
 	"ticketing/internal/credentials"
 )
 
@@ -40,7 +41,7 @@ Asks every member, and checks for a second cluster of the same name. It also che
 func (f *doctorFlags) Run(a *adminClient, g *globals, out *output) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
-		return exitError{exitUsage, fmt.Errorf("%s: %w", sourceOf("--tls-ca", g.folder.givesCA), err)}
+		return exitError{exitUsage, fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
 	}
 	report, err := createReport(f.Report)
 	if err != nil {

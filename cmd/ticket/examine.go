@@ -17,6 +17,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
+	"ticketing/internal/connection"
 	"ticketing/internal/dial"
 )
 
@@ -260,7 +261,7 @@ func whyNotForHere(first *serverStatus, m *api.Member, p *patient) string {
 	switch {
 	case responseCode(p.err) != 0:
 		return "" // it has answered
-	case isLocal(p.server) && m.Peer != "" && !isLocal(url.URL{Host: m.Peer}):
+	case connection.IsLocal(p.server) && m.Peer != "" && !connection.IsLocal(url.URL{Host: m.Peer}):
 		return "it serves HTTP only on the loopback address of its machine"
 	case errors.Is(p.err, http.ErrSchemeMismatch) && first.Settings[api.SettingSecretsDir] != api.Set:
 		return "it speaks no HTTPS at its listed address, and is not asked in clear"

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/connection"
 )
 
 // FuzzServerAddress: what --http accepts is a URL that names the same server when it is used.
@@ -14,7 +15,7 @@ func FuzzServerAddress(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		server, err := parseServer(text)
+		server, err := connection.ParseServer("http", text)
 		if err != nil {
 			return
 		}

@@ -16,6 +16,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
+	"ticketing/internal/connection"
 	"ticketing/internal/credentials"
 )
 
@@ -50,11 +51,11 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 		return nil, err
 	}
 	for _, server := range servers { // send would refuse too, but as if that server were down
-		if err := g.folder.checkAdminSecret(server); err != nil {
+		if err := g.folder.CheckAdminSecret(server); err != nil {
 			return nil, exitError{exitUsage, err}
 		}
 	}
-	adminSecret, err := g.readSecret(sourceOf("--admin-token-file", g.folder.givesAdminSecret), g.AdminTokenFile)
+	adminSecret, err := g.readSecret(connection.SourceOf("--admin-token-file", g.folder.GivesAdminSecret), g.AdminTokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -71,12 +72,12 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	return &adminClient{
 		servers: servers, guessed: guessed, doubtful: guessed && otherPort, adminSecret: adminSecret,
 		clientSecret: sync.OnceValues(func() ([][]byte, error) {
-			return g.readSecret(sourceOf("--auth-token-file", g.folder.givesClientSecret), g.AuthTokenFile)
+			return g.readSecret(connection.SourceOf("--auth-token-file", g.folder.GivesClientSecret), g.AuthTokenFile)
 		}),
 		folder:       g.folder,
 		ignoredPaths: new(sync.Map),
 		network:      n, pinnedTransports: new(sync.Map),
-		http: http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.checkRedirect()},
+		http: http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.CheckRedirect()},
 		out:  g.out,
 	}, nil
 }
@@ -96,7 +97,7 @@ func (a *adminClient) ask(ctx context.Context, server url.URL, method, path stri
 
 // send sends one request, with the admin secret or else the client secret. The caller must close the body.
 func (a *adminClient) send(ctx context.Context, server url.URL, method string) (body io.ReadCloser, err error) {
-	if err := a.folder.checkAdminSecret(server); err != nil { // another server may have named this one
+	if err := a.folder.CheckAdminSecret(server); err != nil { // another server may have named this one
 		return nil, err
 	}
 	body, err = a.sendWithEach(ctx, server, method, a.adminSecret)
@@ -153,11 +154,11 @@ func (a *adminClient) announce(out *output, server url.URL) {
 
 // tlsConfig is for https URLs.
 func (g *globals) tlsConfig() (*tls.Config, error) {
-	authorities, err := credentials.Authorities(g.TLSCA)
+	config, err := g.folder.TLSConfig(g.TLSCA)
 	if err != nil {
-		return nil, exitError{exitUsage, fmt.Errorf("%s: %w", sourceOf("--tls-ca", g.folder.givesCA), err)}
+		return nil, exitError{exitUsage, err}
 	}
-	return &tls.Config{RootCAs: authorities}, nil
+	return config, nil
 }
 
 // readSecret returns the spellings of a secret, to be tried in order.

@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
+	"ticketing/internal/connection"
 	"ticketing/internal/dial"
 )
 
@@ -105,13 +105,7 @@ func (a *adminClient) statusOfMember(ctx context.Context, s *serverStatus, addre
 // if it is a loopback address from another machine, which does not mean this one.
 func (s *serverStatus) memberServer(address string) (named url.URL, ok bool) {
 	named = url.URL{Scheme: s.server.Scheme, Host: address}
-	return named, address != "" && (isLocal(s.server) || !isLocal(named))
-}
-
-func isLocal(server url.URL) bool {
-	host := server.Hostname()
-	ip := net.ParseIP(host)
-	return host == "" || strings.EqualFold(host, "localhost") || ip.IsLoopback() || ip.IsUnspecified()
+	return named, address != "" && (connection.IsLocal(s.server) || !connection.IsLocal(named))
 }
 
 func (a *adminClient) status(ctx context.Context, server url.URL) (*serverStatus, error) {

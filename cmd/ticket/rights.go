@@ -9,17 +9,18 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/api"
+	"ticketing/internal/connection"
 	"ticketing/internal/credentials"
 )
 
 // maySendSecret keeps the client secret, which the lock protocol never reveals, from
-// crossing a network in the clear unless the user has asked for that with --http. That of a
-// folder for TLS never does, since such an --http is more likely left over than meant.
+// crossing a network in the clear unless the user has asked for that with --http.
 func (a *adminClient) maySendSecret(server url.URL) bool {
-	return !travelsInClear(server) || !a.guessed && !(a.folder.https && a.folder.givesClientSecret)
+	if a.guessed {
+		return !connection.TravelsInClear(server)
+	}
+	return a.folder.MaySendClientSecret(server)
 }
-
-func travelsInClear(server url.URL) bool { return server.Scheme != "https" && !isLocal(server) }
 
 // missingRight returns a client.ErrDenied if a server says that the client secret may
 // not lock one of keys. known is false if no server tells.

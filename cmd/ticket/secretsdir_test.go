@@ -20,6 +20,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
+	"ticketing/internal/connection"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
 )
@@ -136,7 +137,7 @@ func TestWithAFolderAnAddressWithoutASchemeMeansHTTPS(t *testing.T) {
 	for given, want := range map[string]string{
 		"": "https://a.example:5280", "b.example:1": "https://b.example:1", "http://localhost:1": "http://localhost:1",
 	} {
-		g := globals{Addr: []string{"a.example:5225"}, HTTP: []string{given}, folder: secretsFolder{https: true}}
+		g := globals{Addr: []string{"a.example:5225"}, HTTP: []string{given}, folder: secretsFolder{Folder: connection.Folder{HTTPS: true}}}
 		if servers, err := g.httpServers(); err != nil || servers[0].String() != want {
 			t.Errorf("--http %q: %v, %v", given, servers, err)
 		}

@@ -49,6 +49,8 @@ CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
 TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
+# The scripts that ShellCheck lints. Add each new one.
+SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
@@ -151,7 +153,7 @@ modules: need-go ## download the Go modules and staticcheck, and check the modul
 	for module in . $(TEST_MODULES); do .ci/retry $(GO) mod tidy -C $$module -diff || exit; done
 
 .PHONY: lint
-lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of test/lint/, module files
+lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
@@ -160,6 +162,8 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of
 	'$(CHECKER)' -tags invariants ./lock
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
+	@.ci/install shellcheck
+	shellcheck --external-sources $(SHELL_SCRIPTS)
 	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
 	$(GO) mod verify
 	for module in $(TEST_MODULES); do \
@@ -393,8 +397,9 @@ cross-site: need-go ## check in Chromium that a page of another site cannot take
 ##@ Package and release
 
 .PHONY: packages
-packages: need-go ## build an archive, a .deb and a container image for this machine, and the clients' packages, into dist/
+packages: need-go ## build an archive, a .deb and a container image for this machine, and the packages of the tools and the clients, into dist/
 	version=$$(deploy/packaging/version); GZIP_LEVEL=1 deploy/packaging/build "$$version" "linux_$$($(GO) env GOHOSTARCH)"; \
+	  GZIP_LEVEL=1 deploy/packaging/tools "$$version" dist "linux_$$($(GO) env GOHOSTARCH)"; \
 	  deploy/packaging/wheel "$$version"; deploy/packaging/npm "$$version"; deploy/packaging/jars "$$version"
 
 .PHONY: release

@@ -1,3 +1,3 @@
-// Package release tests how releases are numbered, stamped and tagged. The packages
-// themselves are tested by "make deploy-check".
+// Package release tests how releases are numbered, stamped and tagged, and the packages of the
+// tools. Those of the server are tested by "make deploy-check".
 package release

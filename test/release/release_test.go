@@ -62,12 +62,13 @@ func TestReleaseMakesNotesAndTag(t *testing.T) {
 		r.want("git describe --dirty; git log --format=%s", "v1.2.3\nRelease 1.2.3\nfirst")
 		r.want("git show v1.2.3:internal/release/VERSION", "1.2.3")
 		r.want("cat dist/built", "1.2.3 linux_amd64 linux_arm64 darwin_amd64 darwin_arm64")
+		r.want("cat dist/tools", "1.2.3 dist linux_amd64 linux_arm64 darwin_amd64 darwin_arm64")
 		r.want("cat dist/wheel", "1.2.3")
 		r.want("cat dist/npm", "1.2.3")
 		r.want("cat dist/jars", "1.2.3")
 		r.want("cat dist/NOTES.md", notes)
 		r.want("git tag --format='%(contents)'", notes)
-		r.want("cd dist; LC_ALL=C sha256sum -c SHA256SUMS", "NOTES.md: OK\nbuilt: OK\njars: OK\nnpm: OK\nwheel: OK")
+		r.want("cd dist; LC_ALL=C sha256sum -c SHA256SUMS", "NOTES.md: OK\nbuilt: OK\njars: OK\nnpm: OK\ntools: OK\nwheel: OK")
 	}
 }
 

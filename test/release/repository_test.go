@@ -38,6 +38,7 @@ func newRepository(t *testing.T) repository {
 		r.write(name, string(text))
 	}
 	r.write("deploy/packaging/build", "#!/bin/sh\nrm -rf dist; mkdir dist; echo \"$@\" >dist/built; exit ${BUILD_STATUS:-0}\n")
+	r.write("deploy/packaging/tools", "#!/bin/sh\necho \"$@\" >dist/tools\n")
 	r.write("deploy/packaging/sbom", "#!/bin/sh\n")
 	r.write("deploy/packaging/wheel", "#!/bin/sh\necho \"$@\" >dist/wheel\n")
 	r.write("deploy/packaging/npm", "#!/bin/sh\necho \"$@\" >dist/npm\n")

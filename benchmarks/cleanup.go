@@ -14,6 +14,7 @@ type grant struct{ key, token uint64 }
 func (c *Config) cleanUp(workers []*worker, failed bool) int {
 	var pairs []pair
 	for _, w := range workers {
+		pairs = append(pairs, w.abandoned...)
 		for _, cn := range w.conns {
 			pairs = append(pairs, cn.unfinished()...)
 		}
@@ -26,8 +27,8 @@ func (c *Config) cleanUp(workers []*worker, failed bool) int {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanUpTimeout)
 	defer cancel()
 	for attempt := 0; len(pairs) > 0 && attempt < cleanUpAttempts && ctx.Err() == nil; attempt++ {
-		addr, err := c.findLeader(ctx)
-		if err != nil {
+		addr, found := c.awaitLeader(ctx, workers[0].leader)
+		if !found {
 			break
 		}
 		pairs = c.finishPairs(ctx, addr, pairs)
@@ -36,11 +37,13 @@ func (c *Config) cleanUp(workers []*worker, failed bool) int {
 }
 
 // finishPairs returns the pairs that it could not finish.
-func (c *Config) finishPairs(ctx context.Context, addr endpoint, pairs []pair) (left []pair) {
+func (c *Config) finishPairs(ctx context.Context, addr Endpoint, pairs []pair) (left []pair) {
 	cfg := *c
 	cfg.Hold, cfg.HoldTime, cfg.Lease = 0, 0, 0
 	cfg.Extended, cfg.Notes = false, false // a repeated request would be refused
 	cfg.Keys = 1                           // makes acquires wait
+	cfg.Reconnect = false                  // the next attempt does that
+	cfg.RedisWait = 0                      // the replicas may be gone
 	w := newWorker(cfg)
 	w.start, w.stopped, w.leftovers = time.Now(), true, pairs
 	w.abort = func(error) {} // the pairs of a broken connection are returned
@@ -76,10 +79,13 @@ func (c *conn) resume(slot int, lost pair) {
 	c.w.open++
 	p := &c.pairs[slot]
 	p.name(lost.number)
-	if lost.state == acquiring && c.w.cfg.Target == "ticketd" {
+	if lost.lacksToken(c.w.cfg.Target) {
 		c.acquire(slot)
 		return
 	}
 	p.token = lost.token
 	c.release(slot)
 }
+
+// lacksToken reports whether a pair cannot release the key that it may have been granted.
+func (p *pair) lacksToken(target string) bool { return p.state == acquiring && target == "ticketd" }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -38,6 +39,16 @@ const (
 	wakeEvery    = 10 * time.Millisecond // an idle worker looks at its clock and context
 	lateAfter    = time.Millisecond      // a pair that begins later than this counts as late
 
+	// suspectAfter is ticketd's default election timeout. A shorter silence cannot have led to a new leader.
+	suspectAfter = 500 * time.Millisecond
+	// leadersHeadStart lets a silent leader answer before any other address is asked. Otherwise a second
+	// address of the same server could pass for a new leader.
+	leadersHeadStart = 100 * time.Millisecond
+	searchEvery      = 20 * time.Millisecond // each address is asked whether it leads
+	hurriedWakeEvery = time.Millisecond      // replaces wakeEvery while a worker reconnects
+
+	redisWaitMillis = 2000 // for the replicas, before a pair fails
+
 	cleanUpAttempts = 3 // the leader may change again
 	parallelDials   = 16
 	readBytes       = 64 << 10
@@ -45,10 +56,11 @@ const (
 
 // Tests raise these, to pass on a machine of any speed.
 var (
-	drainTimeout   = 5 * time.Second  // for the pairs in flight at the end of a run
-	openTimeout    = 5 * time.Second  // for a connection and its handshake
-	cleanUpTimeout = 45 * time.Second // between leaseSeconds and waitSeconds
-	leaderTimeout  = 10 * time.Second
+	drainTimeout    = 5 * time.Second  // for the pairs in flight at the end of a run
+	openTimeout     = 5 * time.Second  // for a connection and its handshake
+	cleanUpTimeout  = 45 * time.Second // between leaseSeconds and waitSeconds
+	leaderTimeout   = 10 * time.Second
+	describeTimeout = 2 * time.Second // for a server's version and settings
 )
 
 // Config describes a run. Its errors name the flags of ticketbench.
@@ -79,6 +91,13 @@ type Config struct {
 	HoldTime  time.Duration // between a grant and its release
 	WarmUp    time.Duration // load before For that is not measured
 	Threads   int           // 0 means half the processors
+	RedisWait int           // replicas that must confirm each command
+	// Reconnect lets a run of pairs go on through lost connections and changes of leader. See ErrDisrupted.
+	Reconnect bool
+
+	// OnLeader, if set, is called with the address that will get the load, before its connections are opened.
+	// An error fails the run.
+	OnLeader func(Endpoint) error
 
 	OnStart    func()               // if set, is called once all connections are open
 	OnInterval func(Interval) error // if set, is called for each second; an error fails the run
@@ -151,11 +170,19 @@ func (c *Config) checkPairs() error {
 		return errors.New("--hold-time must be shorter than the run, or no pair would finish")
 	case c.Secret != nil && c.Target != "ticketd" && c.Target != "redis":
 		return errors.New("--auth-token-file requires --target ticketd or redis")
+	case c.RedisWait < 0 || c.RedisWait > 0 && c.Target != "redis":
+		return errors.New("--redis-wait must not be negative, and requires --target redis")
 	}
 	return nil
 }
 
 func (c *Config) keyLength() int { return cmp.Or(c.KeyLength, keyBytes) }
+
+// threads leaves half the processors to the server by default.
+func (c *Config) threads() int { return min(cmp.Or(c.Threads, runtime.NumCPU()/2, 1), c.Conns) }
+
+// reconnects is false for a run that holds keys, because it would leave gaps among them.
+func (c *Config) reconnects() bool { return c.Reconnect && c.Hold == 0 }
 
 func (c *Config) lease() time.Duration {
 	if c.Hold > 0 {
@@ -184,7 +211,7 @@ func (c *Config) driver() driver {
 	}
 	switch c.Target {
 	case "redis":
-		return newRedis(lease, c.keyLength())
+		return newRedis(lease, c.keyLength(), c.RedisWait)
 	case "etcd":
 		return &etcdDriver{lease: lease + int((c.WarmUp+c.For)/time.Second)}
 	case "echo":

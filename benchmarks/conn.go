@@ -13,13 +13,20 @@ import (
 type conn struct {
 	w        *worker
 	index    int // in the worker's conns
-	socket   *socket
 	pairs    []pair
-	lastSlot int // that slotOf found
-
+	lastSlot int          // that slotOf found
 	order    ring[uint16] // for Redis, which replies in order: the slots that await a reply
-	hasDelex bool         // for Redis
-	set      [][]byte     // for wire 3: the keys of a set
+	session
+}
+
+// session is the part of a conn that is replaced when it reconnects.
+type session struct {
+	server Endpoint
+	socket *socket
+
+	hasDelex bool       // for Redis
+	write    redisWrite // for Redis with WAIT: the write whose replies are being read
+	set      [][]byte   // for wire 3: the keys of a set
 
 	grpc     *grpcConn // for etcd, as are the next two
 	lease    uint64
@@ -42,7 +49,8 @@ func newConn(w *worker, slots int) *conn {
 	return c
 }
 
-func (c *conn) connect(ctx context.Context, addr endpoint) (err error) {
+func (c *conn) connect(ctx context.Context, addr Endpoint) (err error) {
+	c.server = addr
 	if c.socket, err = c.w.cfg.dial(ctx, addr); err != nil {
 		return err
 	}
@@ -88,14 +96,18 @@ func (c *conn) roundTrip(nc net.Conn) (reply, error) {
 	}
 }
 
-// check fails the run if err is not nil. The other connections still finish their
-// pairs; those of this one are left to cleanUp.
+// check ends the connection if err is not nil. Unless the worker can replace it, that fails the run.
+// The other connections then still finish their pairs, and those of this one are left to cleanUp.
 func (c *conn) check(err error) {
 	if err == nil || c.broken {
 		return
 	}
 	c.broken = true
 	c.socket.Close()
+	if c.w.cfg.reconnects() && isDisruption(err) {
+		c.w.lose(c, err)
+		return
+	}
 	c.w.abort(err)
 	for i := range c.pairs {
 		if c.pairs[i].state != idle {
@@ -110,7 +122,7 @@ func (c *conn) serve(events uint32) {
 		_, err := c.socket.Write(nil)
 		c.check(err)
 	}
-	if events&^syscall.EPOLLOUT != 0 {
+	if events&^syscall.EPOLLOUT != 0 && !c.broken {
 		c.check(c.read(c.w.now()))
 	}
 	c.flush()
@@ -138,7 +150,7 @@ func (c *conn) read(now int64) error {
 		case io.EOF:
 			return errHungUp
 		default:
-			return fmt.Errorf("read: %w", readErr)
+			return lostError{fmt.Errorf("read: %w", readErr)}
 		}
 	}
 }
@@ -161,12 +173,12 @@ func (c *conn) replies(b []byte, now int64) (taken int, err error) {
 }
 
 func (c *conn) flush() {
-	if len(c.out) > 0 {
+	if len(c.out) > 0 && !c.broken {
 		_, err := c.socket.stream.Write(c.out)
 		c.out = c.out[:0]
 		c.check(err)
 	}
-	if blocked := len(c.socket.unsent) > 0; blocked != c.blocked {
+	if blocked := len(c.socket.unsent) > 0; blocked != c.blocked && !c.broken {
 		c.blocked = blocked
 		c.check(c.w.watch(c, syscall.EPOLL_CTL_MOD))
 	}

@@ -34,6 +34,7 @@ func syncedWrites(dir string, size, perPair int, length time.Duration) (total In
 		return total, err
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
+	times := newRecorder()
 	block := make([]byte, size)
 	rand.Read(block) // zeros might be compressed
 	for start, offset := time.Now(), 0; total.Length < length; total.Length = time.Since(start) {
@@ -48,8 +49,9 @@ func syncedWrites(dir string, size, perPair int, length time.Duration) (total In
 			offset = (offset + size) % syncsFileMax
 		}
 		total.Pairs++
-		total.latency.add(int64(time.Since(began)))
+		times.add(int64(time.Since(began)))
 	}
+	total.latency = times.take()
 	return total, nil
 }
 

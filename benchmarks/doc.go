@@ -10,6 +10,9 @@
 // server gets fewer requests. An open loop (pace.go) starts pairs on a schedule and
 // measures latency from the scheduled time, which avoids coordinated omission.
 //
+// A run can go on through a change of leader (reconnect.go). Its histogram log (histlog.go) says
+// what was measured (setup.go), and package report draws it.
+//
 // Start reading at run.go, then worker.go and pair.go. The program compare makes
 // RESULTS.md. This package is not part of the Go API, and may change in any release.
 package benchmarks

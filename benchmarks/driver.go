@@ -15,7 +15,8 @@ type driver interface {
 	acquire(b []byte, c *conn, slot int) []byte
 	release(b []byte, c *conn, slot int) []byte
 	// parse reads the first reply of b; n is its length, 0 while it is incomplete.
-	// A status of 0 means that the n bytes belong to no pair. An error fails the run.
+	// A status of 0 means that the n bytes belong to no pair. An error ends the connection,
+	// and also the run unless it is a lostError or a movedError.
 	parse(b []byte, c *conn) (r reply, n int, err error)
 }
 
@@ -34,6 +35,12 @@ const (
 	released
 	notHeld // the release came too late
 )
+
+// lostError ends a connection in a way that a failure or a change of the leader explains. It is not
+// known what has become of the requests that were not answered.
+type lostError struct{ error }
+
+func (e lostError) Unwrap() error { return e.error }
 
 var (
 	errStray   = errors.New("a reply matches no request")

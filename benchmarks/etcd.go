@@ -1,9 +1,12 @@
 package benchmarks
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"strconv"
 
 	"golang.org/x/net/http2"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -40,9 +43,33 @@ func (d *etcdDriver) open(nc net.Conn, c *conn) error {
 	return nil
 }
 
-// firstCall starts HTTP/2, makes one call and leaves the result in c.response.
+// describe asks for the version and the members. Etcd does not tell its flags.
+func (d *etcdDriver) describe(nc net.Conn, c *conn) (Server, error) {
+	const version, member, peerURL = 2, 2, 3
+	if err := d.firstCall(nc, c, "/etcdserverpb.Maintenance/Status", nil); err != nil {
+		return Server{}, err
+	}
+	server := Server{Version: string(bytesField(c.response, version))}
+	if err := d.blockingCall(nc, c, "/etcdserverpb.Cluster/MemberList", nil); err != nil {
+		return server, err
+	}
+	members := repeatedField(c.response, member)
+	inClear := func(m []byte) bool { return !bytes.HasPrefix(bytesField(m, peerURL), []byte("https:")) }
+	server.Settings = map[string]string{
+		"members":  strconv.Itoa(len(members)),
+		"peer-tls": strconv.FormatBool(!slices.ContainsFunc(members, inClear)),
+	}
+	return server, nil
+}
+
+// firstCall starts HTTP/2, and makes a blockingCall.
 func (d *etcdDriver) firstCall(nc net.Conn, c *conn, method string, message []byte) error {
 	c.grpc = newGRPC()
+	return d.blockingCall(nc, c, method, message)
+}
+
+// blockingCall leaves the result in c.response.
+func (d *etcdDriver) blockingCall(nc net.Conn, c *conn, method string, message []byte) error {
 	c.out = d.call(c.out, c, 0, method, message)
 	_, err := c.roundTrip(nc)
 	return err
@@ -99,7 +126,11 @@ func (d *etcdDriver) parse(b []byte, c *conn) (reply, int, error) {
 		return reply{}, n, nil
 	}
 	if p.pending == 0 {
-		return reply{}, n, fmt.Errorf("etcd rejected a request: %s", c.grpc.whyRefused())
+		err := fmt.Errorf("etcd rejected a request: %s", c.grpc.whyRefused())
+		if c.grpc.refusalMayPass() {
+			err = lostError{err}
+		}
+		return reply{}, n, err
 	}
 	return reply{slot, p.pending}, n, nil
 }
@@ -133,6 +164,19 @@ func numberField(message []byte, field protowire.Number) uint64 {
 func bytesField(message []byte, field protowire.Number) []byte {
 	v, _ := protowire.ConsumeBytes(fieldValue(message, field, protowire.BytesType))
 	return v
+}
+
+func repeatedField(message []byte, field protowire.Number) (values [][]byte) {
+	for {
+		_, _, n := protowire.ConsumeField(message)
+		if n < 0 {
+			return values
+		}
+		if v := bytesField(message[:n], field); v != nil {
+			values = append(values, v)
+		}
+		message = message[n:]
+	}
 }
 
 // fieldValue returns a field's encoded value, or nil if there is no such field of that type.

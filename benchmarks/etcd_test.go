@@ -22,13 +22,28 @@ import (
 
 // fakeEtcd stores keys as etcd does, behind a complete HTTP/2 server.
 func fakeEtcd(t *testing.T, leads bool) string {
+	server := httptest.NewUnstartedServer(etcdHandler(leads))
+	server.Config.Protocols = new(http.Protocols)
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
+}
+
+func etcdHandler(leads bool) http.Handler {
 	var keys sync.Map
 	flag := func(field protowire.Number, set bool) []byte {
 		return appendNumber(nil, field, protowire.EncodeBool(set))
 	}
 	methods := map[string]func(request []byte) []byte{
-		"/etcdserverpb.Lease/LeaseGrant":   func(b []byte) []byte { return flag(2, numberField(b, 1) >= leaseSeconds) },
-		"/etcdserverpb.Maintenance/Status": func([]byte) []byte { return appendBytes(flag(4, leads), 1, flag(2, true)) },
+		"/etcdserverpb.Lease/LeaseGrant": func(b []byte) []byte { return flag(2, numberField(b, 1) >= leaseSeconds) },
+		"/etcdserverpb.Maintenance/Status": func([]byte) []byte {
+			return appendBytes(appendBytes(flag(4, leads), 1, flag(2, true)), 2, []byte("3.9.9"))
+		},
+		"/etcdserverpb.Cluster/MemberList": func([]byte) []byte {
+			member := appendBytes(nil, 2, appendBytes(nil, 3, []byte("https://peer")))
+			return bytes.Repeat(member, 3)
+		},
 		"/etcdserverpb.KV/Txn": func(b []byte) []byte {
 			_, existed := keys.LoadOrStore(string(bytesField(bytesField(b, 1), 3)), true)
 			return flag(2, !existed)
@@ -38,19 +53,13 @@ func fakeEtcd(t *testing.T, leads bool) string {
 			return flag(2, existed)
 		},
 	}
-	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil {
 			w.Header().Set("Trailer", "Grpc-Status")
 			w.Write(wrapped(methods[r.URL.Path](body[messageHeaderBytes:])))
 			w.Header().Set("Grpc-Status", "0")
 		}
 	})
-	server := httptest.NewUnstartedServer(handler)
-	server.Config.Protocols = new(http.Protocols)
-	server.Config.Protocols.SetUnencryptedHTTP2(true)
-	server.Start()
-	t.Cleanup(server.Close)
-	return server.Listener.Addr().String()
 }
 
 func wrapped(message []byte) []byte {
@@ -213,5 +222,33 @@ func TestTheLeaseOutlastsTheRun(t *testing.T) {
 	cfg := Config{Target: "etcd", For: 10 * time.Minute}
 	if d := cfg.driver().(*etcdDriver); time.Duration(d.lease)*time.Second < cfg.For+10*time.Second {
 		t.Errorf("a lease of %d s in a run of %v", d.lease, cfg.For)
+	}
+}
+
+func TestEtcdIsLoadedAndDescribedOverTLS(t *testing.T) {
+	server := httptest.NewUnstartedServer(etcdHandler(true))
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	defer server.Close()
+	trusted := server.Client().Transport.(*http.Transport).TLSClientConfig
+	cfg := Config{Target: "etcd", Addrs: []string{server.Listener.Addr().String()}, TLS: trusted, Conns: 2, Pipeline: 2, For: 20 * time.Millisecond}
+	checkResult(t, cfg, runLongEnough(t, cfg))
+	got := cfg.Describe(t.Context(), Endpoint{addr: cfg.Addrs[0]}, StatusAccess{}).Server
+	if got.Version != "3.9.9" || got.Settings["members"] != "3" || got.Settings["peer-tls"] != "true" || got.Unknown != "" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestOnlyARefusalThatMayPassLetsARunOnEtcdGoOn(t *testing.T) {
+	for code, want := range map[string]bool{"14": true, "4": true, "8": false, "16": false} {
+		c := etcdConn(1)
+		var block bytes.Buffer
+		hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: "grpc-status", Value: code})
+		_, _, err := c.w.driver.parse(frames(func(f *http2.Framer) {
+			f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: true})
+		}), c)
+		if err == nil || isDisruption(err) != want {
+			t.Errorf("status %s: error %v", code, err)
+		}
 	}
 }

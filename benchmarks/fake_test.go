@@ -19,6 +19,7 @@ import (
 
 func TestMain(m *testing.M) {
 	drainTimeout, openTimeout, leaderTimeout, cleanUpTimeout = patience, patience, patience, patience
+	describeTimeout = patience
 	m.Run()
 }
 
@@ -125,6 +126,8 @@ func fakeRedis(t *testing.T, hasDelex bool) string {
 			return "+OK\r\n"
 		case len(words) == 5 && words[0] == "EVALSHA" && words[1] == digest && words[2] == "1":
 			return deleteIfEqual(words[3], words[4])
+		case len(words) == 2 && words[0] == "DEL" && words[1] == keyPrefix:
+			return ":0\r\n"
 		case words[0] == "DELEX" && !hasDelex:
 			return "-ERR unknown command\r\n"
 		case len(words) == 4 && words[0] == "DELEX" && words[2] == "IFEQ":

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"golang.org/x/net/http2"
@@ -113,9 +114,9 @@ func (g *grpcConn) control(f http2.Frame) error {
 		_, err := g.answers.Write(f.HeaderBlockFragment())
 		return cmp.Or(err, g.answers.Close()) // etcd's headers are small enough for one frame
 	case *http2.GoAwayFrame:
-		return fmt.Errorf("the server is closing the connection: %v %q", f.ErrCode, f.DebugData())
+		return lostError{fmt.Errorf("the server is closing the connection: %v %q", f.ErrCode, f.DebugData())}
 	case *http2.RSTStreamFrame:
-		return fmt.Errorf("the server reset stream %d: %v", f.StreamID, f.ErrCode)
+		return lostError{fmt.Errorf("the server reset stream %d: %v", f.StreamID, f.ErrCode)}
 	}
 	return nil
 }
@@ -129,6 +130,12 @@ func (g *grpcConn) noteField(f hpack.HeaderField) {
 	case "grpc-message":
 		g.refusal.message = f.Value
 	}
+}
+
+// refusalMayPass reports whether the last headers have a status that etcd gives while it stops or changes its leader.
+func (g *grpcConn) refusalMayPass() bool {
+	const cancelled, unknown, deadlineExceeded, unavailable = "1", "2", "4", "14"
+	return slices.Contains([]string{cancelled, unknown, deadlineExceeded, unavailable}, g.refusal.code)
 }
 
 // whyRefused describes the last headers.

@@ -21,7 +21,16 @@ type leaderChecker interface {
 	checkLeader(nc net.Conn, c *conn) error
 }
 
-// movedError is a redirect to the leader at this address.
+// leaderChecker returns nil if the only address is to get the load, whatever it is.
+func (c *Config) leaderChecker() leaderChecker {
+	if c.Target == "redis" && len(c.Addrs) == 1 {
+		return nil
+	}
+	checker, _ := c.driver().(leaderChecker)
+	return checker
+}
+
+// movedError is a redirect to the leader at this address. The requests that it leaves unanswered have had no effect.
 type movedError string
 
 func (e movedError) Error() string { return "the leader changed to " + string(e) }
@@ -32,10 +41,10 @@ func Leader(target string, addrs []string) (string, error) {
 	return leader.String(), err
 }
 
-func (c *Config) findLeader(ctx context.Context) (leader endpoint, err error) {
-	checker, ok := c.driver().(leaderChecker)
-	if !ok {
-		return endpoint{addr: c.Addrs[0]}, nil
+func (c *Config) findLeader(ctx context.Context) (leader Endpoint, err error) {
+	checker := c.leaderChecker()
+	if checker == nil {
+		return Endpoint{addr: c.Addrs[0]}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
@@ -57,25 +66,25 @@ func (c *Config) findLeader(ctx context.Context) (leader endpoint, err error) {
 	})
 	switch {
 	case ended != nil && leadersFailure != nil:
-		return endpoint{}, leadersFailure
+		return Endpoint{}, leadersFailure
 	case ended != nil:
-		return endpoint{}, fmt.Errorf("found no leader: %s: %w; check --addr and --tls", addr, err)
+		return Endpoint{}, fmt.Errorf("found no leader: %s: %w; check --addr and --tls", addr, err)
 	case err != nil:
-		return endpoint{}, fmt.Errorf("%s: %w; %s", addr, err, credentialsHint(err))
+		return Endpoint{}, fmt.Errorf("%s: %w; %s", addr, err, credentialsHint(err))
 	}
 	return leader, nil
 }
 
 // leaderAt asks every IP address of addr, which may be one name for all members.
-func (c *Config) leaderAt(addr string, checker leaderChecker) (endpoint, error) {
+func (c *Config) leaderAt(addr string, checker leaderChecker) (Endpoint, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
 	ips, err := dial.Resolve(ctx, net.DefaultResolver.LookupHost, addr)
 	if err != nil {
-		return endpoint{}, err
+		return Endpoint{}, err
 	}
-	leader, _, err := dial.First(context.Background(), ips, func(ctx context.Context, ip string) (endpoint, error) {
-		return endpoint{addr, ip}, c.probe(ctx, endpoint{addr, ip}, checker.checkLeader)
+	leader, _, err := dial.First(context.Background(), ips, func(ctx context.Context, ip string) (Endpoint, error) {
+		return Endpoint{addr, ip}, c.probe(ctx, Endpoint{addr, ip}, checker.checkLeader)
 	}, nil)
 	return leader, err
 }
@@ -109,7 +118,7 @@ func FirstGrant(ctx context.Context, target string, addrs []string) (time.Time, 
 	results := make(chan error)
 	attempt := func(addr string) {
 		select {
-		case results <- cfg.probe(ctx, endpoint{addr: addr}, acquireOnce):
+		case results <- cfg.probe(ctx, Endpoint{addr: addr}, acquireOnce):
 		case <-ctx.Done():
 		}
 	}
@@ -144,16 +153,22 @@ func acquireOnce(nc net.Conn, c *conn) error {
 }
 
 // probe calls ask with a new blocking connection that has one slot with a unique key.
-func (c *Config) probe(ctx context.Context, at endpoint, ask func(net.Conn, *conn) error) error {
+func (c *Config) probe(ctx context.Context, at Endpoint, ask func(net.Conn, *conn) error) error {
 	nc, err := c.dial(ctx, at)
 	if err != nil {
 		return err
 	}
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
+	return ask(nc.stream, c.loneConn())
+}
+
+// loneConn is not connected yet, and shares nothing with the workers of a run.
+func (c *Config) loneConn() *conn {
 	w := &worker{cfg: *c, driver: c.driver()}
+	w.cfg.Reconnect = false // so that news of another leader is an error
 	w.random = rand.NewPCG(rand.Uint64(), 0)
 	cn := newConn(w, 1)
 	cn.pairs[0].name(rand.Uint64() | uniqueKeys)
-	return ask(nc.stream, cn)
+	return cn
 }

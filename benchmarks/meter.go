@@ -29,13 +29,28 @@ func (i Interval) PairsPerSec() float64 {
 
 // add merges in an interval that starts no earlier than i.
 func (i *Interval) add(other Interval) {
+	i.addCounts(other)
+	i.latency.Merge(other.latency.PackedHistogram)
+}
+
+func (i *Interval) addCounts(other Interval) {
 	if i.Start.IsZero() {
 		i.Start = other.Start
 	}
 	i.Length = max(i.Length, other.Start.Sub(i.Start)+other.Length)
 	i.Pairs += other.Pairs
 	i.Errors += other.Errors
-	i.latency.Merge(other.latency.Histogram)
+}
+
+// Sum adds up intervals that are sorted by their start. For the seconds of a long run, it is much faster than add.
+func Sum(intervals []Interval) (total Interval) {
+	all := newRecorder()
+	for _, i := range intervals {
+		total.addCounts(i)
+		i.latency.MergeInto(all.Histogram)
+	}
+	total.latency = all.take()
+	return total
 }
 
 // meter is a worker's clock and its measurements.
@@ -43,10 +58,12 @@ type meter struct {
 	start     time.Time // the end of the warm-up, and 0 on the clock
 	measuring bool      // the warm-up is over
 	from, to  int64     // of the current interval
-	current   Interval
+	current   Interval  // its latencies are in recorder until it ends
+	recorder  recorder
+	pause     pauseMeter
 	intervals chan Interval // closed when the worker has ended
 
-	timeoutDelay      latencies // beyond the wait
+	timeoutDelay      recorder // beyond the wait
 	timedOut, retries uint64
 
 	threadCPU, processCPU time.Duration // the readings at the start, and finally what was used
@@ -57,7 +74,7 @@ type meter struct {
 const intervalBacklog = 64
 
 func newMeter() meter {
-	return meter{current: newInterval(), timeoutDelay: newLatencies(), intervals: make(chan Interval, intervalBacklog)}
+	return meter{recorder: newRecorder(), timeoutDelay: newRecorder(), intervals: make(chan Interval, intervalBacklog)}
 }
 
 // now is the worker's clock, in nanoseconds.
@@ -74,13 +91,15 @@ func (m *meter) tick(now, length int64) {
 	}
 	for m.to = m.from + int64(time.Second); m.to <= now && m.to < length; m.to += int64(time.Second) {
 		m.send()
-		m.from, m.current = m.to, newInterval()
+		m.from = m.to
+		m.current = Interval{}
 	}
 	m.to = now
 }
 
 func (m *meter) send() {
 	m.current.Start, m.current.Length = m.start.Add(time.Duration(m.from)), time.Duration(m.to-m.from)
+	m.current.latency = m.recorder.take()
 	m.intervals <- m.current
 }
 

@@ -59,7 +59,12 @@ func secondsWith(start time.Time, pairs ...uint64) (intervals []Interval) {
 
 func TestMergeAlignsSeconds(t *testing.T) {
 	start := time.Now()
-	seconds, total := Merge(append(secondsWith(start.Add(800*time.Millisecond), 10, 20), secondsWith(start, 1, 2)...))
+	merged, _ := MergeLogs([]Log{
+		{"late", []LoggedRun{{Seconds: secondsWith(start.Add(800*time.Millisecond), 10, 20)}}},
+		{"early", []LoggedRun{{Seconds: secondsWith(start, 1, 2)}}},
+	})
+	seconds := merged[0].Seconds
+	total := merged[0].Total
 	if got := ofWholeSeconds(seconds, Interval.PairsPerSec); !slices.Equal(got, []float64{1, 12, 20}) || total.Pairs != 33 {
 		t.Errorf("got %v, %d in all", got, total.Pairs)
 	}

@@ -73,7 +73,7 @@ func (w *worker) beginDue(now int64) {
 func (w *worker) skipRest(now int64) {
 	for p := w.pace; !p.over(); p.begun++ {
 		p.skipped++
-		w.current.latency.add(now - p.next())
+		w.recorder.add(now - p.next())
 	}
 }
 
@@ -112,6 +112,11 @@ func (r *ring[T]) push(v T) {
 	r.slots[(r.head+r.n)%len(r.slots)] = v
 	r.n++
 }
+
+func (r *ring[T]) clear() { r.n = 0 }
+
+// at returns the item that has i older ones.
+func (r *ring[T]) at(i int) T { return r.slots[(r.head+i)%len(r.slots)] }
 
 // pop takes the oldest; false if there is none.
 func (r *ring[T]) pop() (v T, ok bool) {

@@ -8,6 +8,7 @@ type pair struct {
 	pending  status // etcd: the response, until its stream ends
 	timesOut bool   // its key is held on purpose
 	cutShort bool   // the run ended during its hold time, so it is not measured
+	failed   bool   // it counts as an error, and goes on only to release its key
 	began    int64  // by the worker's clock
 	token    uint64 // ticketd: of the grant; Redis: the value that we set; etcd: the stream
 	number   uint64 // the end of its key
@@ -61,14 +62,27 @@ func (c *conn) begin(slot int, now int64) {
 	}
 }
 
+// acquire and release send nothing on a broken connection. Its replacement does that.
 func (c *conn) acquire(slot int) {
 	c.pairs[slot].state = acquiring
-	c.out = c.w.driver.acquire(c.out, c, slot)
+	if !c.broken {
+		c.out = c.w.driver.acquire(c.out, c, slot)
+	}
 }
 
 func (c *conn) release(slot int) {
 	c.pairs[slot].state = releasing
-	c.out = c.w.driver.release(c.out, c, slot)
+	if !c.broken {
+		c.out = c.w.driver.release(c.out, c, slot)
+	}
+}
+
+// awaitsReply reports whether the pair has a request that is not answered.
+func (p *pair) awaitsReply() bool { return p.state == acquiring || p.state == releasing }
+
+// isServedBy reports whether a reply gives the pair what it came for.
+func (p *pair) isServedBy(s status) bool {
+	return !p.failed && (s == granted || s == released || s == held && p.timesOut)
 }
 
 // act advances the pair that r is for.
@@ -79,6 +93,9 @@ func (c *conn) act(r reply, now int64) error {
 	}
 	if got := c.pairs[r.slot].state; got != wanted {
 		return fmt.Errorf("%w: status %d on a pair in state %d", errStray, r.status, got)
+	}
+	if c.pairs[r.slot].isServedBy(r.status) {
+		c.w.pause.end(now)
 	}
 	switch r.status {
 	case granted:
@@ -99,7 +116,7 @@ func (c *conn) onGranted(slot int, now int64) {
 	case w.cfg.Hold > 0:
 		w.kept = append(w.kept, grant{p.number, p.token})
 		c.finish(slot, true, now)
-	case w.cfg.HoldTime > 0:
+	case w.cfg.HoldTime > 0 && !p.failed:
 		p.state = holding
 		w.holders = append(w.holders, heldSlot{slotRef{c, slot}, now})
 	default:
@@ -110,6 +127,8 @@ func (c *conn) onGranted(slot int, now int64) {
 // onHeld handles an acquire that found its key held.
 func (c *conn) onHeld(slot int, now int64) {
 	switch p, w := &c.pairs[slot], c.w; {
+	case p.failed:
+		c.finish(slot, false, now)
 	case p.timesOut:
 		if w.counting() {
 			w.timedOut++
@@ -131,11 +150,16 @@ func (c *conn) onHeld(slot int, now int64) {
 // finish counts a pair. Errors count during the warm-up too.
 func (c *conn) finish(slot int, ok bool, now int64) {
 	switch p := &c.pairs[slot]; {
+	case p.failed:
+		c.w.current.Errors++
+		if c.w.pace != nil && c.w.measuring { // an open loop must not hide the time that it has waited
+			c.w.recorder.add(now - p.began)
+		}
 	case !ok:
 		c.w.current.Errors++
 	case c.w.counting() && !p.cutShort:
 		c.w.current.Pairs++
-		c.w.current.latency.add(now - p.began)
+		c.w.recorder.add(now - p.began)
 	}
 	c.free(slot, now)
 }
@@ -144,6 +168,7 @@ func (c *conn) finish(slot int, ok bool, now int64) {
 func (c *conn) free(slot int, now int64) {
 	c.w.open--
 	c.pairs[slot].state = idle
+	c.pairs[slot].failed = false
 	if c.w.pace == nil {
 		c.begin(slot, now)
 	} else {

@@ -2,10 +2,9 @@ package benchmarks
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"time"
-
-	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
 // Result is the outcome of a run. As JSON it is one line.
@@ -24,8 +23,8 @@ type Result struct {
 	Pairs uint64 `json:"pairs"`
 	// TimedOut counts the acquires that timed out on purpose.
 	TimedOut uint64 `json:"timed_out,omitempty"`
-	// Errors are pairs that failed: refused at a limit, released too late, or never
-	// answered.
+	// Errors are pairs that failed: refused at a limit, released too late, not confirmed by
+	// the replicas of Redis, or never answered.
 	Errors uint64 `json:"errors"`
 	// Retries are acquires that found the key held and were sent again. Ticketd
 	// has a queue instead.
@@ -56,6 +55,19 @@ type Result struct {
 	GeneratorLimited bool    `json:"generator_limited"`
 	// Unreleased is how many keys the run may have left held against its will.
 	Unreleased int `json:"unreleased"`
+
+	// LongestPause is the longest time for which a thread had requests waiting, and got none of them served.
+	// It began at LongestPauseAt. Both are in seconds, the second counted from the end of the warm-up.
+	LongestPause   float64 `json:"longest_pause_s"`
+	LongestPauseAt float64 `json:"longest_pause_at_s"`
+	// Disruption is why the first connection was lost, or the first news of another leader. Empty: neither happened.
+	Disruption string `json:"disruption,omitempty"`
+	// Reconnects counts the connections that were replaced, and Lost those of the Errors that were in flight on a lost one.
+	Reconnects uint64 `json:"reconnects"`
+	Lost       uint64 `json:"lost"`
+
+	// Setup is left to the caller of Run. See Describe.
+	Setup *Setup `json:"setup,omitempty"`
 }
 
 const (
@@ -74,7 +86,7 @@ func (c *Config) result(workers []*worker, total Interval) Result {
 	}
 	timeoutDelay := newLatencies()
 	for _, w := range workers {
-		timeoutDelay.Merge(w.timeoutDelay.Histogram)
+		timeoutDelay.Merge(w.timeoutDelay.take().PackedHistogram)
 		r.TimedOut += w.timedOut
 		r.Retries += w.retries
 		r.CPUSeconds, r.Busy = max(r.CPUSeconds, w.processCPU.Seconds()), max(r.Busy, w.busy)
@@ -87,7 +99,24 @@ func (c *Config) result(workers []*worker, total Interval) Result {
 	r.P50, r.P99, r.P999, r.Max = total.Micros(50), total.Micros(99), total.Micros(99.9), total.Micros(100)
 	r.Curve, r.LateP99 = total.latency.curve(), timeoutDelay.micros(99)
 	r.GeneratorLimited = r.generatorLimited()
+	r.noteDisruptions(workers)
 	return r
+}
+
+func (r *Result) noteDisruptions(workers []*worker) {
+	first := int64(math.MaxInt64)
+	for _, w := range workers {
+		r.Reconnects += w.reconnects
+		r.Lost += w.lostPairs
+		if w.disruption != nil && w.disruptedAt < first {
+			first = w.disruptedAt
+			r.Disruption = w.disruption.Error()
+		}
+		if pause := time.Duration(w.pause.longest).Seconds(); pause > r.LongestPause {
+			r.LongestPause = pause
+			r.LongestPauseAt = time.Duration(w.pause.longestFrom).Seconds()
+		}
+	}
 }
 
 // generatorLimited does not mind a busy thread that keeps its schedule: at a high rate
@@ -110,7 +139,22 @@ func (r Result) String() string {
 %d errors, %d retries
 latency: p50 %.0f µs, p99 %.0f µs, p99.9 %.0f µs, max %.0f µs`,
 		r.Target, r.Conns, r.Pipeline, r.Keys, r.Pairs, what, r.Seconds, r.PairsPerSec,
-		r.Errors, r.Retries, r.P50, r.P99, r.P999, r.Max) + r.aboutGenerator()
+		r.Errors, r.Retries, r.P50, r.P99, r.P999, r.Max) + r.aboutPauses() + r.aboutGenerator() + r.aboutServer()
+}
+
+func (r Result) aboutServer() string {
+	if r.Setup == nil {
+		return ""
+	}
+	return "\nserver: " + r.Setup.Server.String()
+}
+
+func (r Result) aboutPauses() string {
+	text := fmt.Sprintf("\nlongest pause: %.3f s, beginning at %.1f s", r.LongestPause, r.LongestPauseAt)
+	if r.Disruption != "" {
+		text += fmt.Sprintf("\n%d connections were replaced, and %d pairs failed with them", r.Reconnects, r.Lost)
+	}
+	return text
 }
 
 func (r Result) aboutGenerator() string {
@@ -123,42 +167,11 @@ func (r Result) aboutGenerator() string {
 	}
 	if r.GeneratorLimited {
 		text += "\nthe generator was the limit: give it more --threads, or processors of its own"
-	} else if r.RateMissed {
+	} else if r.RateMissed && r.Disruption == "" {
 		text += "\nall slots were taken: the server is saturated, or --conns times --pipeline is too small"
 	}
 	if r.Unreleased > 0 {
 		text += fmt.Sprintf("\nup to %d keys stay held until their leases end", r.Unreleased)
 	}
 	return text
-}
-
-// percentiles are those that Result.Curve has.
-var percentiles = []float64{0, 10, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.95, 99.99, 99.999, 100}
-
-// latencies counts how long things took, in nanoseconds, to three digits.
-// Counting allocates nothing.
-type latencies struct{ *hdrhistogram.Histogram }
-
-func newLatencies() latencies {
-	return latencies{hdrhistogram.New(1, int64(latencyMax), 3)}
-}
-
-// add caps a value at latencyMax.
-func (l latencies) add(ns int64) {
-	// Within these bounds it has no errors.
-	_ = l.RecordValue(min(max(ns, 0), int64(latencyMax)))
-}
-
-// micros returns a percentile in microseconds; 0 of an empty histogram.
-func (l latencies) micros(percentile float64) float64 {
-	return float64(time.Duration(l.ValueAtPercentile(percentile))) / float64(time.Microsecond)
-}
-
-// curve is a percentile and its microseconds, for each of percentiles.
-func (l latencies) curve() [][2]float64 {
-	points := make([][2]float64, len(percentiles))
-	for i, p := range percentiles {
-		points[i] = [2]float64{p, l.micros(p)}
-	}
-	return points
 }

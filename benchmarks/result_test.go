@@ -11,7 +11,7 @@ import (
 // of the sorted values, to three digits.
 func TestPercentilesAreThoseOfTheSortedValues(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	a, b, all := newLatencies(), newLatencies(), newLatencies()
+	a, b, all := newRecorder(), newRecorder(), newLatencies()
 	var values []float64
 	for range 10_000 {
 		ns := int64(random.Uint64() >> (28 + random.IntN(36)))
@@ -22,7 +22,7 @@ func TestPercentilesAreThoseOfTheSortedValues(t *testing.T) {
 			b.add(ns)
 		}
 	}
-	if lost := all.Merge(a.Histogram) + all.Merge(b.Histogram); lost != 0 || all.TotalCount() != 10_000 {
+	if lost := all.Merge(a.take().PackedHistogram) + all.Merge(b.take().PackedHistogram); lost != 0 || all.TotalCount() != 10_000 {
 		t.Fatalf("%d lost, %d counted", lost, all.TotalCount())
 	}
 	slices.Sort(values)
@@ -36,12 +36,13 @@ func TestPercentilesAreThoseOfTheSortedValues(t *testing.T) {
 }
 
 func TestLatenciesOutOfBoundsCount(t *testing.T) {
-	l := newLatencies()
-	if got := l.micros(50); got != 0 {
+	r := newRecorder()
+	if got := r.take().micros(50); got != 0 {
 		t.Errorf("of nothing: %v", got)
 	}
-	l.add(-5)
-	l.add(int64(time.Hour))
+	r.add(-5)
+	r.add(int64(time.Hour))
+	l := r.take()
 	longest := float64(latencyMax / time.Microsecond)
 	if got := l.micros(100); l.TotalCount() != 2 || l.micros(1) > 0.001 || got < longest || got > 1.001*longest {
 		t.Errorf("%d counted, from %v to %v µs", l.TotalCount(), l.micros(1), got)

@@ -1,16 +1,18 @@
 package benchmarks
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"syscall"
 	"time"
 )
+
+// ErrDisrupted is in the error of a run that has lost a connection or its leader, and has gone on to its
+// end because of Config.Reconnect. Its Result is complete.
+var ErrDisrupted = errors.New("the run was disrupted")
 
 // Run makes one run. The error is of the generator or of a connection; what a server
 // refused is counted in Result.Errors. A run that fails, or whose ctx ends, releases
@@ -38,22 +40,32 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	err = context.Cause(ctx)
 	closeAll(workers)
 	result.Unreleased = cfg.cleanUp(workers, err != nil)
+	if err == nil && result.Disruption != "" {
+		return result, fmt.Errorf("%w: %s", ErrDisrupted, result.Disruption)
+	}
 	if err != nil && result.Unreleased > 0 {
 		err = fmt.Errorf("%w; up to %d keys stay held until their leases end", err, result.Unreleased)
 	}
 	return result, err
 }
 
-// workers connects to the leader. By default half the processors are left to the server.
+// workers connects to the leader.
 func (c *Config) workers(ctx context.Context) ([]*worker, error) {
 	addr, err := c.findLeader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	workers := make([]*worker, min(cmp.Or(c.Threads, runtime.NumCPU()/2, 1), c.Conns))
+	if c.OnLeader != nil {
+		if err := c.OnLeader(addr); err != nil {
+			return nil, err
+		}
+	}
+	workers := make([]*worker, c.threads())
 	unique := rand.Uint64() | uniqueKeys
 	for i := range workers {
 		w := newWorker(*c)
+		w.leader = addr
+		w.hasCluster = c.leaderChecker() != nil
 		w.nextKey = unique + uint64(i)<<40
 		if c.Hold > 0 {
 			w.nextKey, w.endKey = uint64(c.HoldFrom+i*c.Hold/len(workers)), uint64(c.HoldFrom+(i+1)*c.Hold/len(workers))
@@ -83,7 +95,7 @@ func Idle(ctx context.Context, cfg Config, while func() error) error {
 	return while()
 }
 
-func connectAll(ctx context.Context, workers []*worker, addr endpoint) error {
+func connectAll(ctx context.Context, workers []*worker, addr Endpoint) error {
 	var conns []*conn
 	for _, w := range workers {
 		conns = append(conns, w.conns...)

@@ -263,7 +263,7 @@ func TestPairsWithoutAnAnswerAreErrors(t *testing.T) {
 
 // The driver makes and reads exactly these bytes.
 func TestTheBytesOfRedis(t *testing.T) {
-	d := newRedis(30, keyBytes)
+	d := newRedis(30, keyBytes, 0)
 	c := newConn(newWorker(Config{}), 3)
 	c.pairs[2].name(0xabc)
 	set := string(d.acquire(nil, c, 2))
@@ -281,7 +281,7 @@ func TestTheBytesOfRedis(t *testing.T) {
 
 // Replies may be cut anywhere; each belongs to the oldest request.
 func TestTheRepliesOfRedis(t *testing.T) {
-	d := newRedis(30, keyBytes)
+	d := newRedis(30, keyBytes, 0)
 	c := &conn{order: newRing[uint16](4)}
 	text := []byte("+OK\r\n$-1\r\n:1\r\n:0\r\n")
 	var got []reply

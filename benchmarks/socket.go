@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var errHungUp = errors.New("the server closed the connection")
+var errHungUp = lostError{errors.New("the server closed the connection")}
 
 // socket is a TCP connection below an optional TLS layer. It blocks during the
 // handshakes. After detach it never blocks, and a worker's epoll drives it.
@@ -26,15 +26,16 @@ type socket struct {
 	unsent   []byte // what the kernel did not take
 }
 
-// endpoint is a server. Behind a name for several, only ip tells which.
-type endpoint struct {
+// Endpoint is a server. Behind a name for several, only ip tells which.
+type Endpoint struct {
 	addr string // as it was given, for TLS
 	ip   string // with the port; empty for any address of the name
 }
 
-func (e endpoint) String() string { return cmp.Or(e.ip, e.addr) }
+// String is the address to dial.
+func (e Endpoint) String() string { return cmp.Or(e.ip, e.addr) }
 
-func (c *Config) dial(ctx context.Context, at endpoint) (*socket, error) {
+func (c *Config) dial(ctx context.Context, at Endpoint) (*socket, error) {
 	nc, err := (&net.Dialer{Timeout: openTimeout}).DialContext(ctx, "tcp", at.String())
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (s *socket) Write(b []byte) (int, error) {
 	}
 	n, err := syscall.Write(s.fd, all)
 	if err != nil && err != syscall.EAGAIN {
-		return 0, fmt.Errorf("write: %w", err)
+		return 0, lostError{fmt.Errorf("write: %w", err)}
 	}
 	s.unsent = append(s.unsent[:0], all[max(n, 0):]...)
 	return len(b), nil

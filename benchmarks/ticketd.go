@@ -86,13 +86,24 @@ func (d *ticketdDriver) reply(r *proto.Reply, c *conn) (reply, error) {
 		return releasedBy(r, c, released)
 	case proto.ReplyNotHeld:
 		return releasedBy(r, c, notHeld)
-	case proto.ReplyMoved, proto.ReplyLeader:
+	case proto.ReplyMoved:
 		return reply{}, movedError(r.Text)
+	case proto.ReplyLeader:
+		if !c.w.cfg.reconnects() {
+			return reply{}, movedError(r.Text)
+		}
+		// The requests in flight will still be answered, or redirected. To close now would make them fail.
+		c.w.noteDisruption(movedError(r.Text))
+		return reply{}, nil
 	}
-	if string(r.Text) == string(proto.AuthFailed) {
+	err := fmt.Errorf("error from ticketd: %q", r.Text)
+	switch string(r.Text) {
+	case string(proto.AuthFailed):
 		return reply{}, client.ErrAuth
+	case string(proto.NoLeader), string(proto.NotActive):
+		return reply{}, lostError{err}
 	}
-	return reply{}, fmt.Errorf("error from ticketd: %q", r.Text)
+	return reply{}, err
 }
 
 func acquiredBy(r *proto.Reply, c *conn, v status) (reply, error) {

@@ -17,6 +17,7 @@ type worker struct {
 	poller
 	keySource
 	meter
+	recovery
 
 	pace      *pace      // nil in a closed loop
 	holders   []heldSlot // pairs between grant and release, oldest first
@@ -108,6 +109,7 @@ func (w *worker) run(ctx context.Context) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer w.closeMeter()
+	defer w.stopRecovery()
 	for _, c := range w.conns {
 		for slot := 0; w.pace == nil && slot < len(c.pairs); slot++ {
 			c.begin(slot, w.now())
@@ -126,8 +128,15 @@ func (w *worker) loop(ctx context.Context) error {
 	events := make([]syscall.EpollEvent, min(len(w.conns), 256))
 	for {
 		now := w.now()
+		if w.cfg.reconnects() {
+			w.advanceRecovery(ctx, now)
+		}
 		w.advance(now, ctx.Err() != nil)
+		if w.open > len(w.holders) {
+			w.pause.begin(now)
+		}
 		if w.open == 0 && (w.stopped || w.cfg.Hold > 0) {
+			w.pause.end(now)
 			return nil
 		}
 		if w.stopped && now >= w.giveUpAt {
@@ -186,22 +195,26 @@ func (w *worker) releaseDue(now int64) {
 
 // flushLater must be called before a request is added to c.
 func (w *worker) flushLater(c *conn) {
-	if len(c.out) == 0 {
+	if len(c.out) == 0 && !c.broken {
 		w.dirty = append(w.dirty, c)
 	}
 }
 
 // wait waits for events, or until something is due.
 func (w *worker) wait(events []syscall.EpollEvent) (int, error) {
+	longest := wakeEvery
+	if w.recovering() {
+		longest = hurriedWakeEvery
+	}
 	if w.pace == nil && len(w.holders) == 0 {
-		n, err := syscall.EpollWait(w.epoll, events, int(wakeEvery.Milliseconds()))
+		n, err := syscall.EpollWait(w.epoll, events, int(longest.Milliseconds()))
 		if err != nil && err != syscall.EINTR {
 			return 0, fmt.Errorf("epoll_wait: %w", err)
 		}
 		return max(n, 0), nil
 	}
 	now := w.now()
-	due := now + int64(wakeEvery)
+	due := now + int64(longest)
 	if w.pace != nil && !w.stopped && w.pace.free.n > 0 && !w.pace.over() {
 		due = min(due, w.pace.next())
 	}
@@ -214,13 +227,14 @@ func (w *worker) wait(events []syscall.EpollEvent) (int, error) {
 // giveUp counts unanswered pairs as errors. An open loop also records how long they
 // have taken so far.
 func (w *worker) giveUp(now int64) {
+	w.pause.end(now)
 	w.current.Errors += uint64(w.open)
 	if w.pace == nil {
 		return
 	}
 	for _, c := range w.conns {
 		for _, p := range c.unfinished() {
-			w.current.latency.add(now - p.began)
+			w.recorder.add(now - p.began)
 		}
 	}
 }

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/benchmarks/report"
 )
 
 type mergeCommand struct {
@@ -15,24 +19,60 @@ type mergeCommand struct {
 	Format format        `embed:""`
 }
 
-func (f *mergeCommand) run(stdout io.Writer) error {
-	var all []benchmarks.Interval
-	for _, file := range f.Logs {
-		intervals, err := benchmarks.ReadLog(file)
-		if err != nil {
-			return err
-		}
-		all = append(all, intervals...)
+func (f *mergeCommand) run(stdout, stderr io.Writer) error {
+	logs, err := benchmarks.ReadLogs(f.Logs)
+	if err != nil {
+		return err
 	}
-	seconds, total := benchmarks.Merge(all)
-	return f.Files.with(stdout, func(write intervalWriter) error {
-		for _, second := range seconds {
-			if err := write(second); err != nil {
+	runs, warnings := benchmarks.MergeLogs(logs)
+	for _, warning := range warnings {
+		fmt.Fprintln(stderr, "ticketbench: warning:", warning)
+	}
+	return f.Files.with(stdout, func(files *openFiles) error {
+		for _, run := range runs {
+			if err := files.writeRun(run.LoggedRun); err != nil {
+				return err
+			}
+			if err := f.Format.print(stdout, summarise(run.Total)); err != nil {
 				return err
 			}
 		}
-		return f.Format.print(stdout, summarise(total))
+		return nil
 	})
+}
+
+type reportCommand struct {
+	Logs  []string `arg:"" name:"log" help:"Files written with --histogram-log."`
+	Out   string   `default:"report.html" placeholder:"FILE" help:"Where to write the page; - is standard output (default ${default})."`
+	Title string   `default:"Benchmark" placeholder:"TEXT" help:"Heading of the page (default ${default})."`
+}
+
+func (f *reportCommand) run(stdout, _ io.Writer) error {
+	if slices.ContainsFunc(f.Logs, f.overwrites) {
+		return usageError{errors.New("--out must not be one of the logs")}
+	}
+	logs, err := benchmarks.ReadLogs(f.Logs)
+	if err != nil {
+		return err
+	}
+	if f.Out == "-" {
+		return report.Write(stdout, f.Title, logs)
+	}
+	var page bytes.Buffer
+	if err := report.Write(&page, f.Title, logs); err != nil {
+		return err
+	}
+	if err := os.WriteFile(f.Out, page.Bytes(), 0o666); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(stdout, "wrote", f.Out)
+	return err
+}
+
+func (f *reportCommand) overwrites(log string) bool {
+	out, outErr := os.Stat(f.Out)
+	in, inErr := os.Stat(log)
+	return outErr == nil && inErr == nil && os.SameFile(out, in)
 }
 
 type compareCommand struct {
@@ -46,12 +86,12 @@ type comparison struct {
 	Figures []benchmarks.Difference `json:"figures"`
 }
 
-func (f *compareCommand) run(stdout io.Writer) error {
-	before, err := benchmarks.ReadLog(f.Before)
+func (f *compareCommand) run(stdout, _ io.Writer) error {
+	before, err := readSingleRun(f.Before)
 	if err != nil {
 		return err
 	}
-	after, err := benchmarks.ReadLog(f.After)
+	after, err := readSingleRun(f.After)
 	if err != nil {
 		return err
 	}
@@ -63,6 +103,18 @@ func (f *compareCommand) run(stdout io.Writer) error {
 		c.Differ = c.Differ || d.Differs
 	}
 	return f.Format.print(stdout, c)
+}
+
+// readSingleRun refuses a sweep, because the median over seconds at different rates means nothing.
+func readSingleRun(file string) ([]benchmarks.Interval, error) {
+	runs, err := benchmarks.ReadLog(file)
+	if err != nil {
+		return nil, err
+	}
+	if len(runs) > 1 {
+		return nil, fmt.Errorf("%s has %d runs, and compare takes one; draw sweeps with report", file, len(runs))
+	}
+	return runs[0].Seconds, nil
 }
 
 func (c comparison) String() string {
@@ -85,7 +137,7 @@ type diskCommand struct {
 	Format format        `embed:""`
 }
 
-func (f *diskCommand) run(stdout io.Writer) error {
+func (f *diskCommand) run(stdout, _ io.Writer) error {
 	if f.For <= 0 {
 		return usageError{errors.New("--for must be positive")}
 	}

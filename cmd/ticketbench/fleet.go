@@ -26,7 +26,7 @@ type fleetCommand struct {
 	Format   format   `embed:""`
 }
 
-func (f *fleetCommand) run(stdout io.Writer) error {
+func (f *fleetCommand) run(stdout, _ io.Writer) error {
 	cfg, err := f.config()
 	if err != nil {
 		return usageError{err}

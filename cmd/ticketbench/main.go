@@ -26,7 +26,9 @@ const (
 const variablePrefix = "TICKETBENCH"
 
 // command is a struct of flags.
-type command interface{ run(stdout io.Writer) error }
+type command interface {
+	run(stdout, stderr io.Writer) error
+}
 
 type subcommand struct {
 	name, help string
@@ -38,6 +40,8 @@ type subcommand struct {
 // subcommands have parsers of their own, because kong would give each all flags of a load.
 func subcommands() []subcommand {
 	return []subcommand{
+		{"sweep", "Run a load at several rates, one after the other.", &sweepCommand{}, true},
+		{"report", "Draw histogram logs on one HTML page.", &reportCommand{}, false},
 		{"fleet", "Hold a lock with each of many clients, and report what a restart of the servers costs them.", &fleetCommand{}, true},
 		{"merge", "Merge the histogram logs of several generators.", &mergeCommand{}, false},
 		{"compare", "Say whether two runs differ, from their histogram logs.", &compareCommand{}, false},
@@ -66,7 +70,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		err = usageError{err}
 	} else {
-		err = cmd.run(stdout)
+		err = cmd.run(stdout, stderr)
 	}
 	switch {
 	case errors.As(err, new(usageError)):

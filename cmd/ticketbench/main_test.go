@@ -65,6 +65,10 @@ func TestWhatCannotBeRun(t *testing.T) {
 		"--hold-time=2s --lease=2s": exitUsage, "--hold-time=6s": exitUsage, "--hold=1 --warm-up=1s": exitUsage, "--threads=-1": exitUsage,
 		"--tls-ca=main.go": exitUsage, "--tls --tls-ca=main.go": exitUsage, "--auth-token-file=missing": exitUsage,
 		"--vain=101": exitUsage, "--vain=50 --vain-wait=1500ms": exitUsage, "--vain-wait=1s": exitUsage, "--target=redis": exitFailure,
+		"--redis-wait=1": exitUsage, "--target=redis --redis-wait=-1": exitUsage, "--target=redis --http=a:1": exitUsage,
+		"--admin-token-file=missing": exitUsage, "--tls --tls-cert=main.go": exitUsage, "--tls --tls-cert=main.go --tls-key=main.go": exitUsage,
+		"sweep": exitUsage, "sweep --rates=": exitUsage, "sweep --rates=10,0": exitUsage, "sweep --rates=10,fast": exitUsage,
+		"sweep --rates=10,NaN": exitUsage, "sweep --rates=10,1e12": exitUsage, "sweep --rates=10 --hold=1": exitUsage,
 	} {
 		if code, stdout, stderr := bench(append(strings.Fields(args), "--addr=no-port")...); code != want || !strings.HasPrefix(stderr, "ticketbench: ") {
 			t.Errorf("%q ended with %d, want %d: %s%s", args, code, want, stdout, stderr)

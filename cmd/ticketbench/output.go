@@ -26,44 +26,98 @@ func (f format) print(w io.Writer, result fmt.Stringer) error {
 // intervalFiles get a line for each second.
 type intervalFiles struct {
 	PerSecond    string `type:"path" placeholder:"FILE" help:"Write each second's percentiles as JSON lines, or as CSV if FILE ends in .csv; - is standard output (default: none)."`
-	HistogramLog string `type:"path" placeholder:"FILE" help:"Write each second's latencies in HdrHistogram's log format, for merge and compare (default: none)."`
+	HistogramLog string `type:"path" placeholder:"FILE" help:"Write each second's latencies in HdrHistogram's log format, for report, merge and compare (default: none)."`
 }
 
 type intervalWriter = func(benchmarks.Interval) error
 
-// with creates the files, and gives use a function that writes to all of them.
-func (f intervalFiles) with(stdout io.Writer, use func(intervalWriter) error) (err error) {
+// openFiles are those of the intervalFiles that the user has named. The others are nil.
+type openFiles struct {
+	perSecond intervalWriter
+	log       *benchmarks.LogWriter
+}
+
+// with creates the files for use, and closes them afterwards.
+func (f intervalFiles) with(stdout io.Writer, use func(*openFiles) error) (err error) {
 	if f.PerSecond != "" && f.PerSecond == f.HistogramLog {
 		return usageError{errors.New("--per-second and --histogram-log must be different files")}
 	}
-	formats := map[string]func(io.Writer) (intervalWriter, error){f.PerSecond: newJSONLines, f.HistogramLog: benchmarks.NewLog}
-	if strings.HasSuffix(f.PerSecond, ".csv") {
-		formats[f.PerSecond] = newCSV
-	}
-	delete(formats, "")
-	var writers []intervalWriter
-	for name, newWriter := range formats {
-		out := stdout
-		if name != "-" {
-			var file *os.File
-			if file, err = os.Create(name); err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, file.Close()) }()
-			out = file
+	var created []*os.File
+	defer func() {
+		for _, file := range created {
+			err = errors.Join(err, file.Close())
 		}
-		write, err := newWriter(out)
+	}()
+	create := func(name string) (io.Writer, error) {
+		if name == "-" {
+			return stdout, nil
+		}
+		file, err := os.Create(name)
+		if err == nil {
+			created = append(created, file)
+		}
+		return file, err
+	}
+	var files openFiles
+	if f.PerSecond != "" {
+		out, err := create(f.PerSecond)
 		if err != nil {
 			return err
 		}
-		writers = append(writers, write)
-	}
-	return use(func(i benchmarks.Interval) (err error) {
-		for _, write := range writers {
-			err = errors.Join(err, write(i))
+		newWriter := newJSONLines
+		if strings.HasSuffix(f.PerSecond, ".csv") {
+			newWriter = newCSV
 		}
+		if files.perSecond, err = newWriter(out); err != nil {
+			return err
+		}
+	}
+	if f.HistogramLog != "" {
+		out, err := create(f.HistogramLog)
+		if err != nil {
+			return err
+		}
+		if files.log, err = benchmarks.NewLog(out); err != nil {
+			return err
+		}
+	}
+	return use(&files)
+}
+
+func (o *openFiles) begin(setup *benchmarks.Setup) error {
+	if o.log == nil || setup == nil {
+		return nil
+	}
+	return o.log.Begin(setup)
+}
+
+func (o *openFiles) write(i benchmarks.Interval) (err error) {
+	if o.perSecond != nil {
+		err = o.perSecond(i)
+	}
+	if o.log != nil {
+		err = errors.Join(err, o.log.Write(i))
+	}
+	return err
+}
+
+func (o *openFiles) end(ending *benchmarks.Ending) error {
+	if o.log == nil || ending == nil {
+		return nil
+	}
+	return o.log.End(ending)
+}
+
+func (o *openFiles) writeRun(run benchmarks.LoggedRun) error {
+	if err := o.begin(run.Setup); err != nil {
 		return err
-	})
+	}
+	for _, second := range run.Seconds {
+		if err := o.write(second); err != nil {
+			return err
+		}
+	}
+	return o.end(run.Ending)
 }
 
 // summary is the figures of an interval.
@@ -71,7 +125,7 @@ type summary struct {
 	Time        string  `json:"time"`
 	Seconds     float64 `json:"seconds"`
 	Pairs       uint64  `json:"pairs"`
-	Errors      uint64  `json:"errors,omitempty"` // a histogram log does not know them
+	Errors      uint64  `json:"errors,omitempty"` // the logs of releases up to 1.5.0 do not know them
 	PairsPerSec float64 `json:"pairs_per_s"`
 	P50         float64 `json:"p50_us"`
 	P99         float64 `json:"p99_us"`

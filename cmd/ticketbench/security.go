@@ -24,6 +24,8 @@ type access struct {
 	addrs  []string
 	secret []byte
 	tls    *tls.Config // nil: no TLS
+	// adminSecretFile is empty unless the secrets directory is a host's.
+	adminSecretFile string
 }
 
 // access takes from the secrets directory what neither a flag nor a variable has set.
@@ -38,12 +40,10 @@ func (s security) access(addrs []string) (a access, err error) {
 	if a.addrs == nil {
 		a.addrs = []string{clientenv.DefaultAddr}
 	}
-	warn := func(warning string) { fmt.Fprintln(os.Stderr, "ticketbench:", warning) }
-	spellings, err := credentials.ClientSecret(cmp.Or(s.AuthTokenFile, dir.SecretFile), warn)
-	if err != nil {
+	a.adminSecretFile = dir.AdminSecretFile
+	if a.secret, err = readSecret(cmp.Or(s.AuthTokenFile, dir.SecretFile)); err != nil {
 		return a, fmt.Errorf("--auth-token-file: %w", err)
 	}
-	a.secret = spellings[0]
 	if *cmp.Or(s.TLS, new(dir.CAFile != "")) {
 		a.tls = &tls.Config{}
 		if a.tls.RootCAs, err = credentials.Authorities(cmp.Or(s.TLSCA, dir.CAFile)); err != nil {
@@ -53,4 +53,14 @@ func (s security) access(addrs []string) (a access, err error) {
 		return a, errors.New("--tls-ca requires --tls")
 	}
 	return a, nil
+}
+
+// readSecret returns nil without a file.
+func readSecret(file string) ([]byte, error) {
+	warn := func(warning string) { fmt.Fprintln(os.Stderr, "ticketbench:", warning) }
+	spellings, err := credentials.ClientSecret(file, warn)
+	if err != nil {
+		return nil, err
+	}
+	return spellings[0], nil
 }

@@ -73,6 +73,9 @@ var fixtures = map[string]fixture{
 	"waiting-period":       {observeWaitingPeriod, since(release150)},
 	"default-lease":        {observeDefaultLease, since(release150)},
 
+	// The log is one that release 1.5.0 has written.
+	"histogram-log": {observeHistogramLog, since(release150)},
+
 	// The facts of a store are those of one archive, so each has one release.
 	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},
 	"store-members":           {rules2Stores.observeMembers, []version{rules2Stores.release}},

@@ -1,0 +1,45 @@
+package benchmarks
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/test/cluster"
+	"ticketing/test/require"
+)
+
+func TestTicketdIsAskedForItsSettingsAsFarAsItCanBe(t *testing.T) {
+	const secret = "the secret of an administrator"
+	file := filepath.Join(t.TempDir(), "admin-secret")
+	require.NoError(t, os.WriteFile(file, []byte(secret), 0o600))
+	s := cluster.Serve(t, "--memory", "--admin-token-file", file)
+	cfg := Config{Target: "ticketd", Addrs: []string{s.Addr}, Conns: 1}
+
+	got := cfg.Describe(t.Context(), Endpoint{addr: s.Addr}, StatusAccess{Addr: s.HTTP, AdminSecret: []byte(secret)}).Server
+	if got.Version == "" || got.Settings["memory"] != "true" || got.Settings["max-keys"] == "" || got.Unknown != "" {
+		t.Errorf("got %#v", got)
+	}
+	for want, access := range map[string]StatusAccess{
+		"requires the admin secret": {Addr: s.HTTP},
+		"give the address":          {AdminSecret: []byte(secret)},
+		"check --http":              {Addr: freeAddr(t)},
+	} {
+		if got := cfg.Describe(t.Context(), Endpoint{addr: s.Addr}, access).Server; got.Target != "ticketd" || !strings.Contains(got.Unknown, want) {
+			t.Errorf("want %q, got %#v", want, got)
+		}
+	}
+}
+
+func TestASetupHasTheFlagsThatAreSet(t *testing.T) {
+	cfg := Config{Target: "redis", Conns: 8, Pipeline: 2, Threads: 3, Rate: 2e6, For: time.Minute, RedisWait: 1, Secret: []byte("password")}
+	want := map[string]string{
+		"conns": "8", "pipeline": "2", "threads": "3", "rate": "2000000", "for": "1m0s", "redis-wait": "1", "lease": "30s", "key-length": "22",
+	}
+	if got := cfg.loadFlags(); !maps.Equal(got, want) {
+		t.Errorf("got %v", got)
+	}
+}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ticketing/benchmarks"
+	"ticketing/test/cluster"
+	"ticketing/test/require"
+)
+
+// triggeringWriter calls a function at its first write.
+type triggeringWriter struct {
+	bytes.Buffer
+	trigger func()
+}
+
+func (w *triggeringWriter) Write(b []byte) (int, error) {
+	w.trigger()
+	return w.Buffer.Write(b)
+}
+
+// The fault comes when the first second has been written.
+func TestARunThroughAChangeOfLeaderHasItsResultAndFails(t *testing.T) {
+	for name, fault := range map[string]func(c *cluster.Cluster, leader int) error{
+		"hand-over": func(c *cluster.Cluster, leader int) error { return c.Lead(t.Context(), leader%3+1) },
+		"kill":      (*cluster.Cluster).Kill,
+		"freeze":    (*cluster.Cluster).Pause,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cluster.ForTest(t, cluster.Options{Dir: t.TempDir(), Nodes: 3})
+			require.NoError(t, c.StartAll())
+			require.NoError(t, c.AwaitSettled(t.Context()))
+			stdout := &triggeringWriter{trigger: sync.OnceFunc(func() {
+				leader, err := c.Leader(t.Context())
+				require.NoError(t, err)
+				require.NoError(t, fault(c, leader))
+			})}
+			var stderr bytes.Buffer
+			code := run(strings.Fields("--conns=4 --pipeline=4 --rate=100 --for=4s --lease=2s --json --per-second=- --addr="+strings.Join(c.Addrs(), ",")), stdout, &stderr)
+
+			lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
+			var r benchmarks.Result
+			require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &r))
+			t.Logf("%v\n%s", r, &stderr)
+			if code != exitFailure || len(lines) != 4+1 || !strings.Contains(stderr.String(), "disrupted") {
+				t.Errorf("ended with %d: %s", code, stdout)
+			}
+			if r.Pairs+r.Errors != 400 || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 || r.Max < 0.9e6*r.LongestPause {
+				t.Errorf("got %#v", r)
+			}
+		})
+	}
+}
+
+func TestALongRunShowsItsProgress(t *testing.T) {
+	var out bytes.Buffer
+	p := progress{out: &out, length: 30 * time.Second}
+	start := time.Now()
+	for n := range 30 {
+		second := benchmarks.Sum(nil)
+		second.Start = start.Add(time.Duration(n) * time.Second)
+		second.Length = time.Second
+		second.Pairs = uint64(100 * (1 + n/10))
+		second.Errors = uint64(n / 10)
+		p.add(second)
+	}
+	want := "10s of 30s: 100 per second, 0 errors, p99 0 µs, max 0 µs\n20s of 30s: 200 per second, 10 errors, p99 0 µs, max 0 µs\n"
+	if out.String() != want {
+		t.Errorf("got\n%s", &out)
+	}
+}

@@ -1,0 +1,28 @@
+//go:build compat
+
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"ticketing/test/require"
+)
+
+// observeHistogramLog notes what ticketbench reads from a log that the ticketbench of release 1.5.0 has written with
+//
+//	ticketbench --rate 200 --for 6s --histogram-log ticketbench.hlog
+func observeHistogramLog(t *testing.T, v version, f *facts) {
+	log := release150.testdata("ticketbench.hlog")
+	program := v.program(t, "ticketbench")
+	f.addResult("ticketbench compare LOG LOG --json", run(t, exec.Command(program, "compare", log, log, "--json")))
+	var summary map[string]any
+	require.NoError(t, json.Unmarshal(output(t, "", exec.Command(program, "merge", log, "--json")), &summary))
+	for _, name := range slices.Sorted(maps.Keys(summary)) {
+		f.add("ticketbench merge LOG --json: "+name, fmt.Sprint(summary[name]))
+	}
+}

@@ -115,12 +115,15 @@ func (c *client) percent(p int) bool { return c.rand.IntN(100) < p }
 
 // acquiring is a request for key. No two have the same owner.
 func (c *client) acquiring(key string, wait, lease uint16) history.Op {
-	o := history.Op{Kind: history.Acquire, Key: key, Owner: c.newNumber(), Wait: wait, Lease: min(lease, cmp.Or(c.pool.maxLease, lease))}
+	o := history.Op{Kind: history.Acquire, Key: key, Owner: c.newNumber(), Wait: wait, Lease: c.allowed(lease)}
 	if c.version == rawclient.V3 && wait > 0 {
 		o.Early = int64(wire3Early)
 	}
 	return o
 }
+
+// allowed shortens a lease to the servers' limit.
+func (c *client) allowed(lease uint16) uint16 { return min(lease, cmp.Or(c.pool.maxLease, lease)) }
 
 // newNumber is one that no other request of the pool has.
 func (c *client) newNumber() uint64 {
@@ -148,7 +151,7 @@ func (c *client) renew(key string, token uint64, lease uint16) (history.Op, erro
 	if c.version == rawclient.V3 {
 		return history.Op{}, nil
 	}
-	return c.ask(history.Op{Kind: history.Keep, Key: key, Token: token, Lease: lease})
+	return c.ask(history.Op{Kind: history.Keep, Key: key, Token: token, Lease: c.allowed(lease)})
 }
 
 // ask sends one request and waits for its answer, from whichever node leads.

@@ -43,7 +43,7 @@ func holdOverHTTP(c *client, key string, token uint64) error {
 		return err
 	}
 	if c.percent(httpRenewPercent) {
-		if _, err := c.askHTTP(history.Op{Kind: history.Keep, Key: key, Token: token, Lease: c.seconds(httpLease)}); err != nil {
+		if _, err := c.askHTTP(history.Op{Kind: history.Keep, Key: key, Token: token, Lease: c.allowed(c.seconds(httpLease))}); err != nil {
 			return err
 		}
 	}

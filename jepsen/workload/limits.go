@@ -2,6 +2,9 @@ package workload
 
 import "time"
 
+// MaxLeaseLeast is the lowest Options.MaxLease. The leases and delays in milliseconds are not shortened, and stay within it.
+const MaxLeaseLeast = 2 * time.Second
+
 const (
 	// dialTimeout is for the connection and the handshake together.
 	dialTimeout = time.Second

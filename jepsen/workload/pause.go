@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -87,21 +88,16 @@ func (p *pause) runProcess(server net.Conn, key string) error {
 
 // startChild hands server over to a new client process, and returns a two-way pipe to it.
 func startChild(server net.Conn, log *cluster.Log) (*cluster.Process, *os.File, error) {
-	defer server.Close()
-	tcp, ok := server.(*net.TCPConn)
-	if !ok {
-		return nil, nil, fmt.Errorf("a %T cannot be passed to a process", server)
-	}
-	socket, err := tcp.File()
+	socket, err := relay(server)
 	if err != nil {
+		server.Close()
 		return nil, nil, err
 	}
 	defer socket.Close()
-	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	ours, theirs, err := socketPair()
 	if err != nil {
 		return nil, nil, err
 	}
-	ours, theirs := os.NewFile(uintptr(pair[0]), "child"), os.NewFile(uintptr(pair[1]), "parent")
 	defer theirs.Close()
 	// This path still works when the program is rebuilt during a run.
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{childName}, ExtraFiles: []*os.File{socket, theirs}}
@@ -110,6 +106,36 @@ func startChild(server net.Conn, log *cluster.Log) (*cluster.Process, *os.File, 
 		ours.Close()
 	}
 	return process, ours, err
+}
+
+// relay returns a socket that leads to server, because a TLS connection cannot be passed to a process.
+// When either of them is closed, so is the other.
+func relay(server net.Conn) (*os.File, error) {
+	ours, theirs, err := socketPair()
+	if err != nil {
+		return nil, err
+	}
+	defer ours.Close()
+	child, err := net.FileConn(ours)
+	if err != nil {
+		theirs.Close()
+		return nil, err
+	}
+	forward := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from) // the process takes any end for a lost connection
+		to.Close()
+	}
+	go forward(server, child)
+	go forward(child, server)
+	return theirs, nil
+}
+
+func socketPair() (ours, theirs *os.File, err error) {
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	return os.NewFile(uintptr(pair[0]), "child"), os.NewFile(uintptr(pair[1]), "parent"), nil
 }
 
 // record puts the steps of a client process into the history, until it exits.

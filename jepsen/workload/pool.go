@@ -19,6 +19,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"hash/fnv"
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -68,7 +69,7 @@ type Options struct {
 	OnlyVersion2 bool
 	// Rules4 says that the servers have release later and detailed refusals.
 	Rules4 bool
-	// MaxLease, if not 0, shortens the longest leases. It must be at least ten seconds, which the other leases stay below.
+	// MaxLease, if not 0, shortens the longer leases. It must be at least MaxLeaseLeast.
 	MaxLease time.Duration
 	// Addrs has every client address that a node will have during the run, with the node's
 	// number. It is needed only if the members change.
@@ -149,7 +150,7 @@ func Start(g Cluster, o Options) *ClientPool {
 	}
 	c := &ClientPool{cluster: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
 	c.keyPrefix, c.onlyVersion2, c.rules4, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.Rules4, o.DialHTTP
-	c.addrs, c.maxLease = o.Addrs, uint16(o.MaxLease/time.Second)
+	c.addrs, c.maxLease = o.Addrs, uint16(min(o.MaxLease/time.Second, math.MaxUint16))
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	works := map[string]workload{}

@@ -87,7 +87,7 @@ func releaseLater(c *client, ask func(history.Op) (history.Op, error), key strin
 		return err
 	}
 	release.DelayMillis = c.millis(laterDelay)
-	sequels := []history.Op{release, releasing(key, token), {Kind: history.Keep, Key: key, Token: token, Lease: c.seconds(httpLease)}}
+	sequels := []history.Op{release, releasing(key, token), {Kind: history.Keep, Key: key, Token: token, Lease: c.allowed(c.seconds(httpLease))}}
 	_, err := ask(sequels[c.rand.IntN(len(sequels))])
 	return err
 }

@@ -104,15 +104,29 @@ func (m *nemesis) disturbClient(f Fault) injection {
 // runScript numbers the user's faults from 1. No two of them overlap.
 func (m *nemesis) runScript(ctx context.Context, nodes []int) injection {
 	m.scripts++
-	call := func(ctx context.Context, verb string) error {
+	call := func(ctx context.Context, verb string) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 		defer cancel()
-		return m.script(ctx, verb, m.scripts)
+		return m.script(ctx, verb, m.scripts, int(m.eventLog.leader.Load()))
 	}
 	trouble := m.anyTrouble(ctx)
-	return injection{call(ctx, "inject"), trouble, func() error {
-		defer m.startIfDown(nodes...)
-		return call(context.WithoutCancel(ctx), "heal")
+	description, err := call(ctx, "inject")
+	effect := func() string {
+		seen := trouble()
+		if seen == "" || description == "" {
+			return seen
+		}
+		return description + ": " + seen
+	}
+	return injection{err, effect, func() error {
+		_, err := call(context.WithoutCancel(ctx), "heal")
+		m.startIfDown(nodes...)
+		if m.memory != nil {
+			// A node that the script has restarted gets its vote back in planned changes of the leader.
+			// They belong to the fault, and would be violations in a calm phase.
+			m.allVote(ctx)
+		}
+		return err
 	}}
 }
 

@@ -30,7 +30,7 @@ type nemesis struct {
 	clients  clients
 	eventLog *eventLog
 	reserved *nodeReservations
-	script   func(ctx context.Context, verb string, n int) error
+	script   Script
 	operator Operator
 	memory   *memoryWatch // nil for a cluster on disk
 	stranded atomic.Bool  // a change of the members has failed half-way

@@ -208,7 +208,7 @@ func runRounds(t *testing.T, f *fake, rounds ...Round) (c finishedRun) {
 	w := &watch{cluster: f, eventLog: d, reserved: h, ballots: map[string]bool{}}
 	w.begin(ctx, f.Size())
 	m := &nemesis{cluster: f, clients: fakeClients{f}, eventLog: d, reserved: h, operator: newFakeMembers(t, f, f.Size())}
-	m.script = func(_ context.Context, verb string, n int) error { return f.did("%s %d", verb, n) }
+	m.script = func(_ context.Context, verb string, n, _ int) (string, error) { return "", f.did("%s %d", verb, n) }
 	if slices.ContainsFunc(rounds, func(r Round) bool { return slices.ContainsFunc(r.Faults, KindKillMajority.is) }) {
 		m.memory = newMemoryWatch(d, time.Second, "")
 	}

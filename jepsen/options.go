@@ -18,16 +18,19 @@ type Options struct {
 	Workloads []string // out of workload.Names
 	Clients   int
 	Secret    []byte // that clients must know
-	// MaxLease is the --max-lease of a cluster in memory, and otherwise 0.
+	// MaxLease is the nodes' --max-lease, or 0 if they have none. A cluster in memory has one.
 	MaxLease time.Duration
+	InMemory bool
+	// HasQuota says that the clients may be told "busy".
+	HasQuota bool
 	// Asked are the kinds that the plan was drawn from.
 	Asked []Kind
 	// Impossible says for other kinds why the run cannot have them.
 	Impossible map[Kind]string
 	// Operator carries out KindMembers.
 	Operator Operator
-	// Script carries out KindScript. verb is "inject" or "heal", and n counts from 1.
-	Script func(ctx context.Context, verb string, n int) error
+	// Script carries out KindScript.
+	Script Script
 	// Log gets one line per event.
 	Log io.Writer
 
@@ -37,6 +40,10 @@ type Options struct {
 	DialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 	Sources      []Source
 }
+
+// Script injects or heals a fault of the user's. verb is "inject" or "heal", n counts from 1, and leader is the
+// node that was last seen to lead. It returns what it has done in a few words, or "".
+type Script func(ctx context.Context, verb string, n, leader int) (string, error)
 
 // Source contributes to the record. It is called at the start of a run, and finish is
 // called before the run is judged.

@@ -56,7 +56,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	watching, done := context.WithCancel(ctx)
 	defer done()
 	w := &watch{cluster: c, eventLog: d, reserved: h, ballots: map[string]bool{}}
-	if o.MaxLease > 0 {
+	if o.InMemory {
 		w.memory = newMemoryWatch(d, o.MaxLease, status.ClusterID)
 	}
 	nodes, highest := c.Size(), c.Size()
@@ -86,7 +86,10 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	run := &record.Run{
 		Seed: o.Seed, Version: status.Version, Nodes: nodes, Started: start.Format(time.RFC3339Nano), End: d.now(),
 		Workloads: o.Workloads, Ops: result.Ops, Facts: result.Facts, UnexpectedReplies: result.UnexpectedReplies,
-		MaxLease: int64(o.MaxLease),
+		Limits: o.HasQuota,
+	}
+	if o.InMemory {
+		run.MaxLease = int64(o.MaxLease)
 	}
 	if highest > nodes {
 		run.HighestNode = highest
@@ -156,7 +159,7 @@ func least(o Options, rules uint32) map[string]int {
 		if f.Kind == KindKillAll {
 			least[checker.LeaderChanges] = 2
 		}
-		if o.MaxLease > 0 && (f.Kind == KindKillAll || f.Kind == KindKillMajority) {
+		if o.InMemory && (f.Kind == KindKillAll || f.Kind == KindKillMajority) {
 			least[checker.LostClusters] = 1
 		}
 	}

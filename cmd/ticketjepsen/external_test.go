@@ -68,12 +68,12 @@ func TestJudgeTheDocumentedExample(t *testing.T) {
 	}
 }
 
-// runWithScript makes a whole run with the example workload, and judges it again.
-func runWithScript(t *testing.T, script string, args ...string) *record.Run {
+// runWithScript makes a whole run with an example workload, and judges it again.
+func runWithScript(t *testing.T, script, workload string, args ...string) *record.Run {
 	need.Program(t, "python3")
 	dir := t.TempDir()
 	out := expect(t, 0, "\nok", append(args, "--for=30s", fmt.Sprint("--seed=", need.Seed(t)), "--out", dir,
-		"--fault-script", script, "--workload-program", examples+"workload.py")...)
+		"--fault-script", script, "--workload-program", examples+workload)...)
 	t.Log(out)
 	if again := expect(t, 0, "", "judge", dir); !strings.HasSuffix(out, again) {
 		t.Errorf("judge says something else:\n%s", again)
@@ -82,7 +82,7 @@ func runWithScript(t *testing.T, script string, args ...string) *record.Run {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(r.Ops, func(o record.Op) bool { return o.Workload == "workload.py" }) ||
+	if !slices.ContainsFunc(r.Ops, func(o record.Op) bool { return o.Workload == workload }) ||
 		!slices.ContainsFunc(r.Events, func(e record.Event) bool { return e.Kind == "script" && e.Effect != "" }) {
 		t.Error("the workload or the script is not in the record")
 	}
@@ -91,10 +91,18 @@ func runWithScript(t *testing.T, script string, args ...string) *record.Run {
 
 func TestRunWithTheExamples(t *testing.T) {
 	need.Nightly(t)
-	r := runWithScript(t, examples+"pause.sh", "--faults=script", "--program", cluster.Build(t, "ticketing/cmd/ticketd"))
+	r := runWithScript(t, examples+"pause.sh", "workload.py", "--faults=script", "--program", cluster.Build(t, "ticketing/cmd/ticketd"))
 	if len(r.Logs) == 0 || r.Logs[0].At >= 0 {
 		t.Errorf("no log line from before the start: %v", r.Logs)
 	}
+}
+
+// test/procedures runs this example against an attached cluster.
+func TestRunWithTheExampleForThePythonLibrary(t *testing.T) {
+	need.Nightly(t)
+	t.Setenv("PYTHONPATH", "../../client/python/src")
+	t.Setenv("TICKET_SECRETS_DIR", "/the/folder/of/another/cluster")
+	runWithScript(t, examples+"pause.sh", "library_workload.py", "--faults=script", "--program", cluster.Build(t, "ticketing/cmd/ticketd"))
 }
 
 func TestRunOnAnAttachedCluster(t *testing.T) {
@@ -104,7 +112,7 @@ func TestRunOnAnAttachedCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := fmt.Sprintf("#!/bin/sh\nJEPSEN_PIDS=%d,%d,%d %spause.sh $1 $2\n", c.PID(1), c.PID(2), c.PID(3), examples)
-	r := runWithScript(t, write(t, t.TempDir()+"/pause", script), fmt.Sprintf("--attach=1=%s,2=%s,3=%s", c.HTTP(1), c.HTTP(2), c.HTTP(3)))
+	r := runWithScript(t, write(t, t.TempDir()+"/pause", script), "workload.py", fmt.Sprintf("--attach=1=%s,2=%s,3=%s", c.HTTP(1), c.HTTP(2), c.HTTP(3)))
 	for _, o := range r.Ops {
 		if o.Key != "" && !strings.HasPrefix(o.Key, "jepsen-") {
 			t.Fatalf("%q may be somebody else's key", o.Key)

@@ -31,9 +31,9 @@ type flags struct {
 	PeerTLS         bool   `name:"peer-tls" help:"Connect the nodes with mutual TLS."`
 	FaultScript     string `type:"path" placeholder:"FILE" help:"Executable for the fault script, called with 'inject N' and 'heal N' for its Nth fault."`
 	WorkloadProgram string `type:"path" placeholder:"FILE" help:"Executable that runs beside the workloads and prints the history of its requests. Implies --proxy."`
-	Attach          string `placeholder:"N=HTTP[/WIRE3],..." help:"Use a running cluster: each member's HTTP address and, optionally, its address for wire 3."`
-	AuthTokenFile   string `type:"path" placeholder:"FILE" help:"Client secret of the attached cluster."`
-	AdminTokenFile  string `type:"path" placeholder:"FILE" help:"HTTP token of the attached cluster."`
+
+	Attach string `placeholder:"HOST[:PORT],..." help:"Use a running cluster, never one in production: the HTTP address of any member (port 5280 if none is given). Or N=HOST:PORT[/WIRE3],... for each member, optionally with its address for wire 3."`
+	connectionFlags
 
 	Bank      []string   `placeholder:"FILE" help:"Tellers that move money in PostgreSQL with the shipped clients (see jepsen/bank/tellers). Implies --proxy."`
 	BankFence bank.Fence `default:"on" enum:"on,off,constant-token" placeholder:"on|off|constant-token" help:"The fence of the bank's database. A run without it, or with a constant token, must fail (default ${default})."`
@@ -56,7 +56,7 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 			if f.Bank == nil {
 				return errors.New("--bank-fence has no effect without --bank")
 			}
-		case "auth-token-file", "admin-token-file":
+		case "secrets-dir", "auth-token-file", "admin-token-file", "tls", "tls-ca":
 			if f.Attach == "" {
 				return fmt.Errorf("--%s has no effect without --attach", flag.Name)
 			}

@@ -85,6 +85,10 @@ func TestWrongUsage(t *testing.T) {
 		attach + " --workloads http":               "no --attach",
 		"--auth-token-file x":                      "no effect without --attach",
 		"--admin-token-file x":                     "no effect without --attach",
+		"--secrets-dir x":                          "no effect without --attach",
+		"--tls":                                    "no effect without --attach",
+		"--tls-ca x":                               "no effect without --attach",
+		"--attach a/b":                             "is not HOST",
 		attach + " --faults kill":                  "no --attach",
 		attach + " --workloads sets":               "wire 3",
 		attach + " --fault-script /none":           "--fault-script must name",
@@ -160,6 +164,7 @@ func TestTheCommandLineRepeatsTheRun(t *testing.T) {
 		{"--program", p, "--bank", p, "--bank", "/bin/sh", "--bank-fence=off"},
 		{"--program", p, "--old-program", p, "--workload-program", p, "--peer-tls", "--nodes=5", "--for=90s", "--bug=b", "--workloads=soak"},
 		{attach, "--fault-script", p, "--faults=script", "--clients=2", "--auth-token-file=a\n\xff", "--admin-token-file=b;c"},
+		{"--attach=https://a,[::1]", "--secrets-dir=a b", "--tls=false", "--tls-ca=c"},
 	} {
 		first := settingsOf(t, args)
 		out, err := exec.Command("sh", "-c", `printf '%s\0' `+first.commandLine()).Output()

@@ -17,13 +17,17 @@ func (s *settings) commandLine() string {
 	options := []option{
 		{"for", s.For.String()}, {"faults", strings.Join(kinds, ",")}, {"nodes", when(s.Attach == "", fmt.Sprint(s.Nodes))},
 		{"clients", fmt.Sprint(s.Clients)}, {"seed", fmt.Sprint(s.Seed)}, {"workloads", s.Workloads}, {"bug", s.Bug},
-		{"attach", s.Attach}, {"auth-token-file", s.AuthTokenFile}, {"admin-token-file", s.AdminTokenFile},
+		{"attach", s.Attach}, {"secrets-dir", s.SecretsDir}, {"tls-ca", s.TLSCA},
+		{"auth-token-file", s.AuthTokenFile}, {"admin-token-file", s.AdminTokenFile},
 	}
 	if s.Bank != nil {
 		options = append(options, option{"bank", kong.JoinEscaped(s.Bank, ',')}, option{"bank-fence", string(s.BankFence)})
 	}
 	words := nonEmpty(quote(s.self), when(s.Memory, "--memory"), when(s.Proxy, "--proxy"), when(s.Netns, "--netns"),
 		when(s.PeerTLS, "--peer-tls"))
+	if s.TLS != nil {
+		words = append(words, fmt.Sprint("--tls=", *s.TLS))
+	}
 	for _, o := range append(options, s.programs()...) {
 		if o.value != "" {
 			words = append(words, "--"+o.name, quote(o.value))

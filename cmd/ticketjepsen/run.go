@@ -27,28 +27,39 @@ func (s *settings) execute(k *kong.Context) (int, error) {
 	if err := s.check(k); err != nil {
 		return 0, fmt.Errorf("%w (see ticketjepsen --help)", err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop := untilInterrupted()
 	defer stop()
-	r, err := s.run(ctx, k.Stderr)
+	var t target
+	r, err := s.run(ctx, &t, k.Stderr)
 	if r == nil {
 		complain(k.Stderr, err)
 		fmt.Fprintln(k.Stdout, "no verdict")
 		return exitNoVerdict, nil
 	}
-	r.Command, r.Bug, r.Clients, r.Setup = s.commandLine(), s.Bug, s.Clients, s.setup()
+	r.Command, r.Bug, r.Clients, r.Setup = s.commandLine(), s.Bug, s.Clients, s.setup(&t)
 	r.Machine = fmt.Sprintf("%s/%s, %d processors", runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
 	noteError(k.Stderr, r, err)
 	noteError(k.Stderr, r, errors.Join(record.Write(s.Out, r), writeReport(s.Out, r)))
 	return printResult(k.Stdout, r, s.Out), nil
 }
 
+// untilInterrupted catches the signals that would otherwise end the program before it has healed its faults.
+func untilInterrupted() (context.Context, context.CancelFunc) {
+	// Ctrl-C also ends a "tee" that reads our output. The next line would then be fatal, unless the signal is caught.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	interrupts := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // a run under nohup outlives its terminal
+		interrupts = append(interrupts, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(context.Background(), interrupts...)
+}
+
 // run sets up the cluster, puts it under faults, and removes what it set up.
-func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err error) {
+func (s *settings) run(ctx context.Context, t *target, log io.Writer) (r *record.Run, err error) {
 	claim, err := s.claimOut()
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
-	var t target
 	defer func() {
 		if left := t.close(); left != nil {
 			err = errors.Join(err, fmt.Errorf("%w; try ticketjepsen clean %s", left, quote(s.Out)))
@@ -56,15 +67,16 @@ func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err e
 			err = errors.Join(err, claim.Release())
 		}
 	}()
-	plan := jepsen.Draw(s.Seed, s.For, s.kinds, s.Nodes, s.Clients, limits)
-	if err := t.open(ctx, s, plan); err != nil {
+	plan, err := t.open(ctx, s, log)
+	if err != nil {
 		return nil, err
 	}
 	env := func() []string {
 		return append(t.environment(), fmt.Sprint("JEPSEN_SEED=", s.Seed), "JEPSEN_OUT="+s.Out)
 	}
 	o := jepsen.Options{
-		Plan: plan, Asked: s.kinds, Impossible: s.impossible(), Seed: s.Seed, Log: log, MaxLease: s.maxLease(),
+		Plan: plan, Asked: s.kinds, Impossible: s.impossible(), Seed: s.Seed, Log: log,
+		MaxLease: t.maxLease, InMemory: t.inMemory, HasQuota: t.attached != nil && t.attached.HasQuota,
 		Workloads: s.workloads, Clients: s.Clients, Secret: t.secret, KeyPrefix: t.keyPrefix, OnlyVersion2: s.onlyVersion2(),
 		Script:  external.Script{Path: s.FaultScript, Log: filepath.Join(s.Out, "fault-script.log"), Env: env}.Call,
 		Sources: []jepsen.Source{t.logs},
@@ -79,7 +91,7 @@ func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err e
 		o.Sources = append(o.Sources, s.workload(env()))
 	}
 	if s.Bank != nil {
-		b, prepareErr := s.prepareBank(ctx, &t)
+		b, prepareErr := s.prepareBank(ctx, t)
 		if prepareErr != nil {
 			return nil, prepareErr
 		}

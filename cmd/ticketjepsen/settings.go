@@ -75,7 +75,6 @@ func (s *settings) chooseCluster() (err error) {
 		if s.members, err = external.ParseMembers(s.Attach); err != nil {
 			return fmt.Errorf("--attach: %w", err)
 		}
-		s.Nodes = len(s.members)
 		return nil
 	}
 	if s.Netns && testbed.Missing("netns") != "" {
@@ -137,7 +136,7 @@ func (s *settings) missing(what string) string {
 	return testbed.Missing(what)
 }
 
-// maxLease is 0 for a cluster on disk.
+// maxLease is that of the nodes that the run starts. It is 0 for a cluster on disk.
 func (s *settings) maxLease() time.Duration {
 	if s.Memory {
 		return maxLeaseInMemory
@@ -219,9 +218,9 @@ func (s *settings) programs() []option {
 }
 
 // setup names the ways in which the nodes are run, for the page of `ticketjepsen runs`.
-func (s *settings) setup() []string {
+func (s *settings) setup(t *target) []string {
 	return nonEmpty(when(s.Proxy, "proxy"), when(s.Netns, "netns"), when(s.disks, "disks"), when(s.PeerTLS, "peer-tls"),
-		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"), when(s.Bank != nil, "bank"), when(s.Memory, "memory"))
+		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"), when(s.Bank != nil, "bank"), when(t.inMemory, "memory"))
 }
 
 func nonEmpty(list ...string) []string {

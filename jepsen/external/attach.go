@@ -5,141 +5,176 @@
 package external
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
-	"slices"
-	"strconv"
-	"strings"
+	"net/url"
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/jepsen"
-	"ticketing/test/cluster"
+	"ticketing/internal/connection"
+	"ticketing/internal/sleep"
+	"ticketing/jepsen/workload"
 )
 
 const (
-	attachTimeout = time.Minute     // for the checks of Attach, and to find a leader
-	probeTimeout  = 2 * time.Second // before Leader gives up on a node, which may be paused
+	attachTimeout = time.Minute      // for the checks of Attach, and to find a leader
+	logInTimeout  = 10 * time.Second // a port for TLS never answers a client without it
+	probeTimeout  = 2 * time.Second  // before Leader gives up on a node, which may be paused
 )
 
-// Member holds the addresses of a running node. Wire3 may be empty.
-type Member struct{ HTTP, Wire3, client string }
-
-// ParseMembers parses N=HTTP[/WIRE3],... and returns the members in order.
-func ParseMembers(list string) ([]Member, error) {
-	items := strings.Split(list, ",")
-	if len(items) != 3 && len(items) != 5 {
-		return nil, errors.New("name all three or five members")
-	}
-	members := make([]Member, len(items))
-	for _, item := range items {
-		number, addrs, _ := strings.Cut(item, "=")
-		n, _ := strconv.Atoi(number)
-		web, wire3, both := strings.Cut(addrs, "/")
-		switch {
-		case !isAddress(web) || both && !isAddress(wire3):
-			return nil, fmt.Errorf("%q is not N=HOST:PORT or N=HOST:PORT/HOST:PORT", item)
-		case n < 1 || n > len(members) || members[n-1].HTTP != "":
-			return nil, fmt.Errorf("%q: use each number from 1 to %d once", item, len(members))
-		case both != strings.Contains(items[0], "/"):
-			return nil, errors.New("give a wire 3 address for all members or for none")
-		}
-		members[n-1] = Member{HTTP: web, Wire3: wire3}
-	}
-	return members, nil
+// Options say how to get into a cluster.
+type Options struct {
+	Members []Member
+	Folder  connection.Folder
+	Files   connection.Files
+	// TLS says whether the connections for locks use it. If it is nil, they do
+	// if the folder has a CA, or if the members accept nothing else.
+	TLS *bool
+	// Clients is how many the run will have.
+	Clients int
+	// Note gets warnings, and what else the user should know.
+	Note func(string)
 }
 
-func isAddress(text string) bool {
-	host, port, err := net.SplitHostPort(text)
-	return err == nil && host != "" && port != ""
-}
-
-// Cluster is one that somebody else runs. It is only observed and sent lock requests.
-type Cluster struct {
-	jepsen.Cluster // nil: only faults that require jepsen.NeedNodes call the other methods
-	members        []Member
-	admin          api.HTTPClient
-}
-
-// Attach checks that the members form one whole cluster that accepts secret from clients.
-func Attach(ctx context.Context, members []Member, secret, adminSecret []byte) (*Cluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, attachTimeout)
-	defer cancel()
-	c := &Cluster{members: slices.Clone(members), admin: api.HTTPClient{Do: direct.Do, Secret: string(adminSecret)}}
-	var fingerprint string
-	for n := 1; n <= c.Size(); n++ {
-		s, err := c.Status(ctx, n)
-		if n == 1 {
-			fingerprint = s.Fingerprint
-		}
-		self := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Node == n })
-		switch {
-		case err != nil:
-		case s.Node != n || self < 0 || len(s.Members) != c.Size():
-			err = fmt.Errorf("it is node %d of %d", s.Node, len(s.Members))
-		case s.Fingerprint != fingerprint:
-			err = errors.New("it is not in the same cluster as node 1")
-		default:
-			c.members[n-1].client = s.Members[self].Client
-			err = c.probe(ctx, n, secret, fingerprint)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("attach to node %d with the HTTP address %s: %w", n, members[n-1].HTTP, err)
-		}
-	}
-	return c, nil
-}
-
-// Status returns a node's /status.
-func (c *Cluster) Status(ctx context.Context, n int) (s api.Status, err error) {
-	err = c.admin.GetJSON(ctx, "http://"+c.members[n-1].HTTP+"/status", &s)
-	return s, err
-}
-
-// direct uses no proxy, and keeps no connection that a fault could leave dead.
-var direct = http.Client{Timeout: attachTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
-
-// Leader waits until a node is the leader and ready.
-func (c *Cluster) Leader(ctx context.Context) (n int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, attachTimeout)
-	defer cancel()
-	err = cluster.Poll(ctx, func() bool {
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
-		n = n%c.Size() + 1
-		s, err := c.Status(ctx, n)
-		return err == nil && s.Role == "leader" && s.Ready
-	})
+// Attach checks that the members form one whole cluster in which a run can take locks.
+// It returns when the cluster grants, which a new one does only after its waiting period.
+func Attach(ctx context.Context, o Options) (*Cluster, error) {
+	a, err := newAttacher(o)
 	if err != nil {
-		return 0, fmt.Errorf("no leader: %w", err)
+		return nil, err
 	}
-	return n, nil
+	if err := a.examine(ctx); err != nil {
+		return nil, a.advise(err)
+	}
+	if err := a.awaitGrants(ctx); err != nil {
+		return nil, err
+	}
+	return a.cluster, nil
 }
 
-// Size is the number of nodes.
-func (c *Cluster) Size() int { return len(c.members) }
-
-// Addr is the client address that a node advertises.
-func (c *Cluster) Addr(n int) string { return c.members[n-1].client }
-
-// Dial connects to Addr.
-func (c *Cluster) Dial(ctx context.Context, n int) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", c.Addr(n))
+func (a *attacher) examine(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, attachTimeout)
+	defer cancel()
+	given, err := a.givenServers()
+	if err != nil {
+		return err
+	}
+	first, err := a.logInOverHTTP(ctx, given[0])
+	if err != nil {
+		return fmt.Errorf("attach to %s: %w", a.Members[0].HTTP, err)
+	}
+	c := a.cluster
+	if c.nodes, err = a.findNodes(ctx, given, &first); err != nil {
+		return err
+	}
+	c.InMemory = first.Memory != nil
+	if *cmp.Or(a.TLS, new(a.Folder.HTTPS || first.Settings[api.SettingSecretsDir] == api.Set)) {
+		c.tls = a.tls.Clone() // the HTTP transport may add its protocols to its own
+	}
+	for n := 1; n <= c.Size(); n++ {
+		if err := a.examineNode(ctx, n, first.Fingerprint); err != nil {
+			return fmt.Errorf("attach to node %d with the HTTP address %s: %w", n, c.nodes[n-1].http.Host, err)
+		}
+	}
+	a.warnOfSettings(first.Settings)
+	return a.fitToRights(ctx, given[0])
 }
 
-// DialWire3 connects to a node's address for wire 3.
-func (c *Cluster) DialWire3(ctx context.Context, n int) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", c.members[n-1].Wire3)
+func (a *attacher) givenServers() (servers []url.URL, err error) {
+	for _, m := range a.Members {
+		server, err := connection.ParseServer(a.Folder.Scheme(), m.HTTP)
+		if err != nil {
+			return nil, fmt.Errorf("--attach %q: %w", m.HTTP, err)
+		}
+		servers = append(servers, server)
+	}
+	return servers, nil
 }
 
-// Running is always true: an exit can't be told from a network fault.
-func (c *Cluster) Running(int) bool { return true }
+// findNodes returns the nodes with their HTTP addresses. Unless the user has numbered them, it takes those from
+// the member list in first, because one name may stand for all members.
+func (a *attacher) findNodes(ctx context.Context, given []url.URL, first *api.Status) (nodes []node, err error) {
+	if a.Members[0].Node != 0 {
+		for i, m := range a.Members {
+			nodes = append(nodes, node{http: given[i], wire3: m.Wire3})
+		}
+		return nodes, nil
+	}
+	for _, server := range given[1:] {
+		switch s, err := a.status(ctx, server); {
+		case err != nil:
+			return nil, fmt.Errorf("attach to %s: %w", server.Host, err)
+		case s.Fingerprint != first.Fingerprint:
+			return nil, fmt.Errorf("%s is not in the same cluster as %s", server.Host, given[0].Host)
+		}
+	}
+	if size := len(first.Members); size != 3 && size != 5 {
+		return nil, fmt.Errorf("a run needs a cluster of three or five members, and that of %s has %d", given[0].Host, size)
+	}
+	for i, m := range first.Members {
+		listed := url.URL{Scheme: given[0].Scheme, Host: m.HTTP}
+		switch {
+		case m.Node != i+1:
+			return nil, fmt.Errorf("a run needs members whose numbers have no gap, and there is no node %d", i+1)
+		case m.HTTP == "" || connection.IsLocal(listed) && !connection.IsLocal(given[0]):
+			return nil, fmt.Errorf("node %d lists no HTTP address that this machine can reach: give --attach N=HOST:PORT for each member", m.Node)
+		}
+		nodes = append(nodes, node{http: listed})
+	}
+	return nodes, nil
+}
 
-// Log is empty.
-func (c *Cluster) Log(int) string { return "" }
+// examineNode fills in the other addresses of node n, and tries them.
+func (a *attacher) examineNode(ctx context.Context, n int, fingerprint string) error {
+	c := a.cluster
+	addrs := &c.nodes[n-1]
+	s, err := a.status(ctx, addrs.http)
+	self := s.Self()
+	limit := time.Duration(s.MaxLeaseS * float64(time.Second))
+	switch {
+	case err != nil:
+		return err
+	case self.Node != n || len(s.Members) != c.Size():
+		return fmt.Errorf("it is node %d of %d", s.Node, len(s.Members))
+	case s.Fingerprint != fingerprint:
+		return errors.New("it is not in the same cluster as node 1")
+	case limit != 0 && limit < workload.MaxLeaseLeast:
+		return fmt.Errorf("its --max-lease is %v, and the workloads need at least %v", limit, workload.MaxLeaseLeast)
+	}
+	if limit != 0 {
+		c.MaxLease = min(limit, cmp.Or(c.MaxLease, limit))
+	}
+	addrs.peer = self.Peer
+	addrs.client = self.Client
+	if c.UsesTLS() && self.TLS != "" {
+		addrs.client = self.TLS
+	}
+	return a.probe(ctx, n, fingerprint)
+}
 
-// Sync does nothing, because the nodes' disks are elsewhere.
-func (c *Cluster) Sync() error { return nil }
+// warnOfSettings names those under which right answers look wrong to the checks.
+func (a *attacher) warnOfSettings(settings map[string]string) {
+	if settings["wait-zero"] == "block" {
+		a.Note("the members run with --wait-zero=block, so the checks may report violations that are none")
+	}
+	if settings["release-on-disconnect"] == api.Set {
+		a.Note("the members run with --release-on-disconnect, so the checks may report violations that are none")
+	}
+}
+
+// awaitGrants sits out a waiting period, in which free keys would look held.
+func (a *attacher) awaitGrants(ctx context.Context) error {
+	for {
+		leader, err := a.cluster.leaderStatus(ctx)
+		if err != nil || leader.GrantsInS == 0 {
+			return err
+		}
+		left := time.Duration(leader.GrantsInS*float64(time.Second)).Truncate(time.Second) + time.Second
+		a.Note(fmt.Sprintf("the cluster is in its waiting period, so the run begins in %v", left))
+		if !sleep.For(ctx, left) {
+			return ctx.Err()
+		}
+	}
+}

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"ticketing/internal/connection"
 	"ticketing/jepsen/record"
 	"ticketing/test/cluster"
 	"ticketing/test/history"
@@ -34,10 +36,23 @@ func TestScript(t *testing.T) {
 		Env: func() []string { return []string{"WHERE=here"} },
 	}
 	ctx := t.Context()
-	wantError(t, s.Call(ctx, "inject", 2), "inject 2: exit status 1")
-	err := s.Call(ctx, "heal", 2)
+	_, err := s.Call(ctx, "inject", 2, 1)
+	wantError(t, err, "inject 2: exit status 1")
+	_, err = s.Call(ctx, "heal", 2, 1)
 	if log, _ := os.ReadFile(s.Log); err != nil || string(log) != "--- inject 2\n2 here\n--- heal 2\n2 here\n" {
 		t.Errorf("%v\n%s", err, log)
+	}
+}
+
+func TestAScriptDescribesOnlyItsPresentFault(t *testing.T) {
+	s := Script{
+		Path: executable(t, "#!/bin/sh\necho no fault: here; [ $2 = 3 ] || echo fault: number $2 hits node $JEPSEN_LEADER\n"),
+		Log:  filepath.Join(t.TempDir(), "log"), Env: func() []string { return nil },
+	}
+	for i, want := range []string{"number 1 hits node 5", "number 2 hits node 5", ""} {
+		if got, err := s.Call(t.Context(), "inject", i+1, 5); got != want || err != nil {
+			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
 	}
 }
 
@@ -70,37 +85,53 @@ func TestWorkloadHistory(t *testing.T) {
 func TestMalformedMembers(t *testing.T) {
 	for list, want := range map[string]string{
 		"1=a:1": "three or five", "1=a:1,2=a:2,2=a:3": "once", "1=a:1,2=a:2,4=a:3": "once",
-		"a:1,a:2,a:3": "is not N=", "1=a:1,2=a:2,3=http://a:3": "is not N=", "1=a:1,2=a:2,3=a:3/a:4": "all members",
+		"1=a:1,a:2,a:3": "is not N=", "1=a:1,2=a:2,3=ftp://a:3": "is not N=", "1=a:1,2=a:2,3=a:3/a:4": "all members",
+		"a,": "is not HOST", "a:1/a:2": "is not HOST", "::1": "is not HOST", "https://": "is not HOST",
 	} {
 		_, err := ParseMembers(list)
 		wantError(t, err, want)
 	}
 }
 
+func TestAMemberWithoutAPortHasTheUsualOne(t *testing.T) {
+	got, err := ParseMembers("a,https://b/,[::1],c:1")
+	if want := []Member{{HTTP: "a:5280"}, {HTTP: "https://b:5280"}, {HTTP: "[::1]:5280"}, {HTTP: "c:1"}}; !slices.Equal(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 func TestAttach(t *testing.T) {
-	secret, token := []byte("the secret of the clients"), []byte("the-token-of-the-admin")
+	secret := executable(t, "the secret of the clients")
+	token := executable(t, "the-token-of-the-admin")
+	attach := func(members []Member, secret, token string) (*Cluster, error) {
+		files := connection.Files{ClientSecret: secret, AdminSecret: token}
+		return Attach(t.Context(), Options{Members: members, Files: files, Note: func(text string) { t.Log(text) }})
+	}
 	own := cluster.ForTest(t, cluster.Options{
 		Nodes: 3, Wire3: true,
-		Args: []string{"--auth-token-file", executable(t, string(secret)), "--admin-token-file", executable(t, string(token))},
+		Args: []string{"--auth-token-file", secret, "--admin-token-file", token},
 	})
 	var m []Member
 	for i, wire3 := range own.AddrsWire3() {
-		m = append(m, Member{HTTP: own.HTTP(i + 1), Wire3: wire3})
+		m = append(m, Member{Node: i + 1, HTTP: own.HTTP(i + 1), Wire3: wire3})
 	}
 	started := own.StartAll()
-	c, err := Attach(t.Context(), m, secret, token)
+	c, err := attach(m, secret, token)
 	if err := errors.Join(started, err); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Leader(t.Context()); err != nil || c.Addr(2) != own.Addrs()[1] {
 		t.Errorf("%v; node 2 is at %s", err, c.Addr(2))
 	}
-	_, err = Attach(t.Context(), []Member{m[0], m[2], m[1]}, secret, token)
+	_, err = attach([]Member{m[0], m[2], m[1]}, secret, token)
 	wantError(t, err, "it is node 3 of 3")
-	_, err = Attach(t.Context(), []Member{{HTTP: m[0].HTTP, Wire3: m[1].Wire3}, m[1], m[2]}, secret, token)
+	_, err = attach([]Member{{Node: 1, HTTP: m[0].HTTP, Wire3: m[1].Wire3}, m[1], m[2]}, secret, token)
 	wantError(t, err, "another node")
-	_, err = Attach(t.Context(), m, secret, nil)
+	_, err = attach(m, secret, "")
 	wantError(t, err, "401")
-	_, err = Attach(t.Context(), m, nil, token)
+	_, err = attach(m, "", token)
 	wantError(t, err, "secret was rejected")
+	if _, err := attach(m, executable(t, `"the secret of the clients"`), executable(t, "the-token-of-the-admin ")); err != nil {
+		t.Errorf("other spellings of the secrets: %v", err)
+	}
 }

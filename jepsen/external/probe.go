@@ -3,6 +3,7 @@ package external
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -17,18 +18,26 @@ import (
 
 // probe logs in to node n. During a run, a wrong secret or address would look like the
 // cluster's failure.
-func (c *Cluster) probe(ctx context.Context, n int, secret []byte, fingerprint string) error {
+func (a *attacher) probe(ctx context.Context, n int, fingerprint string) error {
 	id, err := hex.DecodeString(fingerprint)
 	if err != nil || len(id) != wire3.FingerprintBytes {
 		return fmt.Errorf("invalid fingerprint %q", fingerprint)
 	}
-	m := c.members[n-1]
-	err = withConn(ctx, m.client, func(conn net.Conn) error { return logIn(conn, secret) })
-	if err != nil || m.Wire3 == "" {
+	c := a.cluster
+	addrs := c.nodes[n-1]
+	for _, secret := range a.clientSecret {
+		c.Secret = secret
+		err = c.withConn(ctx, addrs.client, func(conn net.Conn) error { return logIn(conn, secret) })
+		if !errors.Is(err, client.ErrAuth) {
+			break
+		}
+	}
+	a.clientSecret = [][]byte{c.Secret} // the other nodes must accept the same spelling
+	if err != nil || addrs.wire3 == "" {
 		return err
 	}
-	return withConn(ctx, m.Wire3, func(conn net.Conn) error {
-		return client.HandshakeWire3(conn, secret, (*wire3.Fingerprint)(id), func(h *wire3.Hello) error {
+	return c.withConn(ctx, addrs.wire3, func(conn net.Conn) error {
+		return client.HandshakeWire3(conn, c.Secret, (*wire3.Fingerprint)(id), func(h *wire3.Hello) error {
 			if int(h.Slot) != n-1 {
 				return errors.New("it belongs to another node")
 			}
@@ -37,31 +46,38 @@ func (c *Cluster) probe(ctx context.Context, n int, secret []byte, fingerprint s
 	})
 }
 
-func withConn(ctx context.Context, addr string, use func(net.Conn) error) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return err
+func (c *Cluster) withConn(ctx context.Context, addr string, use func(net.Conn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, logInTimeout)
+	defer cancel()
+	conn, err := c.dial(ctx, addr)
+	if err == nil {
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { conn.Close() })()
+		err = use(conn)
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if err := use(conn); err != nil {
-		return fmt.Errorf("%s: %w", addr, err)
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return fmt.Errorf("%s: %w; this port has no TLS, so pass --tls=false", addr, err)
+	case ctx.Err() != nil && !c.UsesTLS():
+		return fmt.Errorf("%s: %w; check whether this port needs --tls", addr, ctx.Err())
 	}
-	return nil
+	return fmt.Errorf("%s: %w", addr, err)
 }
 
-// logIn releases a token that is never granted, because wire 2 does not acknowledge
-// a correct secret.
+// logIn sends a probe, because wire 2 does not acknowledge a correct secret. A probe
+// releases token 1, which no lock has, and needs no right to its key.
 func logIn(conn net.Conn, secret []byte) error {
 	if err := client.Handshake(conn, secret); err != nil {
 		return err
 	}
-	if _, err := io.WriteString(conn, "R\xff\xff\xff\xff\xff\xff\xff\xffjepsen-probe\n"); err != nil {
+	if _, err := io.WriteString(conn, "R\x00\x00\x00\x00\x00\x00\x00\x01jepsen-probe\n"); err != nil {
 		return err
 	}
 	reply, err := bufio.NewReader(conn).ReadString('\n')
 	if strings.Contains(reply, string(proto.AuthFailed)) {
-		return errors.New("the client secret was rejected; check --auth-token-file")
+		return fmt.Errorf("the client secret was rejected: %w", client.ErrAuth)
 	}
 	return err
 }

@@ -1,14 +1,22 @@
 package external
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 )
+
+// outputMaxBytes is how much of the output of one call is searched for a description.
+const outputMaxBytes = 1 << 20
 
 // Script is an executable that injects and heals a fault.
 type Script struct {
@@ -17,22 +25,35 @@ type Script struct {
 	Env  func() []string // added to its environment at each call
 }
 
-// Call runs the script with the arguments verb and n. If ctx ends first, it kills the
-// script and its children.
-func (s Script) Call(ctx context.Context, verb string, n int) error {
+// description matches the line with which a script says what it has done.
+var description = regexp.MustCompile(`(?m)^fault: (.{1,200})`)
+
+// Call runs the script with the arguments verb and n, and returns how it has described its fault, or "".
+// If ctx ends first, it kills the script and its children.
+func (s Script) Call(ctx context.Context, verb string, n, leader int) (string, error) {
 	// A pipe would be held open by whatever the script leaves running.
-	log, err := os.OpenFile(s.Log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	log, err := os.OpenFile(s.Log, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "--- %s %d\n", verb, n)
+	start, err := log.Seek(0, io.SeekEnd)
+	if err != nil {
+		return "", err
+	}
 	cmd := exec.CommandContext(ctx, s.Path, verb, strconv.Itoa(n))
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), s.Env()...), log, log
+	cmd.Env = slices.Concat(os.Environ(), s.Env(), []string{fmt.Sprint("JEPSEN_LEADER=", leader)})
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // out of Ctrl-C's reach
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%s %s %d: %w; its output is in %s", s.Path, verb, n, cmp.Or(ctx.Err(), err), s.Log)
+		return "", fmt.Errorf("%s %s %d: %w; its output is in %s", s.Path, verb, n, cmp.Or(ctx.Err(), err), s.Log)
 	}
-	return nil
+	output, err := io.ReadAll(io.NewSectionReader(log, start, outputMaxBytes))
+	if found := description.FindSubmatch(output); found != nil {
+		return strings.ToValidUTF8(string(bytes.TrimSpace(found[1])), "?"), err
+	}
+	return "", err
 }

@@ -37,6 +37,9 @@ func systemctl(args []string) error {
 		return startService()
 	case "stop ticketd", "disable --now ticketd":
 		return stopService()
+	case "is-active --quiet ticketd":
+		_, err := os.Stat(pidFile)
+		return err
 	case "restart ticketd":
 		return errors.Join(stopService(), startService())
 	}

@@ -1,0 +1,129 @@
+package external
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"ticketing/internal/api"
+	"ticketing/internal/connection"
+	"ticketing/internal/credentials"
+)
+
+// attacher has what only Attach needs, and the cluster as far as it is known.
+type attacher struct {
+	Options
+	cluster *Cluster
+	tls     *tls.Config
+	// These are the spellings of each secret, or one nil if there is none.
+	adminSecret, clientSecret [][]byte
+	hasRightsFile             bool
+}
+
+func newAttacher(o Options) (a *attacher, err error) {
+	a = &attacher{Options: o}
+	if a.adminSecret, err = a.readSecret(connection.SourceOf("--admin-token-file", o.Folder.GivesAdminSecret), o.Files.AdminSecret); err != nil {
+		return nil, err
+	}
+	if a.clientSecret, err = a.readSecret(connection.SourceOf("--auth-token-file", o.Folder.GivesClientSecret), o.Files.ClientSecret); err != nil {
+		return nil, err
+	}
+	if a.tls, err = o.Folder.TLSConfig(o.Files.CA); err != nil {
+		return nil, err
+	}
+	a.cluster = &Cluster{admin: api.HTTPClient{Do: directClient(a.tls.Clone(), &o.Folder).Do}}
+	return a, nil
+}
+
+func (a *attacher) readSecret(flag, path string) ([][]byte, error) {
+	spellings, err := credentials.ClientSecret(path, func(warning string) { a.Note(flag + ": " + warning) })
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", flag, err)
+	}
+	return spellings, nil
+}
+
+// directClient uses no proxy, and keeps no connection that a fault could leave dead.
+func directClient(config *tls.Config, folder *connection.Folder) *http.Client {
+	config.ClientSessionCache = tls.NewLRUClientSessionCache(0) // a run asks each node ten times a second
+	return &http.Client{
+		Timeout:       attachTimeout,
+		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: config},
+		CheckRedirect: folder.CheckRedirect(),
+	}
+}
+
+// AnswersWithoutTLS reports whether m serves plain HTTP. It sends no secret.
+func AnswersWithoutTLS(ctx context.Context, m Member) bool {
+	anonymous := api.HTTPClient{Do: directClient(new(tls.Config), new(connection.Folder)).Do}
+	_, err := anonymous.Ask(ctx, http.MethodGet, "http://"+m.HTTP+"/healthz")
+	return err == nil
+}
+
+// logInOverHTTP finds the secret for /status. Like ticket, it uses the admin secret, or else
+// the client secret if the server has a rights file.
+func (a *attacher) logInOverHTTP(ctx context.Context, server url.URL) (s api.Status, err error) {
+	_, err = a.cluster.admin.Ask(ctx, http.MethodGet, server.String()+"/rights")
+	response, answered := errors.AsType[api.ResponseError](err)
+	if err != nil && (!answered || wantsHTTPS(response)) {
+		return s, err
+	}
+	a.hasRightsFile = response.TakesClientSecrets
+	spellings := a.adminSecret
+	if a.asksAsClient() {
+		spellings = a.clientSecret
+	}
+	for _, secret := range spellings {
+		a.cluster.admin.Secret = string(secret)
+		s, err = a.status(ctx, server)
+		if response, _ := errors.AsType[api.ResponseError](err); response.Code != http.StatusUnauthorized {
+			break
+		}
+	}
+	return s, err
+}
+
+func (a *attacher) asksAsClient() bool { return a.hasRightsFile && a.Files.AdminSecret == "" }
+
+// status asks a server for the first time, and so checks that the secrets may be sent there.
+func (a *attacher) status(ctx context.Context, server url.URL) (s api.Status, err error) {
+	if err := a.Folder.CheckAdminSecret(server); err != nil {
+		return s, err
+	}
+	if a.hasRightsFile && !a.Folder.MaySendClientSecret(server) {
+		return s, errors.New("the client secret of --secrets-dir is not sent in clear: use https://, or name the file with --auth-token-file")
+	}
+	err = a.cluster.admin.GetJSON(ctx, server.String()+"/status", &s)
+	return s, err
+}
+
+// wantsHTTPS knows the words of net/http.
+func wantsHTTPS(response api.ResponseError) bool {
+	return response.Code == http.StatusBadRequest && strings.Contains(response.Body, "to an HTTPS server")
+}
+
+// advise adds to an error what to do about it.
+func (a *attacher) advise(err error) error {
+	response, _ := errors.AsType[api.ResponseError](err)
+	advice := a.Folder.AdviceOnCredentials(err)
+	switch {
+	case response.Code == http.StatusUnauthorized && a.Files.AdminSecret != "" && !a.Folder.GivesAdminSecret:
+		advice = "check that --admin-token-file has the server's admin secret"
+	case advice != "":
+	case response.TakesClientSecrets:
+		advice = "pass a secret of the rights file with --auth-token-file"
+	case response.Code == http.StatusUnauthorized:
+		advice = "pass the server's admin secret with --admin-token-file, or a host's directory with --secrets-dir"
+	case wantsHTTPS(response):
+		advice = "pass --secrets-dir, or https:// addresses in --attach"
+	case errors.Is(err, http.ErrSchemeMismatch):
+		advice = "this port has no TLS, so put http:// before its address, or leave out --secrets-dir and TICKET_SECRETS_DIR"
+	default:
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, advice)
+}

@@ -29,6 +29,10 @@ const (
 // scenarioPatience bounds each step before and after a measurement. It only keeps a failing run from hanging.
 const scenarioPatience = 2 * time.Minute
 
+// earlierPairsPatience keeps a build that has become very slow from holding up the guard for hours.
+// It allows for about 1,700 pairs a second, where two processors make tens of thousands.
+const earlierPairsPatience = 10 * time.Minute
+
 // scenarioRun is one run of a scenario, on the servers and the Go client of one build.
 type scenarioRun struct {
 	scenario
@@ -173,7 +177,11 @@ func (r *scenarioRun) settle() error {
 func (r *scenarioRun) makeEarlierPairs() error {
 	cfg := benchmarks.Config{Target: "ticketd", Addrs: r.members.Addrs(), Secret: []byte(r.secrets[r.groups[0].SecretName]),
 		Conns: deep.conns, Pipeline: deep.pipeline, KeyLength: longKey, Lease: r.scenario.maxLeaseInMemory, For: time.Second}
+	deadline := time.Now().Add(earlierPairsPatience)
 	for pairs := 0; pairs < r.earlierPairs; {
+		if time.Now().After(deadline) {
+			return fmt.Errorf("only %d of the %d earlier pairs were made in %v", pairs, r.earlierPairs, earlierPairsPatience)
+		}
 		result, err := generate(cfg)
 		if err != nil {
 			return err

@@ -382,11 +382,11 @@ jepsen-canary: build mutants ## check that runs with real processes catch mutati
 ##@ Test in a browser
 
 .PHONY: report-browser
-report-browser: need-go ## test the web UI and jepsen's reports in Chromium; screenshots go to .cache/pages
+report-browser: need-go ## test the web UI and the reports of ticketjepsen and ticketbench in Chromium; screenshots go to .cache/pages
 	@.ci/install chromium
 	mkdir -p .cache/pages
 	$(TEST) -count=1 -tags browser ./test/browser
-	$(TEST) -count=1 -tags browser ./jepsen/report ./server/internal/admin -args -pages "$$PWD/.cache/pages"
+	$(TEST) -count=1 -tags browser ./benchmarks/report ./jepsen/report ./server/internal/admin -args -pages "$$PWD/.cache/pages"
 	$(TEST) -count=1 -tags browser -run InABrowser ./cmd/ticketd -args -pages "$$PWD/.cache/pages"
 
 .PHONY: cross-site
@@ -421,9 +421,9 @@ ansible-check: need-go ## run the playbook against two clusters, one of which is
 	deploy/trials/ansible
 
 .PHONY: procedures
-procedures: need-go ## follow docs/SETUP.md, MEMBERS.md and FAULT-TESTING.md on machines made of namespaces (root); make nightly does too
+procedures: need-go ## follow docs/SETUP.md, MEMBERS.md, BENCHMARKING.md and FAULT-TESTING.md on machines made of namespaces (root); make nightly does too
 	@.ci/install ip=iproute2 curl jq php=php-cli ruby /usr/bin/python3=python3
-	@.ci/install nft=nftables ssh=openssh-client /usr/sbin/dropbear=dropbear-bin
+	@.ci/install nft=nftables ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
 	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
 
 .PHONY: proxies
@@ -472,7 +472,7 @@ ci: test-programs ## what CI runs, and how long each part took
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
 	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl haproxy /usr/bin/python3=python3
-	@.ci/install ssh=openssh-client /usr/sbin/dropbear=dropbear-bin
+	@.ci/install ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
 	@.ci/parts --keep-going --only "$(PARTS)" SIM_SEED=$(TREE_SEED) "modules build mutants bench-guard bench-parts" \
 	  --then NIGHTLY=1 test-full fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \

@@ -173,6 +173,7 @@ func (l *logReader) readInterval(start, length, histogram []byte) error {
 	if err != nil {
 		return err
 	}
+	h.Compact() // a long log has many of these
 	i := Interval{
 		Start:   time.UnixMilli(millisOf(start)),
 		Length:  time.Duration(millisOf(length)) * time.Millisecond,

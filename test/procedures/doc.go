@@ -2,7 +2,7 @@
 // holds a lock, and those of docs/SETUP.md, while it looks for clear text on the wire. With the build
 // tag proxies it also runs docs/PROXIES.md: see "make proxies".
 //
-// It also follows docs/FAULT-TESTING.md, with the tools from their package and a real ssh.
+// It also follows docs/FAULT-TESTING.md and docs/BENCHMARKING.md, with the tools from their package, and a real ssh, Redis and etcd.
 //
 // Each machine is a set of namespaces with its own address, files and processes,
 // on a network that has nothing else but two name servers. That needs root, and takes minutes, so it

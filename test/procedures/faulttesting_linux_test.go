@@ -3,13 +3,9 @@ package procedures
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"ticketing/test/markdown"
@@ -26,61 +22,21 @@ const (
 	faultScript = "/usr/share/ticketd-tools/remote-faults.sh"
 )
 
-// faultCommands returns the blocks of the page that have commands. The others show output.
-func faultCommands(t *testing.T) map[string][][]string {
-	commands := map[string][][]string{}
-	for heading, blocks := range readBlocks(t, faultsPage) {
-		for _, lines := range blocks {
-			if prompt.MatchString(lines[0]) {
-				commands[heading] = append(commands[heading], lines)
-			}
-		}
-	}
-	return commands
-}
-
 func TestEveryCommandOfTheFaultsPageIsFollowed(t *testing.T) {
-	checkBlocks(t, faultCommands(t), map[string]int{toolsHeading: 1, faultsHeading: 1, workloadHeading: 1})
+	checkBlocks(t, commandBlocks(t, faultsPage), map[string]int{toolsHeading: 1, faultsHeading: 1, workloadHeading: 1})
 }
-
-// toolsPackage is the contents of the Debian package, which is built once for all tests.
-var toolsPackage = sync.OnceValues(func() ([]byte, error) {
-	dir, err := os.MkdirTemp("", "tools")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	build := exec.Command("../../deploy/packaging/tools", "0.trial", dir, "linux_"+runtime.GOARCH)
-	build.Env = append(os.Environ(), "GZIP_LEVEL=1")
-	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, out)
-	}
-	return os.ReadFile(filepath.Join(dir, "ticketd-tools_0.trial_"+runtime.GOARCH+".deb"))
-})
 
 // newFaultSite has what the page asks for, except for the cluster, and has followed it up to the first run.
 func newFaultSite(t *testing.T) *reader {
 	r := &reader{site: newSite(t, func(*machine) {}), blocks: readBlocks(t, setupPage), runsTicketd: root}
-	for _, program := range []string{"/usr/bin/python3", "/usr/bin/ssh", "/usr/sbin/dropbear", "/usr/sbin/nft", "ss", "dpkg"} {
+	for _, program := range []string{"/usr/bin/python3", "/usr/bin/ssh", "/usr/sbin/dropbear", "/usr/sbin/nft", "ss"} {
 		need.Program(t, program)
 	}
 	packages := r.network.run(root, `python3 -c 'import site; print(site.getsitepackages()[0])'`)
 	r.must(os.CopyFS(r.network.path(packages+"/ticketlock"), os.DirFS("../../client/python/src/ticketlock")))
 	r.share(memberHosts...)
 	r.allowSSH()
-
-	deb, err := toolsPackage()
-	r.must(err)
-	r.write(r.network.path("/run/home/root/ticketd-tools_0.trial.deb"), string(deb), 0o644)
-	// These name users that the machines lack, and a log that they share with the host.
-	r.network.run(root, "rm -f /var/lib/dpkg/statoverride /etc/dpkg/dpkg.cfg; echo log /dev/null >/etc/dpkg/dpkg.cfg")
-	for _, line := range faultCommands(t)[toolsHeading][0] {
-		if command, needsRoot := strings.CutPrefix(line, "$ sudo "); needsRoot {
-			r.network.run(root, "%s", command)
-		} else {
-			r.follow([]string{line})
-		}
-	}
+	r.installTools(commandBlocks(t, faultsPage)[toolsHeading][0])
 	return r
 }
 
@@ -144,7 +100,7 @@ func TestTheFaultsPage(t *testing.T) {
 	t.Parallel()
 	r := newFaultSite(t)
 	r.startAsService()
-	commands := faultCommands(t)
+	commands := commandBlocks(t, faultsPage)
 	printed := r.expectPass(commands[faultsHeading][0], "kill", "pause", "cut")
 	r.network.run(operator, "grep -q 'pause [abc].example, the leader' first-run/report.html")
 
@@ -177,7 +133,7 @@ func TestFaultsInMemoryWithRightsAndAShortMaxLease(t *testing.T) {
 		"$ export TICKET_SECRETS_DIR=ticketd-secrets/clients TICKET_AUTH_TOKEN_FILE=secret",
 		"$ export FAULT_START='cd " + operatorHome + " && setsid -f setpriv --reuid operator --regid operator --init-groups " + serve + " >>ticketd.log 2>&1'",
 	})
-	allKinds := rewritten(faultCommands(t)[workloadHeading][0], "FAULT_KINDS=cut ", "", "--for 30s", "--for 90s")
+	allKinds := rewritten(commandBlocks(t, faultsPage)[workloadHeading][0], "FAULT_KINDS=cut ", "", "--for 30s", "--for 90s")
 	if printed := r.expectPass(allKinds, "kill", "pause", "cut"); !strings.Contains(printed, "losses: ok") {
 		t.Error("the run did not know that the cluster is in memory")
 	}

@@ -30,6 +30,7 @@ const (
 	levelExtended level = iota
 	levelDetailed
 	levelInspect
+	levelJobs
 )
 
 func parseExtendedRequest(b []byte, r *Request, accepted level) (n int, reason Reason) {
@@ -48,6 +49,8 @@ func parseExtendedRequest(b []byte, r *Request, accepted level) (n int, reason R
 		headerBytes = releaseLaterHeaderBytes
 	case op == OpInspect && accepted >= levelInspect:
 		headerBytes = inspectHeaderBytes
+	case accepted >= levelJobs:
+		return parseJobFrame(b, r)
 	default:
 		return 0, BadFrame
 	}
@@ -68,12 +71,7 @@ func (r *Request) setExtended(op Op, header, t []byte) Reason {
 	*r = Request{Op: op, Key: t}
 	switch op {
 	case OpAcquireExtended, OpAcquireDetailed:
-		r.WaitMillis = binary.BigEndian.Uint32(header)
-		r.LeaseMillis = binary.BigEndian.Uint32(header[4:])
-		r.Owner = binary.BigEndian.Uint64(header[8:])
-		r.Limit = binary.BigEndian.Uint16(header[16:])
-		r.Try = binary.BigEndian.Uint16(header[18:])
-		if !r.setKeysAndNote(int(header[20]), t) {
+		if count := r.setAcquireHeader(header); !r.setKeysAndNote(count, SetMaxKeys, t) {
 			return BadKey
 		}
 	case OpRenew:
@@ -94,9 +92,19 @@ func (r *Request) setExtended(op Op, header, t []byte) Reason {
 	return ""
 }
 
-// setKeysAndNote reports whether t starts with count valid keys in ascending order.
-func (r *Request) setKeysAndNote(count int, t []byte) bool {
-	if count < 1 || count > SetMaxKeys {
+// setAcquireHeader reads the header of a Q frame, with which those of X and S begin. It returns the number of keys.
+func (r *Request) setAcquireHeader(header []byte) (count int) {
+	r.WaitMillis = binary.BigEndian.Uint32(header)
+	r.LeaseMillis = binary.BigEndian.Uint32(header[4:])
+	r.Owner = binary.BigEndian.Uint64(header[8:])
+	r.Limit = binary.BigEndian.Uint16(header[16:])
+	r.Try = binary.BigEndian.Uint16(header[18:])
+	return int(header[20])
+}
+
+// setKeysAndNote reports whether count is 1 to countMax, and t starts with that many valid keys in ascending order.
+func (r *Request) setKeysAndNote(count, countMax int, t []byte) bool {
+	if count < 1 || count > countMax {
 		return false
 	}
 	var key, previous []byte
@@ -145,19 +153,28 @@ func AppendAcquireExtended(b []byte, r *Request) []byte {
 }
 
 func appendAcquireExtended(b []byte, op Op, r *Request) []byte {
-	b = append(b, byte(op))
+	b = r.appendAcquireHeader(append(b, byte(op)))
+	return finish(r.appendKeysAndNote(b), len(b), ExtendedLineMaxBytes-opcodeBytes-extendedHeaderBytes)
+}
+
+func (r *Request) appendAcquireHeader(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, r.WaitMillis)
 	b = binary.BigEndian.AppendUint32(b, r.LeaseMillis)
 	b = binary.BigEndian.AppendUint64(b, r.Owner)
 	b = binary.BigEndian.AppendUint16(b, r.Limit)
 	b = binary.BigEndian.AppendUint16(b, r.Try)
-	b = append(b, byte(min(bytes.Count(r.Keys, space)+1, 255)))
-	start := len(b)
+	return append(b, countKeys(r.Keys))
+}
+
+// countKeys returns how many keys there are in a list with spaces between them, or 255 if there are more.
+func countKeys(keys []byte) byte { return byte(min(bytes.Count(keys, space)+1, 255)) }
+
+func (r *Request) appendKeysAndNote(b []byte) []byte {
 	b = append(b, r.Keys...)
 	if len(r.Note) > 0 {
 		b = append(append(b, ' '), r.Note...)
 	}
-	return finish(b, start, ExtendedLineMaxBytes-opcodeBytes-extendedHeaderBytes)
+	return b
 }
 
 // AppendRenew is AppendKeep with a lease in milliseconds.

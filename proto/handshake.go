@@ -36,6 +36,7 @@ const detailedSuffix = ".d" + extendedSuffix
 // never used, because they could be taken for the suffixes.
 const (
 	letterInspect = "i"
+	letterJobs    = "j"
 	letterFull    = "f"
 )
 
@@ -46,7 +47,7 @@ const letterMaxLease = "m"
 var encoding = base64.RawURLEncoding
 
 // Capabilities is what a server announces in its nonce. Each of Inspect, Detailed and Extended
-// implies those after it.
+// implies those after it, and Jobs implies all three.
 type Capabilities struct {
 	Inspect  bool // it accepts I
 	Detailed bool // it accepts X and D
@@ -60,6 +61,8 @@ type Capabilities struct {
 	// MaxLeaseMillis, unless it is 0, is the longest lease, renewal or delay of a release that it accepts.
 	// It answers a longer acquire with B, and the others with N.
 	MaxLeaseMillis uint32
+
+	Jobs bool // it accepts S, U and O
 }
 
 // Nonce returns the nonce that announces c. random must come from a cryptographic source, and be new
@@ -67,6 +70,9 @@ type Capabilities struct {
 func (c Capabilities) Nonce(random *[NonceBytes]byte) []byte {
 	letters, suffix := "", ""
 	switch {
+	case c.Jobs:
+		letters = letterInspect + letterJobs
+		suffix = detailedSuffix
 	case c.Inspect:
 		letters, suffix = letterInspect, detailedSuffix
 	case c.Detailed:
@@ -196,6 +202,9 @@ func (c *Challenge) Detailed() bool { return bytes.HasSuffix(c.Nonce, []byte(det
 
 // Inspect reports whether the server accepts I. It then accepts X and D too.
 func (c *Challenge) Inspect() bool { return c.Detailed() && c.hasLetter(letterInspect) }
+
+// Jobs reports whether the server accepts S, U and O. It then accepts I too.
+func (c *Challenge) Jobs() bool { return c.Inspect() && c.hasLetter(letterJobs) }
 
 // Full reports whether the server may still reject the client, by closing after its digest. Otherwise
 // it sends a keep-alive.

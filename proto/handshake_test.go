@@ -107,7 +107,8 @@ func TestANonceAnnouncesItsCapabilitiesAndKeepsItsLength(t *testing.T) {
 		{}:                               32,
 		{Extended: true}:                 34,
 		{Extended: true, Detailed: true}: 36,
-		{Extended: true, Detailed: true, Inspect: true}: 36,
+		{Extended: true, Detailed: true, Inspect: true}:             36,
+		{Extended: true, Detailed: true, Inspect: true, Jobs: true}: 36,
 	} {
 		for _, offer.Full = range []bool{false, true} {
 			nonce := offer.Nonce((*[proto.NonceBytes]byte)(random))
@@ -126,6 +127,7 @@ func TestANonceAnnouncesItsCapabilitiesAndKeepsItsLength(t *testing.T) {
 func TestANonceAnnouncesTheLimitOnLeasesBesideAnyCapabilities(t *testing.T) {
 	for _, offer := range []proto.Capabilities{
 		{}, {Full: true}, {Extended: true}, {Extended: true, Detailed: true, Inspect: true, Full: true},
+		{Extended: true, Detailed: true, Inspect: true, Jobs: true, Full: true},
 	} {
 		without := string(offer.Nonce((*[proto.NonceBytes]byte)(random)))
 		for _, offer.MaxLeaseMillis = range []uint32{proto.LeaseMinMillis, 1<<32 - 1} {
@@ -147,6 +149,8 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 		"abc.f.q":      {Extended: true, Full: true},
 		"abc.xy.d.q":   {Extended: true, Detailed: true},
 		"abc.xfyi.d.q": {Extended: true, Detailed: true, Inspect: true, Full: true},
+		"abc.j.d.q":    {Extended: true, Detailed: true},
+		"j.i.d.q":      {Extended: true, Detailed: true, Inspect: true},
 		"m50":          {},
 		"abc.m.q":      {Extended: true},
 		"abc.m50x7":    {MaxLeaseMillis: 50},
@@ -159,7 +163,8 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 
 func capabilities(c proto.Challenge) proto.Capabilities {
 	return proto.Capabilities{
-		Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Full: c.Full(), MaxLeaseMillis: c.MaxLeaseMillis(),
+		Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Jobs: c.Jobs(),
+		Full: c.Full(), MaxLeaseMillis: c.MaxLeaseMillis(),
 	}
 }
 

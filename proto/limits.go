@@ -14,8 +14,14 @@ const (
 	// ExtendedLineMaxBytes is LineMaxBytes for a Q or X frame.
 	ExtendedLineMaxBytes = 2300
 
-	// SetMaxKeys is the most keys in a Q frame.
+	// JobLineMaxBytes is LineMaxBytes for an S, U or O frame.
+	JobLineMaxBytes = 8600
+
+	// SetMaxKeys is the most keys in a Q frame, and in a grant.
 	SetMaxKeys = 16
+
+	// PoolMaxKeys is the most keys in an S, U or O frame.
+	PoolMaxKeys = 64
 
 	// NoteMaxBytes is the longest note.
 	NoteMaxBytes = 120
@@ -26,11 +32,14 @@ const (
 	// HoldersMax is the highest limit of a Q frame. Places are below it.
 	HoldersMax = 1<<16 - 1
 
-	// ReplyMaxBytes is the longest reply other than H and I, newline included.
+	// ReplyMaxBytes is the longest reply other than H, I and G, newline included.
 	ReplyMaxBytes = 192
 
 	// RefusedMaxBytes is the longest H or I frame, newline included.
 	RefusedMaxBytes = 512
+
+	// ReceiptMaxBytes is the longest G frame, newline included.
+	ReceiptMaxBytes = 2100
 
 	// TextMaxBytes is the longest text of a reply without a header: the address
 	// of M and L, the reason of E.
@@ -61,6 +70,8 @@ const (
 	// The largest frame with a key fits into what each direction allows.
 	_ = uint(ReplyMaxBytes - (opcodeBytes + acquiredHeaderBytes + KeyMaxBytes + len(" ") + placeMaxDigits + newlineBytes))
 	_ = uint(ExtendedLineMaxBytes - (opcodeBytes + extendedHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
+	_ = uint(JobLineMaxBytes - (opcodeBytes + jobHeaderBytes + (1+PoolMaxKeys)*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
+	_ = uint(ReceiptMaxBytes - (opcodeBytes + receiptHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" "))))
 	_ = uint(LineMaxBytes - (opcodeBytes + acquireHeaderBytes + KeyMaxBytes))
 	_ = uint(RefusedMaxBytes - (opcodeBytes + inspectedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
 	// Every reply can be parsed.
@@ -68,5 +79,5 @@ const (
 	// The challenge fits into the first line (4 characters for 3 bytes).
 	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len("."+letterMaxLease+"4294967295"+detailedSuffix)))
 	// Enough of a nonce stays random when it has every letter.
-	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterFull))*3/4 - nonceMinBytes)
+	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterFull))*3/4 - nonceMinBytes)
 )

@@ -11,28 +11,31 @@ const (
 	OpKeep    Op = 'K'
 )
 
-// Request is one parsed request. Its slices alias the buffer it was parsed from. X has the
-// fields of Q.
+// Request is one parsed request. Its slices alias the buffer it was parsed from. X and S have
+// the fields of Q.
 type Request struct {
 	Op    Op     // 0 for a keep-alive
 	Wait  uint16 // A: seconds
 	Lease uint16 // A K: seconds, never 0
-	Owner uint64 // A: the owner; Q W I: the request number
+	Owner uint64 // A: the owner; Q W I U O: the request number
 	Token uint64 // R K P D
-	Key   []byte // valid (see ValidKey); Q: the first key
+	Key   []byte // valid (see ValidKey); Q U O: the first key
 
 	WaitMillis  uint32 // Q
-	LeaseMillis uint32 // Q P: at least LeaseMinMillis
+	LeaseMillis uint32 // Q P U: at least LeaseMinMillis
 	Limit       uint16 // Q: the most holders of each key; 0 stands for 65,535
 	Try         uint16 // Q: how often the request was sent before
 	DelayMillis uint32 // D
-	Keys        []byte // Q: all keys in ascending order, separated by spaces
+	Keys        []byte // Q U O: all keys in ascending order, separated by spaces
 	Note        []byte // Q: nil if absent or invalid
+
+	HolderID []byte // S U O: has the form of a key (see KeyFor); nil if an S has none
+	Take     uint8  // S: how many of its keys it wants
 }
 
 // ParseRequest reads the first frame of b into r, and returns the bytes to consume. If the
 // frame is incomplete, n is 0, there is no reason, and r is undefined. A keep-alive gives
-// r.Op = 0. Q, P, W, X, D and I count as unknown opcodes.
+// r.Op = 0. Q, P, W, X, D, I, S, U and O count as unknown opcodes.
 //
 // BadFrame, with n = 0, means that the stream is unusable: an opcode is unknown, or there
 // is no newline within LineMaxBytes.

@@ -47,6 +47,13 @@ import "bytes"
 //	inspect   | I | request u64 | key \n
 //	inspected | I | as the header of H | waiters u32 | key address note \n
 //
+// The job frames bring pools and holder IDs:
+//
+//	acquire   | S | as the header of Q | take u8 | has holder u8 | holder key ... note \n
+//	renew     | U | request u64 | lease u32 | keys u8 | holder key ... \n
+//	find      | O | request u64 | keys u8 | holder key ... \n
+//	receipt   | G | token u64 | request u64 | remaining u32 | place u16 | pinned u8 | key ... \n
+//
 // A header may hold 0x0A, which is the newline: so it is stepped over by its
 // length, and only behind it the newline is looked for.
 const (
@@ -66,6 +73,11 @@ const (
 
 	inspectHeaderBytes   = 8
 	inspectedHeaderBytes = refusedHeaderBytes + 4
+
+	jobHeaderBytes         = extendedHeaderBytes + 1 + 1
+	renewHolderHeaderBytes = 8 + 4 + 1
+	findHolderHeaderBytes  = 8 + 1
+	receiptHeaderBytes     = 8 + 8 + 4 + 2 + 1
 
 	acquiredHeaderBytes = 8 + 8
 	echoHeaderBytes     = 8 // T B R N K W echo one owner or token

@@ -24,7 +24,13 @@ func Rand(t *testing.T) *rand.Rand {
 // their names.
 func Golden(t *testing.T) map[string][]byte {
 	t.Helper()
-	page, err := os.ReadFile("testdata/frames.txt")
+	return GoldenIn(t, "testdata/frames.txt")
+}
+
+// GoldenIn is Golden for another file of that form.
+func GoldenIn(t *testing.T, file string) map[string][]byte {
+	t.Helper()
+	page, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}

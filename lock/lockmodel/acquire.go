@@ -6,45 +6,73 @@ import (
 	"slices"
 )
 
-// request decides a Q, which may repeat an earlier one.
+// request decides a Q or an S, which may repeat an earlier one.
 func (m *Model) request(c Command) {
 	w, g := m.byNumber(c.Owner)
 	switch {
-	case w != nil && (m.overdue(w) || w.Detached && !m.inGrace()):
+	case w != nil && m.lapsed(w):
 		m.dismiss(w)
 		m.handOff()
-		m.acquire(c, nil)
-	case w != nil && !c.repeats(&w.Claim), g != nil && !c.repeats(&g.Claim), g != nil && m.lingers(g):
+		m.newRequest(c)
+	case w != nil && !c.retriesWaiter(w), g != nil && !c.retriesGrant(g), g != nil && m.lingers(g):
 		m.answer(TimedOut, c)
 	case w != nil:
 		m.timeOut(w)
 		m.acquire(c, w)
 	case g != nil && m.expired(g):
 		g.superseded = true
-		m.acquire(c, nil)
+		m.newRequest(c)
 	case g != nil && m.outOfTokens():
 		m.answer(Busy, c)
 	case g != nil:
-		m.end(g, "replaced")
-		m.grant(m.claim(c))
+		m.replace(g, c, g.Pinned)
 	default:
-		m.acquire(c, nil)
+		m.newRequest(c)
 	}
 }
 
-func (c Command) repeats(earlier *Claim) bool {
-	return c.Try > earlier.Try && c.Limit == earlier.Limit && slices.Equal(c.Set, earlier.Keys)
+func (c Command) repeats(earlier *Claim) bool { return c.Try > earlier.Try && c.Op == earlier.Op }
+
+func (c Command) retriesWaiter(w *Waiter) bool {
+	return c.repeats(&w.Claim) && c.Holder == w.Holder && c.fitsWaiter(w)
 }
 
-// byNumber returns the waiter or the grant of a Q, if there is one.
+func (c Command) retriesGrant(g *Grant) bool {
+	return c.repeats(&g.Claim) && (c.Holder == g.Holder || g.Done) && c.fitsGrant(g)
+}
+
+// fitsWaiter reports whether c asks for just what w waits for.
+func (c Command) fitsWaiter(w *Waiter) bool {
+	return c.Limit == w.Limit && c.take() == w.Take && slices.Equal(c.Set, w.Keys)
+}
+
+// fitsGrant reports whether g is one of the grants that c could get.
+func (c Command) fitsGrant(g *Grant) bool {
+	return c.Limit == g.Limit && c.take() == len(g.Keys) && len(common(c.Set, g.Keys)) == len(g.Keys)
+}
+
+// replace ends old, and grants its keys to c. Others may rely on a grant with a holder ID, so
+// the new one promises no less.
+func (m *Model) replace(old *Grant, c Command, pinned bool) {
+	m.end(old, "replaced")
+	g := m.addGrant(m.claim(c), old.Keys)
+	if g.Holder != noHolder {
+		g.Place = old.Place
+		g.Deadline = max(g.Deadline, old.Deadline)
+		g.Pinned = pinned
+	}
+	m.answerWithGrant(Granted, m.claim(c), g)
+}
+
+// byNumber returns the waiter or the grant of a Q or an S, if there is one.
 func (m *Model) byNumber(number uint64) (*Waiter, *Grant) {
-	return first(m.waiters, func(w *Waiter) bool { return w.Op == Request && w.Owner == number }),
-		first(m.grants, func(g *Grant) bool { return g.Op == Request && g.Owner == number && !g.superseded })
+	return first(m.waiters, func(w *Waiter) bool { return w.Op.numbered() && w.Owner == number }),
+		first(m.grants, func(g *Grant) bool { return g.Op.numbered() && g.Owner == number && !g.superseded })
 }
 
 // acquire decides any acquire. predecessor is the waiter whose position it takes, or nil.
 func (m *Model) acquire(c Command, predecessor *Waiter) {
-	w := &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.now, Until: m.until(c), legacy: !m.extended()}
+	w := m.newWaiter(c)
 	capped := predecessor == nil
 	if !capped {
 		w.Arrival, w.Since = predecessor.Arrival, predecessor.Since
@@ -53,16 +81,18 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 		return func(key string) bool { return m.availability(key, w) == a }
 	}
 	lose := func(how string) { m.lose(w, how, filter(w.Keys, is(unavailable))) }
-	switch available := !slices.ContainsFunc(w.Keys, is(unavailable)); {
-	case available && capped && !m.makeSpace(w.Keys, is(open)):
+	keys := filter(w.Keys, func(key string) bool { return m.availability(key, w) != unavailable })
+	keys = keys[:min(len(keys), w.Take)]
+	switch available := len(keys) == w.Take; {
+	case available && capped && !m.makeSpace(keys, is(open)):
 		lose(m.capReached(w.Keys, true))
 		m.answer(Busy, c)
 	case available && m.outOfTokens():
 		lose("no token left")
 		m.answer(Busy, c)
 	case available:
-		m.endExpired(filter(w.Keys, is(byTakeover)))
-		m.grant(w.Claim)
+		m.endExpired(filter(keys, is(byTakeover)))
+		m.grant(w.Claim, keys)
 	case w.Until == m.now:
 		lose("refused")
 		m.refuse(w, filter(w.Keys, is(unavailable)))
@@ -74,17 +104,26 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 	}
 }
 
+// newWaiter returns what c would be as the latest waiter.
+func (m *Model) newWaiter(c Command) *Waiter {
+	return &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.now, Until: m.until(c), legacy: !m.extended()}
+}
+
 func (m *Model) claim(c Command) Claim {
-	claim := Claim{Op: c.Op, Keys: c.keys(), Conn: c.Conn, Owner: c.Owner, Limit: 1, Lease: c.lease(), Label: m.labels[c.Conn]}
-	if c.Op == Request {
+	claim := Claim{Op: c.Op, Keys: c.keys(), Take: c.take(), Conn: c.Conn, Owner: c.Owner, Limit: 1, Lease: c.lease(), Label: m.labels[c.Conn]}
+	if c.Op.numbered() {
 		claim.Limit, claim.Try, claim.Note = c.Limit, c.Try, c.Note
 		claim.Detailed, claim.CallID = c.Detailed, c.CallID
+	}
+	if c.Op == JobRequest {
+		claim.Detailed = true
+		claim.Holder = c.Holder
 	}
 	return claim
 }
 
 func (m *Model) until(c Command) uint64 {
-	if c.Op == Acquire && c.Wait == 0 && m.settings.WaitZeroBlocks || c.Op == Request && c.WaitMillis == math.MaxUint32 {
+	if c.Op == Acquire && c.Wait == 0 && m.settings.WaitZeroBlocks || c.Op.numbered() && c.WaitMillis == math.MaxUint32 {
 		return Forever
 	}
 	return m.now + uint64(c.Wait)*second + uint64(c.WaitMillis)*millisecond
@@ -147,8 +186,22 @@ func (m *Model) queuesFull(keys []string) bool {
 	if m.bounded() {
 		surplus = max(0, m.Keys()-int(m.settings.MaxKeys)) + max(0, m.Detached()-int(m.settings.MaxWaiters))
 	}
-	return m.Waiters()+len(keys)+surplus > int(m.settings.MaxWaiters) ||
+	return m.Waiters()+len(keys)+surplus > int(m.settings.MaxWaiters) || m.tooManyLargeWaiters(keys) ||
 		slices.ContainsFunc(keys, func(key string) bool { return len(m.queues[key]) >= int(m.settings.MaxWaitersPerKey) })
+}
+
+// tooManyLargeWaiters reports whether a further waiter for keys would exceed the cap on the keys of large waiters.
+func (m *Model) tooManyLargeWaiters(keys []string) bool {
+	if len(keys) <= setMax {
+		return false
+	}
+	named := len(keys)
+	for _, w := range m.waiters {
+		if len(w.Keys) > setMax {
+			named += len(w.Keys)
+		}
+	}
+	return named > 100_000*m.perEntry/4096
 }
 
 // capReached says why an acquire is Busy.

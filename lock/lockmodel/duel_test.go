@@ -174,7 +174,7 @@ func compare(m *Model, other subject, s step) (difference string) {
 		}
 	}()
 	want, got := m.play(s), other.play(s)
-	if !slices.Equal(want, got) {
+	if !slices.EqualFunc(want, got, func(a, b Outcome) bool { return reflect.DeepEqual(a, b) }) {
 		return fmt.Sprintf("outcomes:\n model: %s\n other: %s", joined(want, outcomeText), joined(got, outcomeText))
 	}
 	// The rules leave open which of the waited grants a small limit selects.

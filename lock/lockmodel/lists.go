@@ -20,6 +20,11 @@ func filter[T any](list []T, match func(T) bool) (matches []T) {
 	return matches
 }
 
+// common returns those of keys that are also among others.
+func common(keys, others []string) []string {
+	return filter(keys, func(key string) bool { return slices.Contains(others, key) })
+}
+
 func without[T comparable](list []T, e T) []T {
 	return slices.DeleteFunc(list, func(other T) bool { return other == e })
 }

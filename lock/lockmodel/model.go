@@ -42,7 +42,8 @@ type Model struct {
 
 // New returns an empty table. perEntry is 4,096 in the real rules: the most time-outs,
 // lapsed waiters, other removals, resumed keys and hand-offs of shared keys in one entry. The
-// history of rules 3 has twice as many records. A small number lets short tests reach these bounds.
+// history of rules 3 has twice as many records, and the cap on the keys of large waiters is in
+// proportion too. A small number lets short tests reach these bounds.
 func New(perEntry int) *Model {
 	return &Model{perEntry: perEntry, holders: map[string][]*Grant{}, queues: map[string][]*Waiter{}, labels: map[uint64]Label{}, losses: map[Loss]int{}}
 }
@@ -137,8 +138,12 @@ func (m *Model) apply(c Command) {
 		m.acquire(c, m.resume(c))
 	case AcquireSet:
 		m.acquire(c, nil)
-	case Request:
+	case Request, JobRequest:
 		m.request(c)
+	case RenewHolder:
+		m.renewHolder(c)
+	case FindHolder:
+		m.findHolder(c)
 	case Release:
 		m.release(c)
 	case ReleaseLater:
@@ -163,7 +168,7 @@ func (m *Model) apply(c Command) {
 		m.beginGrace(m.now)
 		m.unbindGrants()
 	case Rejection:
-		m.lose(&Waiter{Claim: Claim{Keys: c.Set}}, "too many requests", nil)
+		m.lose(&Waiter{Claim: Claim{Keys: c.Set, Take: len(c.Set)}}, "too many requests", nil)
 	case Clock:
 		m.wallOffset = new(c.Token - m.now)
 	default:
@@ -193,7 +198,7 @@ func (m *Model) handOff() {
 			m.paused = append(m.paused, key)
 		case m.overdue(w):
 			m.dismiss(w)
-		case !m.ready(w):
+		case !hasRoom(holders, w.Limit) || len(m.ready(w)) < w.Take:
 		case m.outOfTokens():
 			m.giveUp(w, "no token left")
 			m.answer(Busy, Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
@@ -204,26 +209,27 @@ func (m *Model) handOff() {
 			if len(holders) > 0 {
 				m.sharers += m.workOf(w.Claim)
 			}
+			keys := m.ready(w)[:w.Take]
 			m.leave(w)
-			m.grant(w.Claim)
+			m.grant(w.Claim, keys)
 		}
 	}
 }
 
-func (m *Model) ready(w *Waiter) bool {
-	for _, key := range w.Keys {
-		if m.queues[key][0] != w || !hasRoom(m.holders[key], w.Limit) {
-			return false
-		}
-	}
-	return true
+// ready returns the keys at which w is in front and has room.
+func (m *Model) ready(w *Waiter) []string {
+	return filter(w.Keys, func(key string) bool { return m.queues[key][0] == w && hasRoom(m.holders[key], w.Limit) })
 }
 
 func (m *Model) outOfTokens() bool {
 	return m.lastToken == math.MaxUint64 || m.lastToken == 0 && m.settings.TokenSeed == math.MaxUint64
 }
 
-func (m *Model) grant(c Claim) {
+// grant gives c some of the keys that it names, and answers it.
+func (m *Model) grant(c Claim, keys []string) { m.answerWithGrant(Granted, c, m.addGrant(c, keys)) }
+
+func (m *Model) addGrant(c Claim, keys []string) *Grant {
+	c.Keys = keys
 	m.lastToken = cmp.Or(m.lastToken, m.settings.TokenSeed) + 1
 	g := &Grant{Claim: c, Token: m.lastToken, Granted: m.now, Deadline: m.now + c.Lease}
 	if g.HasPlace() {
@@ -233,10 +239,19 @@ func (m *Model) grant(c Claim) {
 	for _, key := range g.Keys {
 		m.holders[key] = append(m.holders[key], g)
 	}
-	m.outcomes = append(m.outcomes, Outcome{Granted, g.Conn, g.Owner, g.Token, g.Keys[0], len(g.Keys), g.Place, g.HasPlace(), false, Refusal{}})
-	if g.Conn >= firstGatewayConn {
+	if g.Conn >= firstGatewayConn || g.Holder != noHolder {
 		g.Conn = 0
 	}
+	return g
+}
+
+// answerWithGrant tells whoever has asked for c about g.
+func (m *Model) answerWithGrant(v Result, c Claim, g *Grant) {
+	o := Outcome{Result: v, Conn: c.Conn, Owner: c.Owner, Token: g.Token, Key: g.Keys[0], Keys: len(c.Keys), Place: g.Place, HasPlace: g.HasPlace()}
+	if g.Op == JobRequest {
+		o.Receipt = &Receipt{Keys: g.Keys, Remaining: g.Deadline - m.now, Pinned: g.Pinned}
+	}
+	m.outcomes = append(m.outcomes, o)
 }
 
 func lowestFreePlace(holders []*Grant) int {
@@ -290,7 +305,7 @@ func (m *Model) lose(w *Waiter, how string, inTheWay []string) {
 		return
 	}
 	for _, key := range w.Keys {
-		m.losses[Loss{key, how}]++
+		m.losses[Loss{key, how, w.Holder != noHolder, w.PoolTake()}]++
 	}
 	for _, key := range inTheWay {
 		for _, g := range m.holders[key] {
@@ -310,6 +325,11 @@ func (m *Model) giveUp(w *Waiter, how string) {
 
 // dismiss removes a waiter that is overdue, withdrawn, or detached and no longer expected.
 func (m *Model) dismiss(w *Waiter) {
+	m.recordDismissal(w)
+	m.timeOut(w)
+}
+
+func (m *Model) recordDismissal(w *Waiter) {
 	switch {
 	case m.overdue(w):
 		m.giveUp(w, "timed out")
@@ -318,11 +338,13 @@ func (m *Model) dismiss(w *Waiter) {
 	default:
 		m.giveUp(w, "cancelled")
 	}
-	m.timeOut(w)
 }
 
+// listens reports whether an outcome can reach w.
+func (m *Model) listens(w *Waiter) bool { return !w.Detached && !slices.Contains(m.closing, w.Conn) }
+
 func (m *Model) timeOut(w *Waiter) {
-	if !w.Detached && !slices.Contains(m.closing, w.Conn) {
+	if m.listens(w) {
 		inTheWay := func(key string) bool {
 			if m.waitingPeriod() {
 				return m.overdue(w)
@@ -348,6 +370,11 @@ func (m *Model) refuse(w *Waiter, inTheWay []string) {
 	if m.waitingPeriod() {
 		r.Reason, r.Remaining = RefusedWaitingPeriod, m.grantsFrom-m.now
 	}
+	m.outcomes[len(m.outcomes)-1].Refusal = m.withHolders(r)
+}
+
+// withHolders adds to r what it says about the holders of its key.
+func (m *Model) withHolders(r Refusal) Refusal {
 	if k, held := m.Key(r.Key); held {
 		r.Holders, r.Label, r.Held = len(m.holders[r.Key]), k.Label, m.now-k.Granted
 		if !m.expired(&k.Grant) {
@@ -357,7 +384,7 @@ func (m *Model) refuse(w *Waiter, inTheWay []string) {
 			r.Reason = RefusedDone
 		}
 	}
-	m.outcomes[len(m.outcomes)-1].Refusal = r
+	return r
 }
 
 func (m *Model) leave(w *Waiter) {
@@ -381,3 +408,9 @@ func (m *Model) bounded() bool          { return m.settings.Version >= releaseLa
 func (m *Model) lingers(g *Grant) bool  { return g.Done && !m.expired(g) }
 func (m *Model) expired(g *Grant) bool  { return m.now >= g.Deadline }
 func (m *Model) overdue(w *Waiter) bool { return m.now >= w.Until }
+
+// lapsed reports whether w has no position any more that a later acquire could inherit.
+func (m *Model) lapsed(w *Waiter) bool { return m.overdue(w) || w.Detached && !m.inGrace() }
+
+// protected reports whether g outlasts a withdrawal and the loss of its answer.
+func (m *Model) protected(g *Grant) bool { return m.lingers(g) || g.Pinned && !m.expired(g) }

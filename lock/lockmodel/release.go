@@ -35,6 +35,8 @@ func (m *Model) releaseLater(c Command) {
 	default:
 		if !g.Done {
 			g.Done, g.Deadline, g.Conn, g.CallID = true, m.now+c.lease(), 0, [16]byte{}
+			g.Holder = noHolder
+			g.Pinned = false
 		}
 		m.answer(Released, c)
 		m.outcomes[len(m.outcomes)-1].Delayed = true
@@ -44,7 +46,7 @@ func (m *Model) releaseLater(c Command) {
 // revoke ends a grant by any of its keys.
 func (m *Model) revoke(c Command, reason string) {
 	g := m.holder(c.Key, c.Token)
-	if g == nil || reason == "given back" && m.lingers(g) {
+	if g == nil || reason == "given back" && m.protected(g) {
 		m.answer(NotHeld, c)
 		return
 	}
@@ -90,10 +92,15 @@ func (m *Model) withdraw(c Command) {
 	switch w, g := m.byNumber(c.Owner); {
 	case w != nil && slices.Contains(w.Keys, c.Key):
 		m.dismiss(w)
-	case g != nil && slices.Contains(g.Keys, c.Key) && !m.lingers(g):
+	case g != nil && m.mayWithdraw(c, g) && !m.protected(g):
 		m.end(g, "given back")
 	}
 	m.answer(Withdrawn, c)
+}
+
+// mayWithdraw reports whether a W with the number of g is meant for it. The client of an S may not know which keys it got.
+func (m *Model) mayWithdraw(c Command, g *Grant) bool {
+	return slices.Contains(g.Keys, c.Key) || g.Op == JobRequest && g.SecretName == m.labels[c.Conn].SecretName
 }
 
 func (m *Model) disconnect(conn uint64) {

@@ -156,7 +156,7 @@ func (s *sink) Outcome(o *lock.Outcome) {
 	if r := o.Refusal; r != nil {
 		why = Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
 	}
-	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, o.Delayed, why})
+	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, o.Delayed, why, nil})
 }
 
 // snapshot begins one; one that is still being read is given up.
@@ -250,7 +250,7 @@ func (b *table) view(p probe) view {
 	t.History("", collect(&v.History, endedOf))
 	v.Losses = map[Loss]int{}
 	t.Refusals("", func(r *lock.Refused) bool {
-		v.Losses[Loss{r.Key, r.How.String()}] += int(r.Count)
+		v.Losses[Loss{Key: r.Key, How: r.How.String()}] += int(r.Count)
 		return true
 	})
 	b.checkObservers()

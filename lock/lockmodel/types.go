@@ -20,6 +20,9 @@ const extendedVersion = 3
 // surplus, a limit on the removals of one entry, and the waiting period.
 const releaseLaterVersion = 4
 
+// setMax is how many keys a grant can have. A waiter that names more is large.
+const setMax = 16
+
 // Settings are what a leader's first entry decides, as in package lock.
 type Settings struct {
 	Version             uint32
@@ -42,6 +45,9 @@ const (
 	Acquire      Op = 'A' // Conn, Owner, Wait, Lease, Key
 	AcquireSet   Op = 'a' // Conn, Owner, WaitMillis, Lease, Set
 	Request      Op = 'Q' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Detailed, CallID
+	JobRequest   Op = 'S' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Take, Holder
+	RenewHolder  Op = 'U' // Conn, Owner, LeaseMillis, Set, Holder
+	FindHolder   Op = 'O' // Conn, Owner, Set, Holder
 	Release      Op = 'R' // Conn, Token, Key
 	ReleaseLater Op = 'L' // Conn, Token, LeaseMillis: the delay, Key
 	ReleaseSet   Op = 'r' // Conn, Owner, Token, Set
@@ -58,6 +64,12 @@ const (
 	Clock        Op = 'C' // Token: the wall clock, in Unix nanoseconds
 )
 
+// numbered reports whether an acquire of this kind has a request number, by which a retry finds it.
+func (op Op) numbered() bool { return op == Request || op == JobRequest }
+
+// noHolder is the Holder of whatever has no holder ID.
+var noHolder [16]byte
+
 // Command is one command of a log entry. Fields that its Op does not use are zero.
 type Command struct {
 	Op          Op
@@ -73,6 +85,8 @@ type Command struct {
 	Set         []string // one key or more, sorted
 	Detailed    bool
 	CallID      [16]byte
+	Take        int
+	Holder      [16]byte
 	Label
 }
 
@@ -81,6 +95,14 @@ func (c Command) keys() []string {
 		return c.Set
 	}
 	return []string{c.Key}
+}
+
+// take is how many of its keys an acquire needs.
+func (c Command) take() int {
+	if c.Op == JobRequest {
+		return c.Take
+	}
+	return len(c.keys())
 }
 
 func (c Command) lease() uint64 { return uint64(c.Lease)*second + uint64(c.LeaseMillis)*millisecond }
@@ -101,6 +123,8 @@ const (
 	NotHeld                     // N
 	Mismatch                    // the token holds a set, which was not named correctly
 	Withdrawn                   // W
+	_                           // package lock has the answer to an inspect here
+	Found                       // G, to an O
 )
 
 // Outcome is one decided request.
@@ -109,15 +133,23 @@ type Outcome struct {
 	Conn     uint64
 	Owner    uint64
 	Token    uint64 // issued, or named by the request
-	Key      string // the first that the request named
-	Keys     int    // how many it named
+	Key      string // the first that the request named; with a receipt, the first of that
+	Keys     int    // how many the request named
 	Place    int
 	HasPlace bool
-	Delayed  bool    // a Released that leaves a done grant
-	Refusal  Refusal // zero if it has none
+	Delayed  bool     // a Released that leaves a done grant
+	Refusal  Refusal  // zero if it has none
+	Receipt  *Receipt // nil if it has none
 }
 
-// Refusal explains the TimedOut of a Detailed request.
+// Receipt describes a grant to an S, U or O.
+type Receipt struct {
+	Keys      []string
+	Remaining uint64
+	Pinned    bool
+}
+
+// Refusal explains the TimedOut of a Detailed request, or of a U or O.
 type Refusal struct {
 	Reason  RefusalReason
 	Key     string
@@ -136,20 +168,33 @@ const (
 	RefusedDone
 	RefusedReserved
 	RefusedWaitingPeriod
+	RefusedSuperseded
+	RefusedHolderConflict
+	RefusedNothingHeld
 )
 
 // Claim is what an acquire asks for. It passes from a waiter to its grant.
 type Claim struct {
 	Op    Op
-	Keys  []string
-	Conn  uint64 // 0 for a detached waiter, and for a grant that is not bound to one
-	Owner uint64 // or the request number
-	Limit uint16 // 0: shared
+	Keys  []string // those that it names; in a grant, those that it got
+	Take  int      // how many of them it needs
+	Conn  uint64   // 0 for a detached waiter, and for a grant that is not bound to one
+	Owner uint64   // or the request number
+	Limit uint16   // 0: shared
 	Try   uint16
 	Lease uint64
 	Label
 	Detailed bool
 	CallID   [16]byte
+	Holder   [16]byte
+}
+
+// PoolTake returns how many keys it takes if its keys are a pool, and otherwise 0.
+func (c *Claim) PoolTake() int {
+	if c.Take == len(c.Keys) {
+		return 0
+	}
+	return c.Take
 }
 
 // HasPlace reports whether its grant gets a place number.
@@ -163,12 +208,13 @@ type Grant struct {
 	Granted  uint64
 	Deadline uint64 // expired from this instant on
 	Done     bool   // it was released with a delay
+	Pinned   bool   // a second call with its holder ID relies on it
 
 	superseded bool     // it had expired when its request was repeated
 	inTheWayAt []string // the keys at which it has turned somebody away
 }
 
-// Waiter wants to hold each of its keys.
+// Waiter wants to hold as many of its keys as it takes.
 type Waiter struct {
 	Claim
 	Arrival  uint64
@@ -199,7 +245,11 @@ type End struct {
 }
 
 // Loss is a way in which acquires have gone without a key.
-type Loss struct{ Key, How string }
+type Loss struct {
+	Key, How    string
+	HasHolderID bool
+	Take        int // 0 unless the keys were a pool
+}
 
 // Connections from firstGatewayConn up belong to HTTP gateways, and bind no grants.
 const firstGatewayConn = 1 << 63

@@ -23,6 +23,11 @@ func TestARunComesBackAsItWasWritten(t *testing.T) {
 	extended := &record.Run{End: 9, Ops: []record.Op{
 		{Op: history.Op{Kind: history.Acquire, Key: "k", LeaseMillis: 50, Request: 8, Try: 1, Limit: 2, Place: new(0), Token: 1, Outcome: history.Granted}},
 		{Op: history.Op{Kind: history.Withdraw, Key: "k", Request: 8, Outcome: history.Withdrawn}},
+		{Op: history.Op{Kind: history.Acquire, Set: []string{"a", "b"}, LeaseMillis: 50, Request: 9, Take: 1, Holder: "job", Outcome: history.Superseded}},
+		{Op: history.Op{
+			Kind: history.FindByID, Key: "a", Holder: "job", SecretName: "team",
+			Outcome: history.Found, Token: 2, Got: []string{"a"}, RemainingMillis: 40, Place: new(1), Pinned: true,
+		}},
 	}}
 	for _, run := range []*record.Run{whole, extended, {}} {
 		dir := t.TempDir()
@@ -73,6 +78,15 @@ func TestMalformedRequests(t *testing.T) {
 		{`:5`, `:5,"request":"1","limit":-2`, `"limit" must`},
 		{`:5`, `:5,"place":-1`, `"place"`},
 		{grant, `{"client":1,"conn":1,"kind":"withdraw","key":"k","call":1,"return":2}`, `"request" is required`},
+		{`:5`, `:5,"take":1`, `"take" is only allowed`},
+		{`:5`, `:5,"request":"1","take":2`, `"take" must be`},
+		{`"key":"k"`, `"set":["a","b"],"request":"1","take":1,"limit":2`, `"limit" must be 1`},
+		{`:5`, `:5,"holder":"job"`, `"holder" is required`},
+		{grant, `{"client":1,"conn":1,"kind":"find-by-id","key":"k","call":1,"return":2}`, `"holder" is required`},
+		{`:5`, `:5,"secret_name":"team"`, `"secret_name"`},
+		{`"A","token":"7"`, `"conflict"`, `"outcome" is "conflict", which requires`},
+		{`:5`, `:5,"request":"1","take":1`, `"got" is required`},
+		{`:5`, `:5,"pinned":true`, `"got", "remaining_ms" and "pinned"`},
 		{`:5`, `:65536`, `field "lease"`},
 		{`:1`, `:-1`, `"client"`},
 		{`"key":"k",`, ``, `exactly one of`},

@@ -110,7 +110,8 @@ func (o *Op) Exclusive() bool { return o.Limit == 0 || o.Limit == 1 }
 // wire 2, the first key stands for a whole set.
 func (o *Op) NamesKeysOf(grant *Op) bool {
 	accepted := o.Outcome == history.Released || o.Outcome == history.Kept
-	return slices.Equal(o.Keys(), grant.Keys()) || o.Key == grant.Keys()[0] && (accepted || grant.Request != 0)
+	held := grant.HeldKeys()
+	return slices.Equal(o.HeldKeys(), held) || o.Key == held[0] && (accepted || grant.Request != 0)
 }
 
 // Fact is what became of a turn at a register that a lock guards. The register

@@ -20,18 +20,20 @@ const (
 
 // outcomes are the answers that each kind of request can get.
 var outcomes = map[history.Kind][]history.Outcome{
-	history.Acquire:  {history.Granted, history.TimedOut, history.Busy, history.Moved, history.Unknown},
+	history.Acquire:  {history.Granted, history.TimedOut, history.Busy, history.Superseded, history.Conflict, history.Moved, history.Unknown},
 	history.Release:  {history.Released, history.NotHeld, history.Mismatched, history.Moved, history.Unknown},
 	history.Keep:     {history.Kept, history.NotHeld, history.Moved, history.Unknown},
 	history.Withdraw: {history.Withdrawn, history.Moved, history.Unknown},
 	history.Inspect:  {history.Inspected, history.Moved, history.Unknown},
+	history.KeepByID: {history.Kept, history.NotHeld, history.Conflict, history.Busy, history.Moved, history.Unknown},
+	history.FindByID: {history.Found, history.NotHeld, history.Conflict, history.Moved, history.Unknown},
 	history.Gone:     {history.Unknown},
 }
 
 func (o *Op) validate() error {
 	switch allowed := outcomes[o.Kind]; {
 	case allowed == nil:
-		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep, withdraw, inspect or gone`, o.Kind)
+		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep, withdraw, inspect, keep-by-id, find-by-id or gone`, o.Kind)
 	case !slices.Contains(allowed, o.Outcome):
 		return fmt.Errorf(`"outcome" is %q: for %s it must be one of %q`, o.Outcome, o.Kind, allowed)
 	case min(o.Client, o.Conn, o.Node) < 0 || o.Early < 0:
@@ -41,25 +43,30 @@ func (o *Op) validate() error {
 	case o.Kind == history.Gone:
 		return validSpan("call", o.Call, "return", o.Return)
 	}
-	return cmp.Or(validSpan("call", o.Call, "return", o.Return), o.validKeys(), o.validArguments(), o.validExtension())
+	return cmp.Or(validSpan("call", o.Call, "return", o.Return), o.validKeys(), o.validArguments(), o.validExtension(), o.validJob())
 }
 
 func (o *Op) validKeys() error {
 	if (o.Key == "") == (o.Set == nil) {
 		return errors.New(`exactly one of "key" and "set" is required`)
 	}
-	if o.Set != nil && (len(o.Set) < 2 || o.Set[0] == "" || !slices.IsSorted(o.Set) || len(slices.Compact(slices.Clone(o.Set))) < len(o.Set)) {
+	if o.Set != nil && (len(o.Set) < 2 || !isKeyList(o.Set)) {
 		return errors.New(`"set" must be two or more different keys in byte order`)
 	}
 	return nil
 }
 
+// isKeyList reports whether keys are one or more different keys in byte order.
+func isKeyList(keys []string) bool {
+	return len(keys) > 0 && keys[0] != "" && slices.IsSorted(keys) && len(slices.Compact(slices.Clone(keys))) == len(keys)
+}
+
 func (o *Op) validArguments() error {
 	switch acquire := o.Kind == history.Acquire; {
-	case (o.LeaseTime() != 0) != (acquire || o.Kind == history.Keep):
-		return errors.New(`"lease" is required for acquire and keep, and not allowed otherwise`)
-	case (o.Token == 0) != (acquire && o.Outcome != history.Granted || o.Kind == history.Withdraw || o.Kind == history.Inspect):
-		return errors.New(`"token" is required for a grant, a release and a keep, and not allowed otherwise`)
+	case (o.LeaseTime() != 0) != (acquire || o.Kind == history.Keep || o.Kind == history.KeepByID):
+		return errors.New(`"lease" is required for acquire and keep, also by ID, and not allowed otherwise`)
+	case (o.Token != 0) != (o.Outcome == history.Granted || o.needsReceipt() || o.Kind == history.Release || o.Kind == history.Keep):
+		return errors.New(`"token" is required for a grant, a receipt, a release and a keep, and not allowed otherwise`)
 	case o.WaitTime() != 0 && !acquire:
 		return errors.New(`"wait" is only allowed for acquire`)
 	}
@@ -81,12 +88,40 @@ func (o *Op) validExtension() error {
 		return errors.New(`"delay_ms" is only allowed for release`)
 	case o.Limit < history.Shared || o.Limit > math.MaxUint16:
 		return errors.New(`"limit" must be from 1 to 65535, or -1 for a shared lock`)
-	case o.Place != nil && (o.Outcome != history.Granted || *o.Place < 0):
-		return errors.New(`"place" is only allowed for a grant, and must not be negative`)
+	case o.Place != nil && (o.Outcome != history.Granted && !o.needsReceipt() || *o.Place < 0):
+		return errors.New(`"place" is only allowed for a grant or a receipt, and must not be negative`)
 	case o.Holders < 0 || o.Holders > 0 && o.Outcome != history.Inspected:
 		return errors.New(`"holders" is only allowed for an answered inspect, and must not be negative`)
 	case o.Kind == history.Inspect && o.Set != nil:
 		return errors.New(`"set" is not allowed for inspect`)
+	}
+	return nil
+}
+
+// needsReceipt reports whether o is a job request that has got or found a grant.
+func (o *Op) needsReceipt() bool {
+	return (o.Take > 0 || o.ByID()) && o.Outcome == history.ReceiptOutcome(o.Kind)
+}
+
+// validJob checks the fields of the job requests.
+func (o *Op) validJob() error {
+	switch {
+	case o.Take != 0 && (o.Kind != history.Acquire || o.Request == 0):
+		return errors.New(`"take" is only allowed for an acquire with "request"`)
+	case o.Take < 0 || o.Take > len(o.Keys()):
+		return errors.New(`"take" must be from 1 to the number of keys`)
+	case o.Take > 0 && o.Take < len(o.Keys()) && !o.Exclusive():
+		return errors.New(`"limit" must be 1 for a pool`)
+	case o.Take == 0 && (o.Holder != "") != o.ByID():
+		return errors.New(`"holder" is required for keep-by-id and find-by-id, and otherwise only allowed with "take"`)
+	case o.SecretName != "" && o.Holder == "":
+		return errors.New(`"secret_name" is only allowed with "holder"`)
+	case (o.Outcome == history.Superseded || o.Outcome == history.Conflict) && o.Holder == "":
+		return fmt.Errorf(`"outcome" is %q, which requires "holder"`, o.Outcome)
+	case o.needsReceipt() && !isKeyList(o.Got):
+		return errors.New(`"got" is required for a receipt, and must be different keys in byte order`)
+	case !o.needsReceipt() && (o.Got != nil || o.RemainingMillis != 0 || o.Pinned):
+		return errors.New(`"got", "remaining_ms" and "pinned" are only allowed for a receipt`)
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ type Finding struct {
 // search. It returns the first violation, or else the last key without verdict.
 // It neither changes nor keeps ops.
 func Check(ops []Op, r Rules) Finding {
-	ops = link(ops)
+	ops = link(ops, &r)
 	keys := byKey(ops, &r)
 	if found := cheap(ops, keys, &r); len(found) > 0 {
 		return found[0]
@@ -88,7 +88,7 @@ func Check(ops []Op, r Rules) Finding {
 // check finds first in time. It takes little more time than sorting. It neither
 // changes nor keeps ops.
 func Cheap(ops []Op, r Rules) []Finding {
-	ops = link(ops)
+	ops = link(ops, &r)
 	return cheap(ops, byKey(ops, &r), &r)
 }
 
@@ -96,6 +96,7 @@ func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
 	f := &findings{ops: ops, keys: keys, drafts: map[string][]draft{}}
 	for i := range ops {
 		f.implausibleAnswer(&ops[i], r)
+		f.implausibleForJob(&ops[i])
 		f.late(&ops[i], r)
 	}
 	f.tokensOutOfOrder()
@@ -108,6 +109,7 @@ func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
 		k.partOfSet(f)
 		k.miscounted(f, r)
 		exclusion(f, r)
+		k.brokenPromises(f, r, queued)
 		k.unfair(f, r, queued)
 		promptness(f, r)
 	}
@@ -119,7 +121,7 @@ func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
 // limited number of violations, earliest first, and of searches that timed out. It uses one
 // core, and neither changes nor keeps ops.
 func Search(ops []Op, r Rules) []Finding {
-	ops = link(ops)
+	ops = link(ops, &r)
 	groups := joined(byKey(ops, &r))
 	slices.SortStableFunc(groups, func(a, b *group) int { return cmp.Compare(a.firstCall(), b.firstCall()) })
 	var violated, undecided []Finding

@@ -12,6 +12,9 @@
 // first key are resolved beforehand (link.go). A release with a delay moves the bounds on
 // the end of its grant (later.go). An inspect must find the holders that there are (inspect.go).
 //
+// An acquire of a pool holds the keys that it got, and has only waited for the others (jobs.go). All who use
+// one holder ID are one holder, whom no stranger may overlap (promises.go), whatever becomes of its tokens (joblog.go).
+//
 // It does no I/O and uses no randomness.
 //
 // Start reading at Check in check.go, then model.go.

@@ -23,7 +23,7 @@ func queuedSince(ops []Op) map[*Op]int64 {
 			if o.Kind == Acquire && o.known() && next < o.Return {
 				since[o] = next
 			}
-			if o.known() && o.Kind != Keep && o.Outcome != Busy { // B may come without the log
+			if o.known() && o.Kind != Keep && o.Kind != KeepByID && o.Outcome != Busy { // B may come without the log
 				next = min(next, o.Return)
 			}
 		}
@@ -32,14 +32,19 @@ func queuedSince(ops []Op) map[*Op]int64 {
 }
 
 // unfair finds an acquire that overtook a queued waiter. Only the takeover of an expired key
-// in a standalone server may.
+// in a standalone server may, and a holder that enters again.
 func (k *keyLog) unfair(f *findings, r *Rules, queued map[*Op]int64) {
 	var waiters, granted []*Op
+	for _, o := range k.passed {
+		if _, ok := queued[o]; ok {
+			waiters = append(waiters, o)
+		}
+	}
 	for _, o := range k.ops {
 		if _, ok := queued[o]; ok && (o.Outcome == Granted || o.Outcome == TimedOut) {
 			waiters = append(waiters, o)
 		}
-		if o.Kind != Acquire || o.Outcome != Granted {
+		if o.Kind != Acquire || o.Outcome != Granted || o.Pinned {
 			continue
 		}
 		if _, waited := queued[o]; waited || !r.TakeOverExpired {

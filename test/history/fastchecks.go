@@ -14,7 +14,7 @@ func (f *findings) implausibleAnswer(o *Op, r *Rules) {
 	case o.Outcome == Busy && !r.Busy:
 		f.add(Answers, o.name(), "busy, although no limit is set: %v", o)
 	case o.Outcome == Granted && (o.Place != nil) != (o.Set == nil && o.Limit >= 2),
-		o.Place != nil && (*o.Place < 0 || *o.Place >= o.Limit):
+		o.Place != nil && o.Kind == Acquire && (*o.Place < 0 || *o.Place >= o.Limit):
 		f.add(Answers, o.name(), "the place does not fit the limit: %v", o)
 	case r.mayBlock(o): // from one restart to the next, maybe not in this one
 	case o.Outcome == TimedOut && o.Return < r.waits(o):

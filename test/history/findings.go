@@ -37,6 +37,7 @@ var unexplainable = map[Outcome]string{
 	TimedOut:  "An acquire timed out although nobody can have held the key",
 	Released:  "A release succeeded with a token that did not hold the key",
 	Kept:      "A renewal succeeded with a token that did not hold the key",
+	Found:     "A release by holder ID found a token that did not hold the key",
 	Inspected: "An inspect found a key held when it was free, or free when it was held",
 	NotHeld:   "A holder was told that its lock was gone before its lease had expired",
 }

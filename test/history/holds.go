@@ -42,6 +42,27 @@ func (t times) overlap(from, until int64) bool {
 	return n > 0 && t[n-1].Until >= from
 }
 
+// latestBy returns the latest end of those that have begun by a time, or 0.
+func (t times) latestBy(at int64) int64 {
+	n := sort.Search(len(t), func(i int) bool { return t[i].From > at })
+	if n == 0 {
+		return 0
+	}
+	return t[n-1].Until
+}
+
+// enclose reports whether one of them began before o was sent, and ended after it was answered.
+func (t times) enclose(o *Op) bool { return t.latestBy(o.Call-1) > o.Return }
+
+// firstToReach returns the earliest begin of those that last until a time, or Never.
+func (t times) firstToReach(at int64) int64 {
+	i := sort.Search(len(t), func(i int) bool { return t[i].Until >= at })
+	if i == len(t) {
+		return Never
+	}
+	return t[i].From
+}
+
 // keyLog is everything about one key.
 type keyLog struct {
 	name   string
@@ -62,6 +83,11 @@ type keyLog struct {
 	inherited map[*Op]int64 // see arrival
 	shared    bool          // see shared.go
 	rivals    []rival       // of a shared key, by call
+
+	passed []*Op     // the acquires of pools that named this key, and were granted others
+	jobs   []*jobLog // one for each holder ID
+	jobOf  map[holder]*jobLog
+	unseen []Interval // when a holder ID may have a grant that is not among holds
 }
 
 // byKey sorts a history into its keys, in the order of their names.
@@ -69,6 +95,13 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 	r.mustBeInOrder()
 	logs := map[string]*keyLog{}
 	var list []*keyLog
+	logOf := func(key string) *keyLog {
+		if logs[key] == nil {
+			logs[key] = &keyLog{name: key, place: map[uint64]int{}}
+			list = append(list, logs[key])
+		}
+		return logs[key]
+	}
 	gone := map[int]int64{} // by connection
 	for i := range ops {
 		o := &ops[i]
@@ -82,19 +115,22 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 			continue // link has noted its effect
 		}
 		for _, key := range o.Keys() {
-			k := logs[key]
-			if k == nil {
-				k = &keyLog{name: key, place: map[uint64]int{}}
-				logs[key] = k
-				list = append(list, k)
+			logOf(key).add(o)
+		}
+		if o.Kind == Acquire && len(o.named) > len(o.Got) {
+			waiter := o.About(o.named)
+			waiter.Outcome = Moved
+			for _, key := range o.named {
+				if !slices.Contains(o.Got, key) {
+					logOf(key).addPassed(o, &waiter)
+				}
 			}
-			k.ops = append(k.ops, o)
-			k.shared = k.shared || o.limit() > 1
 		}
 	}
 	slices.SortFunc(list, func(a, b *keyLog) int { return cmp.Compare(a.name, b.name) })
 	for _, k := range list {
 		k.findHolds(r, gone)
+		k.findJobs(r)
 		k.findDisorder()
 		k.findSure()
 		k.findBegan()
@@ -111,6 +147,23 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 	return list
 }
 
+func (k *keyLog) add(o *Op) {
+	if o.Holder != "" {
+		k.addToJob(o)
+	}
+	if o.ByID() && !o.hasReceipt() {
+		return // it is about no token
+	}
+	k.ops = append(k.ops, o)
+	k.shared = k.shared || o.limit() > 1
+}
+
+// addPassed takes an acquire of a pool that was granted other keys. waiter is what it was at this key.
+func (k *keyLog) addPassed(o, waiter *Op) {
+	k.passed = append(k.passed, o)
+	k.ops = append(k.ops, waiter)
+}
+
 func (k *keyLog) findHolds(r *Rules, gone map[int]int64) {
 	delays := k.findLaterReleases(r)
 	for _, o := range k.ops {
@@ -119,11 +172,12 @@ func (k *keyLog) findHolds(r *Rules, gone map[int]int64) {
 		}
 		t := holdInterval{grant: o, freed: Never, over: r.by(o.Return, o.lease()), sure: o.Call + r.least(o.lease()), gone: Never}
 		t.later = cmp.Or(delays[o.Token], noLaterReleases)
-		if at, ok := gone[o.Conn]; ok && r.ReleaseOnDisconnect {
+		if at, ok := gone[o.Conn]; ok && r.ReleaseOnDisconnect && o.Holder == "" {
 			t.freed = at
 		}
-		if o.sequel != nil {
-			t.freed, t.over = min(t.freed, o.sequel.cancelled), min(t.over, o.sequel.withdrawn)
+		t.freed = min(t.freed, o.cancelled())
+		if o.Holder == "" { // otherwise it may be pinned, which findJobs knows
+			t.over = min(t.over, o.withdrawn())
 		}
 		t.freed, t.over = min(t.later.unlessDone(t.freed), t.later.end), max(t.over, t.later.over)
 		k.holds = append(k.holds, t)
@@ -184,7 +238,7 @@ func (k *keyLog) holdOf(o *Op) *holdInterval {
 }
 
 func (k *keyLog) findGhosts(r *Rules) {
-	var ghosts []Interval
+	ghosts := slices.Clone(k.unseen)
 	for _, o := range k.ops {
 		if o.Kind == Acquire && o.mayHaveActed() {
 			ghosts = append(ghosts, Interval{o.Call, r.by(r.settled(o), o.lease())})

@@ -119,21 +119,21 @@ func (g *group) searched() []porcupine.Operation {
 	return withoutImplied(ops)
 }
 
-// droppable is keyLog.droppable for a set: a time-out needs one unavailable key, and NotHeld
-// must be right at all of them.
+// droppable is keyLog.droppable for a set or a pool: a time-out needs one unavailable key more than
+// it can spare, and NotHeld must be right at all of them.
 func (g *group) droppable(o *Op) bool {
-	if o.Outcome == TimedOut && len(g.mine(o)) < len(o.Set) {
-		return true // it has a shared key too
-	}
-	all := true
-	for _, i := range g.mine(o) {
-		droppable := g.keys[i].droppable(o)
-		if droppable && o.Outcome == TimedOut {
-			return true
+	places := g.mine(o)
+	droppable := 0
+	for _, i := range places {
+		if g.keys[i].droppable(o) {
+			droppable++
 		}
-		all = all && droppable
 	}
-	return all
+	if o.Outcome == TimedOut {
+		shared := len(o.Keys()) - len(places)
+		return droppable+shared > o.spares()
+	}
+	return droppable == len(places)
 }
 
 func (g *group) model(r *Rules) porcupine.Model {
@@ -162,18 +162,22 @@ func (g *group) step(r *Rules, s []state, o *Op) ([]state, bool) {
 			now = max(now, g.keys[i].mayEnd(s[i]))
 		}
 	}
-	all, any := true, false
+	all := true
+	unavailable := len(o.Keys()) - len(places) // a shared key may always be
 	for _, i := range places {
 		before := s[i]
 		s[i].now = now
 		next, ok := g.keys[i].step(r, s[i], o)
-		all, any = all && ok, any || ok
+		all = all && ok
 		if s[i] = next; o.Outcome == TimedOut {
 			s[i] = before
+			if ok || g.keys[i].droppable(o) {
+				unavailable++
+			}
 		}
 	}
 	if o.Outcome == TimedOut {
-		return s, any
+		return s, unavailable > o.spares()
 	}
 	return s, all
 }

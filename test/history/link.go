@@ -7,12 +7,13 @@ import (
 
 // link returns ops with what each request means in the light of the others. It copies
 // them only if there is something to add.
-func link(ops []Op) []Op {
+func link(ops []Op, r *Rules) []Op {
+	ops = linkJobs(ops, r)
 	sets := map[uint64]*Op{}       // by token
 	requests := map[uint64][]*Op{} // tries and withdrawals, by number
 	for i := range ops {
 		o := &ops[i]
-		if o.Outcome == Granted && o.Set != nil {
+		if (o.Outcome == Granted || o.hasReceipt()) && o.Set != nil {
 			sets[o.Token] = o
 		}
 		if o.Request != 0 {
@@ -43,9 +44,9 @@ func link(ops []Op) []Op {
 }
 
 // standsFor reports whether o releases or renews a whole set by its first key. Older
-// rules answer that with NotHeld, so this answer counts only if the set was a Q.
+// rules answer that with NotHeld, so this answer counts only if the set was a Q or an S.
 func (o *Op) standsFor(set *Op) bool {
-	return o.Key == set.Set[0] && (o.Outcome != NotHeld || set.Request != 0)
+	return o.Key == set.Set[0] && (o.Outcome != NotHeld || set.Request != 0 || set.hasReceipt())
 }
 
 // sequel is what later tries and withdrawals do to one try. Times may be Never.
@@ -77,11 +78,19 @@ func (o *Op) cancelled() int64 {
 	return o.sequel.cancelled
 }
 
-// findInherited finds the acquires that may have taken the place of an earlier one: a
-// repeated Q, or an A with the owner of a waiter that lost its connection.
+func (o *Op) withdrawn() int64 {
+	if o.sequel == nil {
+		return Never
+	}
+	return o.sequel.withdrawn
+}
+
+// findInherited finds the acquires that may have taken the place of an earlier one: a repeated Q,
+// an S with the holder ID of a waiter, or an A with the owner of a waiter that lost its connection.
 func (k *keyLog) findInherited(r *Rules) {
 	type identity struct{ request, owner uint64 }
 	kept := map[identity]Interval{}
+	keptForID := map[holder]Interval{}
 	k.inherited = map[*Op]int64{}
 	for _, o := range k.ops {
 		if o.Kind != Acquire {
@@ -91,6 +100,15 @@ func (k *keyLog) findInherited(r *Rules) {
 		place, ok := kept[id]
 		if ok && o.Call <= place.Until {
 			k.inherited[o] = place.From
+		}
+		if o.Holder != "" && o.wait() > 0 {
+			position, ok := keptForID[o.holder()]
+			if ok && o.Call <= position.Until {
+				k.inherited[o] = min(k.arrival(o), position.From)
+			}
+			if !o.hasReceipt() { // a grant has used its position up
+				keptForID[o.holder()] = Interval{k.arrival(o), max(position.Until, r.decided(o))}
+			}
 		}
 		switch {
 		case o.Request != 0:

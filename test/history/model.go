@@ -58,6 +58,10 @@ func (k *keyLog) step(r *Rules, s state, o *Op) (state, bool) {
 		s.end = max(s.end, s.now+r.least(o.lease()))
 		s.over = max(s.over, r.by(o.Return, o.lease()))
 		return s, ok
+	case Found:
+		ok := mine && !s.done && !s.mustBeOver(o, s.over)
+		s.now = max(s.now, o.Call)
+		return s, ok
 	case NotHeld:
 		if !mine || o.Set == nil && k.holds[s.grants-1].grant.Set != nil { // one key of a set
 			return s, true
@@ -114,10 +118,14 @@ func (k *keyLog) grant(r *Rules, s state, o *Op) (state, bool) {
 // for NotHeld with an unknown or ended token, and for a time-out if the key was surely held or
 // granted meanwhile, may have been held by an unanswered acquire or reserved for a set, or if
 // its client cancelled it. An inspect that finds a holder is like a time-out, but needs a real one.
+// A token that only a request by holder ID has shown is left to brokenPromises.
 func (k *keyLog) droppable(o *Op) bool {
 	switch o.Outcome {
-	case Busy, Mismatched:
+	case Busy, Mismatched, Superseded, Conflict:
 		return true
+	case Released, Kept, Found:
+		_, known := k.place[o.Token]
+		return !known && o.Holder != ""
 	case NotHeld:
 		i, known := k.place[o.Token]
 		return !known || k.holds[i].gone < o.Call
@@ -135,7 +143,7 @@ func (k *keyLog) searched() []porcupine.Operation {
 	var ops []*Op
 	for _, o := range k.ops {
 		// A set that timed out needs one key for it, which may be another.
-		if alone := o.Set == nil || o.Outcome != TimedOut; alone && !k.droppable(o) {
+		if alone := o.takes() == 1 || o.Outcome != TimedOut; alone && !k.droppable(o) {
 			ops = append(ops, o)
 		}
 	}

@@ -19,6 +19,10 @@ const (
 	Withdraw Kind = "withdraw"
 	// Inspect has one Key, and Owner as its request number. Its answer has Holders.
 	Inspect Kind = "inspect"
+	// KeepByID is a U, and has Lease. FindByID is an O, the first step of a release by holder ID. Both have
+	// Holder, and Owner as their request number. Their Token is that of their receipt.
+	KeepByID Kind = "keep-by-id"
+	FindByID Kind = "find-by-id"
 	// Gone is the end of a connection, as early as the server can have
 	// noticed it: Conn and Call. It matters only with Rules.ReleaseOnDisconnect.
 	Gone Kind = "gone"
@@ -44,6 +48,12 @@ const (
 	// Mismatched: the release named other keys than those that its token holds,
 	// and has no effect. On the wire that is an error with a code of its own.
 	Mismatched Outcome = "mismatch"
+
+	// A receipt is recorded as Granted for an acquire, as Kept for a KeepByID, and as Found for a FindByID.
+	Found Outcome = "found"
+	// Superseded and Conflict are the refusals that only a holder ID meets. "Nothing held" is recorded as NotHeld.
+	Superseded Outcome = "superseded"
+	Conflict   Outcome = "conflict"
 )
 
 // Shared is the Limit of a reader: 0 in the frame.
@@ -76,17 +86,33 @@ type Op struct {
 	Limit   int    `json:"limit,omitempty"`   // 0 stands for 1
 	Place   *int   `json:"place,omitempty"`   // in the answer, if it has one
 	Holders int    `json:"holders,omitempty"` // in the answer to an inspect
+	// Take, if not 0, makes a Q an S. If it is less than the number of keys, they are a pool.
+	Take int `json:"take,omitempty"`
+	// Holder is the holder ID of an S, U or O. SecretName matters only beside it, and only if the clients have several.
+	Holder     string `json:"holder,omitempty"`
+	SecretName string `json:"secret_name,omitempty"`
+	// Got, RemainingMillis and Pinned are the receipt in the answer, if it has one. Got has all keys of the grant.
+	Got             []string `json:"got,omitempty"`
+	RemainingMillis uint32   `json:"remaining_ms,omitempty"`
+	Pinned          bool     `json:"pinned,omitempty"`
 	// Early is how many nanoseconds too soon a wait may end, as in wire 3.
 	Early   int64   `json:"early,omitempty"`
 	Call    int64   `json:"call"`
 	Return  int64   `json:"return"`
 	Outcome Outcome `json:"outcome,omitempty"`
 
-	sequel *sequel // set by link
+	// These are set by link.
+	sequel   *sequel
+	named    []string // the keys in the request, if Key and Set have been changed to others
+	baseless bool     // its answer blames another call with its holder ID, and there is none
 }
 
-func (o *Op) wait() int64  { return int64(o.Wait)*second + int64(o.WaitMillis)*millisecond }
-func (o *Op) lease() int64 { return int64(o.Lease)*second + int64(o.LeaseMillis)*millisecond }
+func (o *Op) wait() int64 { return int64(o.Wait)*second + int64(o.WaitMillis)*millisecond }
+
+// lease is the one that o asks for, or the longer one that its receipt tells of.
+func (o *Op) lease() int64 {
+	return int64(o.Lease)*second + int64(max(o.LeaseMillis, o.RemainingMillis))*millisecond
+}
 
 func (o *Op) limit() int {
 	if o.Limit == Shared {
@@ -113,11 +139,14 @@ func (o Op) About(keys []string) Op {
 }
 
 // name is the key that o is about, or the keys of its set.
-func (o *Op) name() string { return strings.Join(o.Keys(), " ") }
+func (o *Op) name() string { return joinKeys(o.Keys()) }
+
+func joinKeys(keys []string) string { return strings.Join(keys, " ") }
 
 // String is the request and its answer in one line.
 func (o *Op) String() string {
-	s := fmt.Sprintf("[%.6fs, %.6fs] client %d %s %q", float64(o.Call)/1e9, float64(o.Return)/1e9, o.Client, o.Kind, o.name())
+	s := fmt.Sprintf("[%.6fs, %.6fs] client %d %s %q", float64(o.Call)/1e9, float64(o.Return)/1e9, o.Client, o.Kind, joinKeys(o.namedKeys()))
+	lease := float64(o.Lease) + float64(o.LeaseMillis)/1000
 	switch o.Kind {
 	case Acquire:
 		if o.Request != 0 {
@@ -125,7 +154,10 @@ func (o *Op) String() string {
 		} else {
 			s += fmt.Sprintf(" owner %d", o.Owner)
 		}
-		s += fmt.Sprintf(" wait %gs lease %gs", float64(o.wait())/second, float64(o.lease())/second)
+		s += fmt.Sprintf(" wait %gs lease %gs", float64(o.wait())/second, lease)
+		if o.Take > 0 {
+			s += fmt.Sprintf(" take %d", o.Take)
+		}
 	case Withdraw:
 		s += fmt.Sprintf(" request %d", o.Request)
 	case Release:
@@ -134,20 +166,39 @@ func (o *Op) String() string {
 			s += fmt.Sprintf(" after %gs", float64(o.delay())/second)
 		}
 	case Keep:
-		s += fmt.Sprintf(" token %d lease %gs", o.Token, float64(o.lease())/second)
+		s += fmt.Sprintf(" token %d lease %gs", o.Token, lease)
+	case KeepByID:
+		s += fmt.Sprintf(" lease %gs", lease)
 	}
-	switch o.Outcome {
-	case Unknown:
-		return s + ": no answer"
-	case Inspected:
-		return s + fmt.Sprintf(": I holders %d", o.Holders)
-	case Granted:
-		if o.Place != nil {
-			return s + fmt.Sprintf(": A token %d place %d", o.Token, *o.Place)
-		}
-		return s + fmt.Sprintf(": A token %d", o.Token)
+	if o.Holder != "" {
+		s += fmt.Sprintf(" holder %q", o.Holder)
 	}
-	return s + ": " + string(o.Outcome)
+	if o.SecretName != "" {
+		s += fmt.Sprintf(" of %q", o.SecretName)
+	}
+	return s + ": " + o.answer()
+}
+
+func (o *Op) answer() string {
+	s := string(o.Outcome)
+	switch {
+	case o.Outcome == Unknown:
+		return "no answer"
+	case o.Outcome == Inspected:
+		return fmt.Sprintf("I holders %d", o.Holders)
+	case o.Outcome == Granted || o.hasReceipt():
+		s += fmt.Sprintf(" token %d", o.Token)
+	}
+	if o.Place != nil {
+		s += fmt.Sprintf(" place %d", *o.Place)
+	}
+	if o.hasReceipt() {
+		s += fmt.Sprintf(" keys %q for %gs", joinKeys(o.Got), float64(o.RemainingMillis)/1000)
+	}
+	if o.Pinned {
+		s += " pinned"
+	}
+	return s
 }
 
 // known reports whether o was answered with what the log decided.

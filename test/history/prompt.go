@@ -26,7 +26,7 @@ func (k *keyLog) idle(f *findings, r *Rules) {
 // excused reports whether o may have had to wait for a key that seems free: an unanswered
 // acquire may hold it, a set may reserve it, or o needs other keys too.
 func (k *keyLog) excused(o *Op, from, until int64) bool {
-	return o.Set != nil || k.ghosts.overlap(from, until) || k.reservers.overlap(&Op{Call: from, Return: until})
+	return o.takes() > 1 || k.ghosts.overlap(from, until) || k.reservers.overlap(&Op{Call: from, Return: until})
 }
 
 // findFree finds for each grant from when on the key was surely free, until that
@@ -69,7 +69,7 @@ type waiterList struct {
 func (k *keyLog) waiters(r *Rules) *waiterList {
 	c := &waiterList{}
 	for _, o := range k.ops {
-		if o.Outcome != Granted && o.Outcome != TimedOut || r.mayBlock(o) || o.Set != nil {
+		if o.Outcome != Granted && o.Outcome != TimedOut || r.mayBlock(o) || o.takes() > 1 {
 			continue
 		}
 		n := len(c.ops)

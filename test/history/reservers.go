@@ -34,7 +34,7 @@ func (l lastTwo) with(r reserver) lastTwo {
 func (k *keyLog) findReservers(r *Rules) {
 	var list []reserver
 	for _, o := range k.ops {
-		if o.Kind != Acquire || o.Set == nil || o.wait() == 0 || o.Outcome == Busy {
+		if o.Kind != Acquire || o.takes() == 1 || o.wait() == 0 || o.Outcome == Busy {
 			continue
 		}
 		until := o.Return

@@ -95,6 +95,14 @@ func (r *Rules) settled(o *Op) int64 {
 	return r.by(o.Return, o.wait())
 }
 
+// decided is when o has taken effect or left its queues, at the latest.
+func (r *Rules) decided(o *Op) int64 {
+	if o.known() {
+		return o.Return
+	}
+	return r.settled(o)
+}
+
 // sweepEvery is how often a standalone server frees expired keys without waiters.
 const sweepEvery = 5 * second
 

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sort"
@@ -56,7 +57,9 @@ func (k *keyLog) findRivals(r *Rules) {
 			released[o.Token] = o.Return
 		}
 	}
-	var latest int64
+	for _, span := range k.unseen {
+		k.rivals = append(k.rivals, rival{Op: &Op{Kind: Acquire, Call: span.From}, until: r.unnoticed(span.Until)})
+	}
 	for _, o := range k.ops {
 		until, wasReleased := released[o.Token]
 		switch {
@@ -72,8 +75,13 @@ func (k *keyLog) findRivals(r *Rules) {
 		default:
 			until = o.Return
 		}
-		latest = max(latest, until)
-		k.rivals = append(k.rivals, rival{o, until, latest})
+		k.rivals = append(k.rivals, rival{Op: o, until: until})
+	}
+	slices.SortStableFunc(k.rivals, func(a, b rival) int { return cmp.Compare(a.Call, b.Call) })
+	var latest int64
+	for i := range k.rivals {
+		latest = max(latest, k.rivals[i].until)
+		k.rivals[i].latest = latest
 	}
 }
 
@@ -108,7 +116,7 @@ func (k *keyLog) obstacle(o *Op, s Interval) (until int64, possible bool) {
 // a possible obstacle. A set may have had one at another key.
 func (k *keyLog) needlessWait(f *findings, r *Rules) {
 	for _, o := range k.ops {
-		if o.Set != nil || o.Outcome != Granted && o.Outcome != TimedOut {
+		if o.takes() > 1 || o.Outcome != Granted && o.Outcome != TimedOut {
 			continue
 		}
 		waited := o.Return

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
@@ -31,6 +32,12 @@ type Reply struct {
 	ID       uint64     // wire 3
 	Slot     uint8      // wire 3
 	Code     wire3.Code // wire 3
+
+	// These are for the job requests of wire 2.
+	Keys            string // of a receipt, separated by spaces
+	RemainingMillis uint32
+	Pinned          bool
+	JobObstacle     proto.Obstacle // of a refusal, if it is one that only a holder ID meets
 }
 
 // String shows all fields.
@@ -45,6 +52,9 @@ func (r Reply) String() string {
 // replies have no text.
 func (r Reply) Inspected() bool { return r.Op == proto.ReplyInspected && r.Text != "" }
 
+// HasReceipt reports whether r is a receipt. The same opcode answers the release of a set in wire 3.
+func (r Reply) HasReceipt() bool { return r.Keys != "" }
+
 // Parse decodes the first reply in b and returns its length, 0 if it is incomplete.
 func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 	var ok bool
@@ -55,10 +65,20 @@ func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 	} else {
 		var f proto.Reply
 		var found proto.Inspection
-		n, ok = proto.ParseInspectReply(b, &f, &found)
+		var receipt proto.Receipt
+		n, ok = proto.ParseJobReply(b, &f, &found, &receipt)
 		r = Reply{Op: f.Op, Token: f.Token, Owner: f.Owner, Text: string(f.Text), HasPlace: f.HasPlace, Place: f.Place}
-		if f.Op == proto.ReplyInspected {
+		switch {
+		case f.Op == proto.ReplyInspected:
 			r.Holders = int(found.Holders)
+		case f.Op == proto.ReplyRefused && found.Obstacle >= proto.ObstacleSuperseded:
+			r.JobObstacle = found.Obstacle
+		case f.Op == proto.ReplyReceipt:
+			r.Keys = string(receipt.Keys)
+			r.RemainingMillis = receipt.RemainingMillis
+			r.HasPlace = receipt.HasPlace
+			r.Place = receipt.Place
+			r.Pinned = receipt.Pinned
 		}
 	}
 	if !ok {
@@ -79,14 +99,21 @@ func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 		return proto.AppendWithdraw(b, o.Request, keys[0])
 	case v == V2 && o.Kind == history.Inspect:
 		return proto.AppendInspect(b, o.Owner, keys[0])
+	case v == V2 && o.Kind == history.KeepByID:
+		return proto.AppendRenewHolder(b, o.Owner, o.LeaseMillis, []byte(o.Holder), bytes.Join(keys, []byte(" ")))
+	case v == V2 && o.Kind == history.FindByID:
+		return proto.AppendFindHolder(b, o.Owner, []byte(o.Holder), bytes.Join(keys, []byte(" ")))
 	case v == V2 && o.Request != 0:
 		limit := max(cmp.Or(o.Limit, 1), 0) // history.Shared is 0 in the frame
 		acquire := proto.AppendAcquireExtended
-		if o.Detailed {
+		if o.Take > 0 {
+			acquire = proto.AppendAcquireJob
+		} else if o.Detailed {
 			acquire = proto.AppendAcquireDetailed
 		}
 		return acquire(b, &proto.Request{
 			WaitMillis: o.WaitMillis, LeaseMillis: o.LeaseMillis, Owner: o.Request, Limit: uint16(limit), Try: o.Try, Keys: bytes.Join(keys, []byte(" ")),
+			Take: uint8(o.Take), HolderID: []byte(o.Holder),
 		})
 	case v == V2 && o.DelayMillis != 0:
 		return proto.AppendReleaseLater(b, o.Token, o.DelayMillis, keys[0])
@@ -116,6 +143,12 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 		f := wire3.Reply{Op: r.Op, Code: r.Code}
 		return r.ID == id && f.Answers(wire3.Op(v.Append(nil, id, o)[0])) // a frame starts with its opcode
 	}
+	if o.Take > 0 || o.ByID() {
+		return answersJob(r, o)
+	}
+	if r.HasReceipt() {
+		return false
+	}
 	if r.Op == proto.ReplyRefused { // its key is the one that was in the way
 		return o.Detailed && o.Request == r.Owner && slices.Contains(o.Keys(), r.Text)
 	}
@@ -137,9 +170,57 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 	return o.Kind != history.Acquire && o.Kind != history.Inspect && o.Token == r.Token
 }
 
-// Outcome is what a history records for a reply that answers a request.
+// answersJob is Answers for an S, U or O.
+func answersJob(r Reply, o *history.Op) bool {
+	if r.Owner != cmp.Or(o.Request, o.Owner) {
+		return false
+	}
+	switch r.Op {
+	case proto.ReplyReceipt: // the history's checks judge its keys
+		return true
+	case proto.ReplyRefused:
+		fitsKind := r.JobObstacle != proto.ObstacleNothingHeld
+		if o.ByID() {
+			fitsKind = r.JobObstacle == proto.ObstacleNothingHeld || r.JobObstacle == proto.ObstacleHolderConflict
+		}
+		return fitsKind && slices.Contains(o.Keys(), r.Text)
+	case proto.ReplyTimedOut:
+		return o.Kind == history.Acquire && r.Text == o.Keys()[0]
+	case proto.ReplyBusy:
+		return o.Kind != history.FindByID && r.Text == o.Keys()[0]
+	}
+	return false
+}
+
+// Record puts what r says into the request o, which it answers.
+func (r Reply) Record(o *history.Op) {
+	o.Outcome = r.Outcome()
+	if o.Outcome == history.Granted {
+		o.Token = r.Token
+	}
+	o.Holders = r.Holders
+	if r.HasPlace {
+		o.Place = new(int(r.Place))
+	}
+	if r.HasReceipt() {
+		o.Outcome = history.ReceiptOutcome(o.Kind)
+		o.Got = strings.Split(r.Keys, " ")
+		o.RemainingMillis = r.RemainingMillis
+		o.Pinned = r.Pinned
+	}
+}
+
+// Outcome is what a history records for a reply that answers a request. It takes a receipt for the answer to an acquire.
 func (r Reply) Outcome() history.Outcome {
 	switch {
+	case r.HasReceipt():
+		return history.Granted
+	case r.JobObstacle == proto.ObstacleSuperseded:
+		return history.Superseded
+	case r.JobObstacle == proto.ObstacleHolderConflict:
+		return history.Conflict
+	case r.JobObstacle == proto.ObstacleNothingHeld:
+		return history.NotHeld
 	case r.Op == proto.ReplyRefused:
 		return history.TimedOut
 	case r.Inspected():

@@ -44,7 +44,12 @@ func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
 	const id, token = 1, 7
 	acquire, release := history.Op{Kind: history.Acquire, Owner: id}, history.Op{Kind: history.Release, Token: token}
 	key, set := []string{"k"}, []string{"k", "l"}
-	requests := []history.Op{acquire.About(key), release.About(key), acquire.About(set), release.About(set)}
+	pool := history.Op{Kind: history.Acquire, Request: id + 1, Set: set, Take: 1}
+	find := history.Op{Kind: history.FindByID, Owner: id + 2, Set: set, Holder: "job"}
+	requests := []history.Op{acquire.About(key), release.About(key), acquire.About(set), release.About(set), pool, find}
+	refusal := func(number uint64, why proto.Obstacle) []byte {
+		return proto.AppendRefused(nil, number, []byte("l"), &proto.Refusal{Obstacle: why})
+	}
 	for _, tc := range []struct {
 		version Version
 		frame   []byte
@@ -52,7 +57,12 @@ func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
 		outcome history.Outcome
 	}{
 		{V2, proto.AppendAcquired(nil, token, id, []byte("k")), 0, history.Granted},
-		{V2, proto.AppendTimedOut(nil, id+1, []byte("k")), -1, history.TimedOut},
+		{V2, proto.AppendTimedOut(nil, id+9, []byte("k")), -1, history.TimedOut},
+		{V2, proto.AppendReceipt(nil, token, id+1, &proto.Receipt{Keys: []byte("l")}), 4, history.Granted},
+		{V2, refusal(id+1, proto.ObstacleSuperseded), 4, history.Superseded},
+		{V2, refusal(id+2, proto.ObstacleHolderConflict), 5, history.Conflict},
+		{V2, refusal(id+2, proto.ObstacleNothingHeld), 5, history.NotHeld},
+		{V2, refusal(id+2, proto.ObstacleHeld), -1, history.TimedOut},
 		{V2, proto.AppendNotHeld(nil, token, []byte("k")), 1, history.NotHeld},
 		{V2, proto.AppendKept(nil, token, []byte("k")), -1, history.Kept},
 		{V3, wire3.AppendAcquired(nil, id, token), 0, history.Granted},
@@ -66,6 +76,9 @@ func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
 			t.Errorf("%v: outcome %q, %v, want %q", r, r.Outcome(), err, tc.outcome)
 		}
 		for i := range requests {
+			if tc.version == V3 && requests[i].Take+len(requests[i].Holder) > 0 {
+				continue // wire 3 has no job requests
+			}
 			if got := tc.version.Answers(r, id, &requests[i]); got != (i == tc.request) {
 				t.Errorf("%v answers request %d: %v", r, i, got)
 			}

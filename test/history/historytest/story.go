@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -37,6 +38,8 @@ func Story(text string) ([]history.Op, error) {
 // Times are seconds, requests are A/wait/lease, R/token, K/token/lease, gone,
 // Q/wait/lease/limit/request/try, P/token/lease, D/token/delay, W/request and I. Answers
 // are those of the protocol, A with its token and place, I with its holders, mismatch, and ? for none.
+// The job requests are S/wait/lease/limit/request/try/take/id, U/lease/id and O/id, where an id may be left out or
+// begin with a secret's name and a colon. Their receipt is "G token keys remaining", perhaps with a place and the word pinned.
 // A set is its keys with a plus between them. Owner and client are the connection's
 // number.
 func Line(line string) (o history.Op, err error) {
@@ -50,7 +53,7 @@ func Line(line string) (o history.Op, err error) {
 	if strings.Contains(o.Key, "+") {
 		o.Key, o.Set = "", strings.Split(o.Key, "+")
 	}
-	parts := append(strings.Split(f[4], "/"), "", "", "", "", "")
+	parts := append(strings.Split(f[4], "/"), make([]string, 7)...)
 	millis := func(s string) uint32 { return uint32(Seconds(s, &err) / (Second / 1000)) }
 	switch parts[0] {
 	case "A":
@@ -59,9 +62,20 @@ func Line(line string) (o history.Op, err error) {
 		o.Kind, o.Token = history.Release, Number(parts[1], &err)
 	case "K":
 		o.Kind, o.Token, o.Lease = history.Keep, Number(parts[1], &err), uint16(Number(parts[2], &err))
-	case "Q":
+	case "Q", "S":
 		o.Kind, o.WaitMillis, o.LeaseMillis = history.Acquire, millis(parts[1]), millis(parts[2])
 		o.Limit, o.Request, o.Try = cmp.Or(int(Number(parts[3], &err)), history.Shared), Number(parts[4], &err), uint16(Number(parts[5], &err))
+		if parts[0] == "S" {
+			o.Take = int(Number(parts[6], &err))
+			setHolder(&o, parts[7])
+		}
+	case "U":
+		o.Kind = history.KeepByID
+		o.LeaseMillis = millis(parts[1])
+		setHolder(&o, parts[2])
+	case "O":
+		o.Kind = history.FindByID
+		setHolder(&o, parts[1])
 	case "P":
 		o.Kind, o.Token, o.LeaseMillis = history.Keep, Number(parts[1], &err), millis(parts[2])
 	case "D":
@@ -75,7 +89,7 @@ func Line(line string) (o history.Op, err error) {
 	default:
 		return o, fmt.Errorf("unknown request %q", parts[0])
 	}
-	a := append(strings.Fields(answer), "", "")
+	a := append(strings.Fields(answer), "", "", "")
 	switch {
 	case a[0] == "" || a[0] == "?":
 	case a[0] == "A":
@@ -83,12 +97,29 @@ func Line(line string) (o history.Op, err error) {
 		if a[2] != "" {
 			o.Place = new(int(Number(a[2], &err)))
 		}
+	case a[0] == "G":
+		o.Outcome = history.ReceiptOutcome(o.Kind)
+		o.Token = Number(a[1], &err)
+		o.Got = strings.Split(a[2], "+")
+		o.RemainingMillis = millis(a[3])
+		o.Pinned = slices.Contains(a, "pinned")
+		if a[4] != "" && a[4] != "pinned" {
+			o.Place = new(int(Number(a[4], &err)))
+		}
 	case a[0] == "I" && o.Kind == history.Inspect:
 		o.Outcome, o.Holders = history.Inspected, int(Number(a[1], &err))
 	default:
 		o.Outcome = history.Outcome(a[0])
 	}
 	return o, err
+}
+
+func setHolder(o *history.Op, id string) {
+	o.Holder = id
+	if name, rest, named := strings.Cut(id, ":"); named {
+		o.SecretName = name
+		o.Holder = rest
+	}
 }
 
 // Seconds reads a time, and leaves it to err to tell that it is none.

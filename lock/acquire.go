@@ -1,6 +1,9 @@
 package lock
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // acquire decides an acquire: first by the state of its keys, then by its wait, then
 // by the caps.
@@ -11,7 +14,7 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	if predecessor == 0 && t.grantNewKey(c) {
 		return
 	}
-	a := attempt{command: c, arrival: math.MaxUint64, since: t.now}
+	a := t.newAttempt(c)
 	if predecessor != 0 {
 		w := t.waiters.At(predecessor)
 		a.arrival, a.since = w.arrival(), w.since
@@ -30,7 +33,7 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 		t.resume(predecessor, c)
 		return
 	case t.fitsWaiterCaps(&a) && t.fitsKeyCap(&a):
-		t.enqueue(c, t.addMissingKeys(c, a.found()))
+		t.enqueue(c, t.enterKeys(&a))
 	default:
 		t.recordAttempt(&a, t.whichCap(&a))
 		t.answer(Busy, c)
@@ -46,7 +49,7 @@ func (t *Table) grantNewKey(c *command) bool {
 	if c.keys.count > 1 || t.inWaitingPeriod() || !t.hasSpaceFor(1) || t.TokensLeft() == 0 || t.keys.Find(c.hash, c.keys.first) != 0 {
 		return false
 	}
-	t.grant(t.requesterOf(c), t.notes.intern(c.note()), t.now, []keyID{t.keys.Add(c.hash, c.keys.first)})
+	t.grant(t.requesterOf(c), t.notes.intern(c.note()), t.now, []keyID{t.keys.Add(c.hash, c.keys.first)}, nil)
 	return true
 }
 
@@ -57,9 +60,14 @@ type attempt struct {
 	since   Time   // when its client began to wait
 
 	// Set by assess.
-	ids       keyBuffer // 0 for a key that is not in the table
-	access    [SetMax]access
-	available bool // no key is blocked, and there is no waiting period
+	ids       [PoolMax]keyID // 0 for a key that is not in the table
+	access    [PoolMax]access
+	available bool // it can have as many keys as it takes, and there is no waiting period
+}
+
+// newAttempt returns the attempt of an acquire that arrives now.
+func (t *Table) newAttempt(c *command) attempt {
+	return attempt{command: c, arrival: math.MaxUint64, since: t.now}
 }
 
 func (a *attempt) found() []keyID { return a.ids[:a.keys.count] }
@@ -71,17 +79,24 @@ const (
 	blocked  access = iota
 	open            // it has room, and nobody waits ahead
 	takeOver        // it can, once the key's expired holders are ended
+	spare           // it could, but it takes enough lower keys of its pool
 )
 
 // assess looks up the keys of a, and notes for each whether a can have it now.
 func (t *Table) assess(a *attempt) {
-	a.available = !t.inWaitingPeriod()
-	for i := range a.found() {
-		a.ids[i], a.access[i] = t.findKey(a.command, i), open
-		if a.ids[i] != 0 {
-			a.access[i] = t.accessTo(a.ids[i], a)
-			a.available = a.available && a.access[i] != blocked
+	usable := a.keys.count
+	for i, key := range t.appendFoundKeys(a.ids[:0], a.command) {
+		a.access[i] = open
+		if key != 0 {
+			a.access[i] = t.accessTo(key, a)
 		}
+		if a.access[i] == blocked {
+			usable--
+		}
+	}
+	a.available = usable >= a.takes() && !t.inWaitingPeriod()
+	if a.available && usable > a.takes() {
+		a.choose()
 	}
 }
 
@@ -113,10 +128,26 @@ func (t *Table) grantAtOnce(a *attempt) {
 	for i := range a.found() {
 		for a.access[i] == takeOver && t.firstHolderExpired(a.ids[i]) {
 			t.endGrant(t.keys.At(a.ids[i]).holder, EndExpired)
-			t.findKeys(a.command, &a.ids) // keys may have left the table with it
+			t.appendFoundKeys(a.ids[:0], a.command) // keys may have left the table with it
 		}
 	}
-	t.grant(t.requesterOf(a.command), t.notes.intern(a.note()), a.since, t.addMissingKeys(a.command, a.found()))
+	t.grant(t.requesterOf(a.command), t.notes.intern(a.note()), a.since, t.enterKeys(a), nil)
+}
+
+// enterKeys returns the keys that a gets if it is available, and otherwise all that it waits for. It
+// adds those that are not in the table. The result takes the place of a.ids.
+func (t *Table) enterKeys(a *attempt) []keyID {
+	keys := a.ids[:0]
+	for i, key := range a.found() {
+		if a.available && (a.access[i] == blocked || a.access[i] == spare) {
+			continue
+		}
+		if key == 0 {
+			key = t.addKey(a.command, i)
+		}
+		keys = append(keys, key)
+	}
+	return keys
 }
 
 // detachedOfOwner returns the predecessor of an A: the first detached waiter with its
@@ -124,7 +155,7 @@ func (t *Table) grantAtOnce(a *attempt) {
 // owner may be another client, and is left alone.
 func (t *Table) detachedOfOwner(c *command) waiterID {
 	for t.Detached() > 0 && t.inGracePeriod() {
-		id := t.firstDetachedOf(ownerAtKey{c.owner, t.findKey(c, 0)})
+		id := t.firstDetachedOf(ownerAtKey{c.owner, t.findFirstKey(c)})
 		if id == 0 {
 			break
 		}
@@ -137,7 +168,7 @@ func (t *Table) detachedOfOwner(c *command) waiterID {
 	return 0
 }
 
-// request decides a Q. A client that got no answer repeats it with the same number and
+// request decides a Q or an S. A client that got no answer repeats it with the same number and
 // a higher try, and the repeat replaces what the earlier try left in the table.
 func (t *Table) request(c *command) {
 	if id := t.waiters.byRequest[c.owner]; id != 0 {
@@ -145,19 +176,28 @@ func (t *Table) request(c *command) {
 	} else if id := t.grants.ofRequest(c.owner); id != 0 {
 		t.repeatGrant(c, id)
 	} else {
+		t.newRequest(c)
+	}
+}
+
+// newRequest decides a Q or an S whose number is not in the table. Every path to a new request must
+// come here, or a holder ID could get the same key twice.
+func (t *Table) newRequest(c *command) {
+	if c.hasHolder {
+		t.acquireAsHolder(c)
+	} else {
 		t.acquire(c, 0)
 	}
 }
 
 func (t *Table) repeatWaiter(c *command, id waiterID) {
 	w := t.waiters.At(id)
-	lapsed := !t.attached(w) && !t.inGracePeriod()
 	switch {
-	case t.overdue(id) || lapsed: // the position is lost, and c is a new request
+	case t.positionLost(id):
 		t.dismiss(id)
 		t.grantWaiters()
-		t.acquire(c, 0)
-	case !t.supersedes(c, w.profile, t.waiterKeys(w, new(keyBuffer))): // c is stale
+		t.newRequest(c)
+	case !t.isLaterTry(c, w.profile), !t.matchesWaiter(c, id): // c is stale
 		t.answer(TimedOut, c)
 	case t.attached(w): // the earlier try ends, and c takes its position
 		t.refuseWaiter(id)
@@ -169,32 +209,69 @@ func (t *Table) repeatWaiter(c *command, id waiterID) {
 	}
 }
 
+// positionLost reports whether a waiter is only left over: its wait or its grace period has ended.
+func (t *Table) positionLost(id waiterID) bool {
+	return t.overdue(id) || !t.attached(t.waiters.At(id)) && !t.inGracePeriod()
+}
+
 func (t *Table) repeatGrant(c *command, id grantID) {
-	switch g := t.grants.At(id); {
-	case t.lingers(id), !t.supersedes(c, g.profile, t.grantKeys(g, new(keyBuffer))):
+	switch {
+	case t.lingers(id), !t.isLaterTry(c, t.grants.At(id).profile), !t.matchesGrant(c, id):
 		t.answer(TimedOut, c)
 	case t.expired(id):
 		t.forgetRequest(id)
-		t.acquire(c, 0)
-	case t.TokensLeft() == 0:
-		t.answer(Busy, c)
-	default: // a new token for the same keys, with no hand-off in between
-		t.endGrant(id, EndReplaced)
-		t.grant(t.requesterOf(c), t.notes.intern(c.note()), t.now, t.addMissingKeys(c, t.findKeys(c, new(keyBuffer))))
+		t.newRequest(c)
+	default:
+		t.replaceGrant(c, id, t.legacyOf(id))
 	}
 }
 
-// supersedes reports whether c is a later try of the same request. An earlier try that was
-// delayed in the network is not, and must not end a grant that its client relies on.
-func (t *Table) supersedes(c *command, earlier profileID, keys []keyID) bool {
+// replaceGrant gives c a new token for the keys of a grant that it matches, with no hand-off in
+// between. kept is nil unless that grant has a holder ID.
+func (t *Table) replaceGrant(c *command, id grantID, kept *legacy) {
+	if t.TokensLeft() == 0 {
+		t.answer(Busy, c)
+		return
+	}
+	keys := t.grantKeys(t.grants.At(id), new(keyBuffer))
+	named := t.findKeys(c, new(keyBuffer))
+	t.endGrant(id, EndReplaced)
+	var again keyBuffer
+	for i, key := range keys { // it may have left the table with the grant, so the command supplies its bytes
+		again[i] = t.keys.findOrAdd(c.keys.at(slices.Index(named, key)))
+	}
+	t.grant(t.requesterOf(c), t.notes.intern(c.note()), t.now, again[:len(keys)], kept)
+}
+
+// isLaterTry reports whether c is a later try of the same kind of request, for the same holder ID. An
+// earlier try that was delayed in the network is not, and must not end a grant that its client relies on.
+func (t *Table) isLaterTry(c *command, earlier profileID) bool {
 	p := t.profiles.At(earlier)
-	return c.try > p.try && c.limit == p.limit && t.namesExactly(c, keys)
+	sameHolder := c.hasHolder == p.hasHolder && (!p.hasHolder || p.id == c.callerID())
+	return c.try > p.try && c.isJob() == p.isJob() && (sameHolder || p.done) // a done grant has lost its ID
+}
+
+// matchesWaiter reports whether c names the keys of a waiter and no others, takes as many, and has its limit.
+func (t *Table) matchesWaiter(c *command, id waiterID) bool {
+	w := t.waiters.At(id)
+	p := t.profiles.At(w.profile)
+	return c.limit == p.limit && c.takes() == p.takes() && slices.Equal(t.findKeys(c, new(keyBuffer)), t.waiterKeys(w, new(keyBuffer)))
+}
+
+// matchesGrant reports whether c names all keys of a grant, takes as many, and has its limit.
+func (t *Table) matchesGrant(c *command, id grantID) bool {
+	g := t.grants.At(id)
+	keys := t.grantKeys(g, new(keyBuffer))
+	named := t.findKeys(c, new(keyBuffer))
+	unnamed := func(key keyID) bool { return !slices.Contains(named, key) }
+	return c.limit == t.profiles.At(g.profile).limit && c.takes() == len(keys) && !slices.ContainsFunc(keys, unnamed)
 }
 
 // fitsWaiterCaps reports whether an acquire may wait. Detached waiters within their own
 // cap count for no other.
 func (t *Table) fitsWaiterCaps(a *attempt) bool {
-	return !t.anyQueueFull(a) && t.Waiters()+t.surplus()+len(a.found()) <= t.settings.waiterCap()
+	named := a.keys.count
+	return !t.anyQueueFull(a) && t.Waiters()+t.surplus()+named <= t.settings.waiterCap() && t.fitsLargeWaiterCap(named)
 }
 
 func (t *Table) anyQueueFull(a *attempt) bool {

@@ -9,9 +9,7 @@ import (
 
 // CallID names one HTTP call, so that a caller who lost the answer can find the grant and
 // release it. It decides nothing, and no listing shows it. The zero value is none.
-type CallID [callIDLen]byte
-
-const callIDLen = 16
+type CallID [callerIDLen]byte
 
 // callHold is one hold of a grant that has a call ID. Nothing keeps a caller from using an ID
 // many times, so the holds are sorted, and a search passes none at other keys.

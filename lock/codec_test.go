@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -29,10 +30,20 @@ func TestEncodingsAreUnchanged(t *testing.T) {
 		{"free", AppendRevoke(nil, 1, 2, []byte("key")), "46 0000000000000001 0000000000000002 03 6b6579"},
 		{"acquire a set", AppendAcquireSet(nil, 1, 2, 3, 4, ab), "61 0000000000000001 0000000000000002 00000003 0004 02 01 61 02 6262"},
 		{"release a set", AppendReleaseSet(nil, 1, 2, 3, ab), "72 0000000000000001 0000000000000002 0000000000000003 02 01 61 02 6262"},
-		{"request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, []byte("n"), false, CallID{}}), "51 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 01 6e"},
-		{"detailed request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{}}), "59 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 00"},
-		{"call", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{15: 7}}), "" +
+		{"request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, []byte("n"), false, CallID{}, 0, HolderID{}}), "51 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 01 6e"},
+		{"detailed request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{}, 0, HolderID{}}), "59 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 00"},
+		{"call", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{15: 7}, 0, HolderID{}}), "" +
 			"49 0000000000000001 0000000000000002 00000003 00000004 0005 0006 01 00000000000000000000000000000007 02 01 61 02 6262 00"},
+		{"pool", AppendRequest(nil, 1, &Request{Number: 2, WaitMillis: 3, LeaseMillis: 4, Limit: 1, Try: 6, Keys: ab, Note: []byte("n"), CallID: CallID{15: 9}, Take: 1}), "" +
+			"53 0000000000000001 0000000000000002 00000003 00000004 0001 0006 01 00 00000000000000000000000000000009 02 01 61 02 6262 01 6e"},
+		{"acquire as a holder", AppendRequest(nil, 1, &Request{Number: 2, Limit: 5, Keys: keysOf("a", "b", "c"), Take: 3, Holder: HolderID{15: 7}}), "" +
+			"53 0000000000000001 0000000000000002 00000000 00000000 0005 0000 03 01 00000000000000000000000000000007 03 01 61 01 62 01 63 00 0000"},
+		{"renew by ID", AppendRenewHolder(nil, 1, 2, 3, HolderID{15: 7}, ab), "" +
+			"55 0000000000000001 0000000000000002 00000003 00000000000000000000000000000007 02 01 61 02 6262"},
+		{"find by ID", AppendFindHolder(nil, 1, 2, HolderID{15: 7}, keysOf("a", "b")), "" +
+			"4f 0000000000000001 0000000000000002 00000000000000000000000000000007 02 01 61 01 62"},
+		{"find by ID, with padding", AppendFindHolder(nil, 1, 2, HolderID{15: 7}, keysOf("a", "b", "c")), "" +
+			"4f 0000000000000001 0000000000000002 00000000000000000000000000000007 03 01 61 01 62 01 63 0000000000000000000000000000000000"},
 		{"release later", AppendReleaseLater(nil, 1, 2, 3, []byte("key")), "4c 0000000000000001 0000000000000002 00000003 03 6b6579"},
 		{"renew", AppendRenew(nil, 1, 2, 3, []byte("key")), "50 0000000000000001 0000000000000002 00000003 03 6b6579"},
 		{"withdraw", AppendWithdraw(nil, 1, 2, []byte("key")), "57 0000000000000001 0000000000000002 03 6b6579"},
@@ -150,7 +161,7 @@ func TestSettingsThatCannotBeReadAreRefused(t *testing.T) {
 		"0 bytes":       nil,
 		"24 bytes":      good[:24],
 		"26 bytes":      append(bytes.Clone(good), 0),
-		"version 5":     newer,
+		"version 6":     newer,
 		"unknown flags": flags,
 	} {
 		if _, err := DecodeSettings(b); err == nil || !strings.Contains(err.Error(), want) {
@@ -185,7 +196,7 @@ func TestTablePanicsOnMisuse(t *testing.T) {
 	whole := AppendAcquire(nil, 1, 2, 3, 4, []byte("key"))
 	mustPanic(t, func() { table.Apply(4, nil, &discard{}) }, "from 5 to 4")
 	mustPanic(t, func() { table.Start(4, roomy(true)) }, "from 5 to 4")
-	mustPanic(t, func() { table.Start(5, Settings{Version: Version + 1}) }, "version 5")
+	mustPanic(t, func() { table.Start(5, Settings{Version: Version + 1}) }, "version 6")
 	mustPanic(t, apply([]byte("X")), "byte 0 of a batch of 1: 58")
 	mustPanic(t, apply(append(bytes.Clone(whole), 'A')), "byte 25 of a batch of 26: 41")
 	mustPanic(t, func() { AppendRelease(nil, 1, 2, nil) }, "0 bytes")
@@ -210,7 +221,7 @@ func sharingCommands() [][]byte {
 	key := []byte("key")
 	return [][]byte{
 		AppendIdentify(nil, 1, "host", "team"), AppendClock(nil, 1), AppendDrain(nil),
-		AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, keysOf("key", "other"), []byte("note"), false, CallID{}}),
+		AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, keysOf("key", "other"), []byte("note"), false, CallID{}, 0, HolderID{}}),
 		AppendRenew(nil, 1, 2, 3, key), AppendWithdraw(nil, 1, 2, key), AppendForce(nil, 1, 2, key),
 	}
 }
@@ -228,7 +239,7 @@ func TestACallThatIsNeverWrittenIsRefused(t *testing.T) {
 		"a flag of 2":    {requestHeadLen, 2},
 		"a call ID of 0": {requestHeadLen + 1, 0},
 	} {
-		call := AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, keysOf("key"), nil, true, CallID{7}})
+		call := AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, keysOf("key"), nil, true, CallID{7}, 0, HolderID{}})
 		if _, err := Decode(call); err != nil {
 			t.Fatal(err)
 		}
@@ -242,7 +253,7 @@ func TestACallThatIsNeverWrittenIsRefused(t *testing.T) {
 // A batch that ends early is refused wherever it ends.
 func TestTruncatedCommandIsRefused(t *testing.T) {
 	key := []byte("key")
-	for _, whole := range append(sharingCommands(),
+	for _, whole := range append(slices.Concat(sharingCommands(), jobCommands()),
 		AppendAcquire(nil, 1, 2, 3, 4, key), AppendRelease(nil, 1, 2, key), AppendKeep(nil, 1, 2, 3, key),
 		AppendDisconnect(nil, 1), AppendExpire(nil, 1, key), AppendRevoke(nil, 1, 2, key),
 		AppendAcquireSet(nil, 1, 2, 3, 4, [][]byte{key, []byte("other")}), AppendReleaseSet(nil, 1, 2, 3, [][]byte{key, []byte("other")}),
@@ -280,8 +291,9 @@ func FuzzBatch(f *testing.F) {
 	f.Add(AppendReleaseSet(AppendAcquireSet(nil, 1, 2, 3, 4, set), 1, 2, 1, set))
 	f.Add(AppendAcquireSet(AppendRevoke(AppendAcquireSet(nil, 1, 2, 3, 4, set[1:]), 1, 1, key), 1, 2, 3000, 4, set[:2]))
 	f.Add(bytes.Join(sharingCommands(), nil))
-	f.Add(AppendReleaseLater(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set[2:], nil, true, CallID{7}}), 1, 1, 5, key))
-	f.Add(AppendRejection(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set, []byte("note"), true, CallID{}}), 2, set, []byte("note")))
+	f.Add(bytes.Join(jobCommands(), nil))
+	f.Add(AppendReleaseLater(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set[2:], nil, true, CallID{7}, 0, HolderID{}}), 1, 1, 5, key))
+	f.Add(AppendRejection(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set, []byte("note"), true, CallID{}, 0, HolderID{}}), 2, set, []byte("note")))
 	// With a seed for each opcode, the usual tests notice one that the switch below lacks.
 	for op, l := range layouts {
 		if l.head != 0 {
@@ -311,8 +323,14 @@ func FuzzBatch(f *testing.F) {
 				again = AppendRevoke(again, c.Conn, c.Token, key)
 			case opAcquireSet:
 				again = AppendAcquireSet(again, c.Conn, c.Owner, c.WaitMillis, c.Lease, keysOf(c.Set...))
-			case opAcquireExtended:
-				again = AppendRequest(again, c.Conn, &Request{c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note), c.Detailed, c.CallID})
+			case opAcquireExtended, opAcquireJob:
+				again = AppendRequest(again, c.Conn, &Request{
+					c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note), c.Detailed, c.CallID, c.Take, c.Holder,
+				})
+			case opRenewHolder:
+				again = AppendRenewHolder(again, c.Conn, c.Owner, c.LeaseMillis, c.Holder, keysOf(c.Set...))
+			case opFindHolder:
+				again = AppendFindHolder(again, c.Conn, c.Owner, c.Holder, keysOf(c.Set...))
 			case opReleaseLater:
 				again = AppendReleaseLater(again, c.Conn, c.Token, c.LeaseMillis, key)
 			case opRenew:

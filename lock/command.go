@@ -9,13 +9,16 @@ import (
 // A batch is a sequence of commands. Integers are big-endian, and a key or any other
 // text is its length in one byte followed by its bytes. keys is a count in one byte
 // followed by that many keys, in ascending order. Times of 2 bytes are seconds, those
-// of 4 milliseconds.
+// of 4 milliseconds. For the padding, see paddedLen.
 const (
 	opAcquire         = 'A' // conn:8 owner:8 wait:2 lease:2 key
 	opAcquireSet      = 'a' // conn:8 owner:8 wait:4 lease:2 keys
 	opAcquireExtended = 'Q' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 keys note
 	opAcquireDetailed = 'Y' // as Q
 	opAcquireCall     = 'I' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 detailed:1 call-id:16 keys note
+	opAcquireJob      = 'S' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 take:1 is-holder:1 call-id-or-holder-id:16 keys note padding
+	opRenewHolder     = 'U' // conn:8 request:8 lease:4 holder-id:16 keys
+	opFindHolder      = 'O' // conn:8 request:8 holder-id:16 keys padding
 	opRelease         = 'R' // conn:8 token:8 key
 	opReleaseLater    = 'L' // conn:8 token:8 delay:4 key
 	opReleaseSet      = 'r' // conn:8 owner:8 token:8 keys
@@ -55,6 +58,10 @@ type Request struct {
 	// These need ReleaseLaterVersion.
 	Detailed bool // its TimedOut is to come with a Refusal
 	CallID   CallID
+
+	// These need JobsVersion. A request with a Take is always Detailed.
+	Take   int      // how many of Keys it wants; with a Take there may be PoolMax of them
+	Holder HolderID // needs a Take, and excludes a CallID
 }
 
 // AppendAcquire appends an acquire to the batch b; wait and lease are in seconds. Like
@@ -73,13 +80,17 @@ func AppendAcquireSet(b []byte, c Conn, owner uint64, wait uint32, lease uint16,
 	b = appendHead(b, opAcquireSet, c, owner)
 	b = binary.BigEndian.AppendUint32(b, wait)
 	b = binary.BigEndian.AppendUint16(b, lease)
-	return appendKeys(b, keys)
+	return appendKeys(b, keys, SetMax)
 }
 
-// AppendRequest appends r. It needs ExtendedVersion, and panics on a note above NoteMax.
+// AppendRequest appends r. It needs ExtendedVersion, and panics on a note above NoteMax, or if
+// the Take or the Holder does not fit the rest of r.
 func AppendRequest(b []byte, c Conn, r *Request) []byte {
 	if len(r.Note) > NoteMax {
 		panic(fmt.Sprintf("BUG: lock: a note of %d bytes", len(r.Note)))
+	}
+	if r.Take != 0 || r.Holder != (HolderID{}) {
+		return appendJob(b, c, r)
 	}
 	op, detailed := byte(opAcquireExtended), byte(0)
 	if r.Detailed {
@@ -88,15 +99,67 @@ func AppendRequest(b []byte, c Conn, r *Request) []byte {
 	if r.CallID != (CallID{}) {
 		op = opAcquireCall
 	}
+	b = appendRequestHead(b, op, c, r)
+	if op == opAcquireCall {
+		b = append(append(b, detailed), r.CallID[:]...)
+	}
+	return appendText(appendKeys(b, r.Keys, SetMax), r.Note)
+}
+
+func appendRequestHead(b []byte, op byte, c Conn, r *Request) []byte {
 	b = appendHead(b, op, c, r.Number)
 	b = binary.BigEndian.AppendUint32(b, r.WaitMillis)
 	b = binary.BigEndian.AppendUint32(b, r.LeaseMillis)
 	b = binary.BigEndian.AppendUint16(b, r.Limit)
-	b = binary.BigEndian.AppendUint16(b, r.Try)
-	if op == opAcquireCall {
-		b = append(append(b, detailed), r.CallID[:]...)
+	return binary.BigEndian.AppendUint16(b, r.Try)
+}
+
+func appendJob(b []byte, c Conn, r *Request) []byte {
+	if !validTake(r.Take, len(r.Keys), limit(r.Limit)) {
+		panic(fmt.Sprintf("BUG: lock: a take of %d among %d keys, with limit %d", r.Take, len(r.Keys), r.Limit))
 	}
-	return appendText(appendKeys(b, r.Keys), r.Note)
+	start := len(b)
+	b = append(appendRequestHead(b, opAcquireJob, c, r), byte(r.Take))
+	if r.Holder == (HolderID{}) {
+		b = append(append(b, 0), r.CallID[:]...)
+		return appendText(appendKeys(b, r.Keys, PoolMax), r.Note)
+	}
+	if r.CallID != (CallID{}) {
+		panic("BUG: lock: a request has both a holder ID and a call ID")
+	}
+	b = appendText(appendHolderAndKeys(append(b, 1), r.Holder, r.Keys), r.Note)
+	return appendPadding(b, start, len(r.Keys))
+}
+
+// AppendRenewHolder appends the renewal of the grant that holder has at any of 1 to PoolMax keys. request
+// comes back in the outcome. It needs JobsVersion, and panics if holder is zero.
+func AppendRenewHolder(b []byte, c Conn, request uint64, leaseMillis uint32, holder HolderID, keys [][]byte) []byte {
+	b = binary.BigEndian.AppendUint32(appendHead(b, opRenewHolder, c, request), leaseMillis)
+	return appendHolderAndKeys(b, holder, keys)
+}
+
+// AppendFindHolder appends the first step of a release by holder ID. Its arguments are as for AppendRenewHolder.
+func AppendFindHolder(b []byte, c Conn, request uint64, holder HolderID, keys [][]byte) []byte {
+	start := len(b)
+	b = appendHolderAndKeys(appendHead(b, opFindHolder, c, request), holder, keys)
+	return appendPadding(b, start, len(keys))
+}
+
+func appendHolderAndKeys(b []byte, holder HolderID, keys [][]byte) []byte {
+	if holder == (HolderID{}) {
+		panic("BUG: lock: a command for a holder ID has none")
+	}
+	return appendKeys(append(b, holder[:]...), keys, PoolMax)
+}
+
+// paddedLen is the least length of an O, or of an S with a holder ID. Either may remove another waiter
+// at each of its keys, which is the work of so many withdrawals. Entries and turns are limited by their
+// bytes. So zeros make it as long as those withdrawals, or an entry could take many times as long.
+func paddedLen(keys int) int { return keys * withdrawMinBytes }
+
+// appendPadding completes the command that begins at b[start].
+func appendPadding(b []byte, start, keys int) []byte {
+	return append(b, make([]byte, max(0, start+paddedLen(keys)-len(b)))...)
 }
 
 // AppendRelease appends a release. c gets the outcome; it need not have got the grant.
@@ -112,7 +175,7 @@ func AppendReleaseLater(b []byte, c Conn, token uint64, delayMillis uint32, key 
 
 // AppendReleaseSet appends a release of wire 3. owner comes back in the outcome.
 func AppendReleaseSet(b []byte, c Conn, owner, token uint64, keys [][]byte) []byte {
-	return appendKeys(binary.BigEndian.AppendUint64(appendHead(b, opReleaseSet, c, owner), token), keys)
+	return appendKeys(binary.BigEndian.AppendUint64(appendHead(b, opReleaseSet, c, owner), token), keys, SetMax)
 }
 
 // AppendKeep appends a renewal for lease seconds.
@@ -160,10 +223,11 @@ func AppendDisconnect(b []byte, c Conn) []byte {
 }
 
 // AppendRejection appends the notice that an edge has answered an acquire as busy. It is for the
-// history, and has no outcome. It needs ReleaseLaterVersion, and cuts the note to NoteMax.
+// history, and has no outcome. It needs ReleaseLaterVersion, and cuts the note to NoteMax. Of the keys
+// of a pool it has only the first SetMax.
 func AppendRejection(b []byte, c Conn, keys [][]byte, note []byte) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, opRejection), uint64(c))
-	return appendText(appendKeys(b, keys), note[:min(len(note), NoteMax)])
+	return appendText(appendKeys(b, keys[:min(len(keys), SetMax)], SetMax), note[:min(len(note), NoteMax)])
 }
 
 // AppendDrain appends the notice that the leader is about to go: for GracePeriod,
@@ -185,8 +249,8 @@ func appendText[T string | []byte](b []byte, text T) []byte {
 	return append(append(b, byte(len(text))), text...)
 }
 
-func appendKeys(b []byte, keys [][]byte) []byte {
-	if len(keys) == 0 || len(keys) > SetMax {
+func appendKeys(b []byte, keys [][]byte, most int) []byte {
+	if len(keys) == 0 || len(keys) > most {
 		panic(fmt.Sprintf("BUG: lock: a set of %d keys", len(keys)))
 	}
 	b = append(b, byte(len(keys)))

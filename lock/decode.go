@@ -9,17 +9,22 @@ import (
 // layout is the shape of a command.
 type layout struct {
 	head    uint8 // bytes of its opcode and integers; 0 for an unknown opcode
-	keys    uint8 // how many may follow: 0, 1 or SetMax
+	keys    uint8 // how many may follow; if more than 1, their count comes first
 	texts   uint8 // how many follow the keys
 	textMax uint8
 	since   uint8 // the version of the rules that it needs
+	hasID   bool  // its head ends with a call ID or a holder ID
 }
 
 const (
 	acquireHeadLen = 21
 	requestHeadLen = 29
-	callHeadLen    = requestHeadLen + 1 + callIDLen
+	callHeadLen    = requestHeadLen + 1 + callerIDLen
+	jobHeadLen     = requestHeadLen + 2 + callerIDLen
 	expireHeadLen  = 9
+
+	withdrawHeadLen  = 17
+	withdrawMinBytes = withdrawHeadLen + 1 + 1
 )
 
 var layouts = [256]layout{
@@ -27,7 +32,10 @@ var layouts = [256]layout{
 	opAcquireSet:      {head: 23, keys: SetMax, since: multiKeyVersion},
 	opAcquireExtended: {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ExtendedVersion},
 	opAcquireDetailed: {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
-	opAcquireCall:     {head: callHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
+	opAcquireCall:     {head: callHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion, hasID: true},
+	opAcquireJob:      {head: jobHeadLen, keys: PoolMax, texts: 1, textMax: NoteMax, since: JobsVersion, hasID: true},
+	opRenewHolder:     {head: 21 + callerIDLen, keys: PoolMax, since: JobsVersion, hasID: true},
+	opFindHolder:      {head: 17 + callerIDLen, keys: PoolMax, since: JobsVersion, hasID: true},
 	opRelease:         {head: 17, keys: 1},
 	opReleaseLater:    {head: 21, keys: 1, since: ReleaseLaterVersion},
 	opReleaseSet:      {head: 25, keys: SetMax},
@@ -36,7 +44,7 @@ var layouts = [256]layout{
 	opExpire:          {head: expireHeadLen, keys: 1},
 	opRevoke:          {head: 17, keys: 1},
 	opForce:           {head: 17, keys: 1, since: ExtendedVersion},
-	opWithdraw:        {head: 17, keys: 1, since: ExtendedVersion},
+	opWithdraw:        {head: withdrawHeadLen, keys: 1, since: ExtendedVersion},
 	opIdentify:        {head: 9, texts: 2, textMax: NameMax, since: ExtendedVersion},
 	opDisconnect:      {head: 9},
 	opClock:           {head: 9, since: ExtendedVersion},
@@ -47,16 +55,18 @@ var layouts = [256]layout{
 
 // command is one decoded command. Its slices alias the batch.
 type command struct {
-	op          byte  // opAcquireExtended also for opAcquireDetailed and opAcquireCall
+	op          byte  // opAcquireExtended also for opAcquireDetailed, opAcquireCall and opAcquireJob
 	since       uint8 // the version of the rules that it needs
 	detailed    bool
+	take        uint8 // 0 unless it is an opAcquireJob
 	limit       limit
 	try         uint16
 	conn        Conn
-	owner       uint64  // or request number
-	token       uint64  // or the time of an opClock
-	wait, lease Time    // lease is also the delay of an opReleaseLater
-	call        *CallID // nil if it has none
+	owner       uint64    // or request number
+	token       uint64    // or the time of an opClock
+	wait, lease Time      // lease is also the delay of an opReleaseLater
+	id          *callerID // nil if it has none
+	hasHolder   bool      // it is an opAcquireJob, and id is a holder ID
 	keys        keyList
 	hash        uint64 // of the first key
 	texts       []byte // still encoded
@@ -64,11 +74,11 @@ type command struct {
 
 func (c *command) note() []byte { return c.texts[min(1, len(c.texts)):] }
 
-func (c *command) callID() CallID {
-	if c.call == nil {
-		return CallID{}
+func (c *command) callerID() callerID {
+	if c.id == nil {
+		return callerID{}
 	}
-	return *c.call
+	return *c.id
 }
 
 // identity is what an opIdentify says.
@@ -88,16 +98,13 @@ func (c *command) decode(b []byte) int {
 	}
 	c.since = l.since
 	c.decodeHead(b)
-	if c.call != nil && (b[requestHeadLen] > 1 || *c.call == CallID{}) { // AppendRequest writes neither
-		return 0
-	}
-	switch l.keys {
-	case 1: // no text follows
+	switch {
+	case l.keys == 1: // no text follows
 		c.keys.count = 1
 		c.keys.first, end = keyAt(b, end)
 		return end
-	case SetMax:
-		end = c.keys.decode(b, end, true)
+	case l.keys > 1:
+		end = c.keys.decode(b, end, int(l.keys))
 	}
 	for i, begin := uint8(0), end; i < l.texts && end > 0; i++ {
 		var text []byte
@@ -107,16 +114,43 @@ func (c *command) decode(b []byte) int {
 		}
 		c.texts = b[begin:end]
 	}
+	if l.hasID && end > 0 {
+		return c.decodeID(b, int(l.head), end)
+	}
+	return end
+}
+
+// decodeID completes a command whose head ends with an ID, and whose keys and note end at b[end]. It
+// returns what decode does. A command has one encoding, so what is never written is not valid.
+func (c *command) decodeID(b []byte, head, end int) int {
+	if id := (*callerID)(b[head-callerIDLen:]); *id != (callerID{}) {
+		c.id = id
+	}
+	valid := c.id != nil
+	switch b[0] {
+	case opAcquireCall:
+		valid = valid && b[requestHeadLen] <= 1
+	case opAcquireJob:
+		isHolder := b[requestHeadLen+1]
+		c.hasHolder = isHolder == 1
+		valid = (isHolder == 0 || c.hasHolder && valid) && validTake(int(c.take), c.keys.count, c.limit)
+	}
+	if !valid {
+		return 0
+	}
+	if c.op != opFindHolder && !c.hasHolder {
+		return end
+	}
+	for ; end < paddedLen(c.keys.count); end++ {
+		if end == len(b) || b[end] != 0 {
+			return 0
+		}
+	}
 	return end
 }
 
 func (c *command) decodeHead(b []byte) {
 	be := binary.BigEndian
-	if c.op == opAcquireDetailed {
-		c.op, c.detailed = opAcquireExtended, true
-	} else if c.op == opAcquireCall {
-		c.op, c.detailed, c.call = opAcquireExtended, b[requestHeadLen] != 0, (*CallID)(b[requestHeadLen+1:])
-	}
 	switch c.op {
 	case opDrain:
 		return
@@ -127,9 +161,13 @@ func (c *command) decodeHead(b []byte) {
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), secondsAt(b[17:]), secondsAt(b[19:])
 	case opAcquireSet:
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), millisAt(b[17:]), secondsAt(b[21:])
-	case opAcquireExtended:
+	case opAcquireExtended, opAcquireDetailed, opAcquireCall, opAcquireJob:
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), millisAt(b[17:]), millisAt(b[21:])
 		c.limit, c.try = limit(be.Uint16(b[25:])), be.Uint16(b[27:])
+		c.decodeKindOfRequest(b)
+	case opRenewHolder:
+		c.owner = be.Uint64(b[9:])
+		c.lease = millisAt(b[17:])
 	case opRelease, opRevoke, opForce:
 		c.token = be.Uint64(b[9:])
 	case opReleaseSet:
@@ -138,10 +176,24 @@ func (c *command) decodeHead(b []byte) {
 		c.token, c.lease = be.Uint64(b[9:]), secondsAt(b[17:])
 	case opRenew, opReleaseLater:
 		c.token, c.lease = be.Uint64(b[9:]), millisAt(b[17:])
-	case opWithdraw, OpInspect:
+	case opWithdraw, opFindHolder, OpInspect:
 		c.owner = be.Uint64(b[9:])
 	}
 	c.conn = Conn(be.Uint64(b[1:]))
+}
+
+// decodeKindOfRequest reads how a Y, an I or an S differs from a Q, and makes it one.
+func (c *command) decodeKindOfRequest(b []byte) {
+	switch c.op {
+	case opAcquireDetailed:
+		c.detailed = true
+	case opAcquireCall:
+		c.detailed = b[requestHeadLen] != 0
+	case opAcquireJob:
+		c.detailed = true
+		c.take = b[requestHeadLen]
+	}
+	c.op = opAcquireExtended
 }
 
 func secondsAt(b []byte) Time { return Time(binary.BigEndian.Uint16(b)) * second }
@@ -179,12 +231,12 @@ func (l *keyList) at(i int) []byte {
 	return key
 }
 
-// decode reads one key at b[at], or a count and that many. It returns where they end,
-// or 0 if they are not valid.
-func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
+// decode reads one key at b[at] or, if there may be more, a count and that many. It returns where
+// they end, or 0 if they are not valid.
+func (l *keyList) decode(b []byte, at, most int) (end int) {
 	l.count = 1
-	if counted {
-		if at >= len(b) || b[at] == 0 || b[at] > SetMax {
+	if most > 1 {
+		if at >= len(b) || b[at] == 0 || int(b[at]) > most {
 			return 0
 		}
 		l.count, at = int(b[at]), at+1
@@ -209,20 +261,23 @@ func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
 type Command struct {
 	Op          byte // its letter in docs/internals/TABLE.md; Q also for Y and I
 	Conn        Conn
-	Owner       uint64   // of Q and W, the request number
+	Owner       uint64   // of Q, S, U, O and W, the request number
 	Token       uint64   // of C, the time
 	Wait        uint16   // seconds; A
-	WaitMillis  uint32   // a, Q
+	WaitMillis  uint32   // a, Q, S
 	Lease       uint16   // seconds; A, a, K
-	LeaseMillis uint32   // Q, P; of L, the delay
-	Limit, Try  uint16   // Q
+	LeaseMillis uint32   // Q, S, P, U; of L, the delay
+	Limit, Try  uint16   // Q, S
 	Key         string   // of several, the first
-	Set         []string // all keys of a, r, Q, J
+	Set         []string // all keys of a, r, Q, S, U, O, J
 
-	Detailed            bool   // Q
-	CallID              CallID // Q
-	Note                string // Q, J
+	Detailed            bool   // Q; always true for S
+	CallID              CallID // Q, S
+	Note                string // Q, S, J
 	Address, SecretName string // N
+
+	Take   int      // S
+	Holder HolderID // S, U, O
 }
 
 // Answered reports whether a client waits for the outcome of c. An Expire, a disconnect and
@@ -254,7 +309,19 @@ func (c *command) exported() Command {
 	case opAcquireExtended:
 		e.WaitMillis, e.LeaseMillis = uint32(c.wait/millisecond), uint32(c.lease/millisecond)
 		e.Limit, e.Try, e.Note = uint16(c.limit), c.try, string(c.note())
-		e.Detailed, e.CallID = c.detailed, c.callID()
+		e.Detailed = c.detailed
+		if c.isJob() {
+			e.Op = opAcquireJob
+			e.Take = c.takes()
+		}
+		if c.hasHolder {
+			e.Holder = c.holder()
+		} else {
+			e.CallID = CallID(c.callerID())
+		}
+	case opRenewHolder, opFindHolder:
+		e.LeaseMillis = uint32(c.lease / millisecond)
+		e.Holder = c.holder()
 	case opRenew, opReleaseLater:
 		e.LeaseMillis = uint32(c.lease / millisecond)
 	case opRejection:

@@ -189,8 +189,11 @@ func profileDigest(p *profile, note []byte) uint64 {
 		return 0
 	}
 	h := mixAll(senderDigest(p.sender, note), uint64(p.originByte()), uint64(p.limit), uint64(p.try))
-	if p.hasCall() {
-		h = mixBytes(h, p.call[:])
+	if p.hasID() {
+		h = mixBytes(h, p.id[:])
+	}
+	if p.isJob() {
+		h = mixHash(h, uint64(p.take))
 	}
 	return h
 }

@@ -5,7 +5,7 @@
 // # One rule
 //
 // A grant, with its token and deadline, holds 1 to 16 keys. A waiter wants to hold 1 to 16
-// keys, and has a position in the queue of each. Both have a limit:
+// keys, and has a position in the queue of each key that it names. Both have a limit:
 //
 //	A key has room for an acquire if, with it, the number of holders exceeds
 //	neither its own limit nor that of any holder.
@@ -30,6 +30,12 @@
 //
 // A repeated Q also replaces an attached waiter or a grant. A stale one gets TimedOut.
 //
+// # Jobs
+//
+// An S is a Q with two additions. It may name a pool of up to 64 keys, and take only some of
+// them. And it may have a holder ID, by which any process finds its grant or waiter: a later S
+// to replace it, a U to renew it, an O to release it.
+//
 // # Terms
 //
 //	hold      one holder's share of one key
@@ -38,6 +44,7 @@
 //	limit     a client's bound on the holders of a key
 //	cap       the server's bound on holds or waiters, beyond which the answer is Busy
 //	done      a grant that was released with a delay, and lasts until that is over
+//	pinned    a grant on which a second call with its holder ID relies, so that it is not given back
 //	term      the time from one leader's first entry to the next leader's
 //	profile   a client's address and secret's name, limit and try, stored once for all acquires that agree in them
 //
@@ -50,13 +57,15 @@
 //
 // # Where to start reading
 //
-// Five files have the rules:
+// Seven files have the rules:
 //
 //	acquire.go  who is granted, waits or is refused; repeated requests; caps
 //	handoff.go  the rule of room, and who is next
 //	release.go  release, renewal, expiry, withdrawal
 //	done.go     release later
 //	closing.go  disconnect
+//	pool.go     pools
+//	holder.go   holder IDs
 //
 // table.go takes an entry through them, leadership.go has the change of leader, and
 // waitingperiod.go the time in which a new log grants nothing. The

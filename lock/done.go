@@ -39,10 +39,13 @@ func (t *Table) markDone(id grantID) {
 	t.grantWillChange(id, g)
 	t.bindings.unbind(id)
 	p := t.profiles.At(g.profile).profile
-	if p.hasCall() { // its holder got the answer, and a release by the call ID would cut the delay short
-		t.unindexCall(id, p.call, t.grantKeys(g, new(keyBuffer)))
+	if p.hasID() { // its holder has let go, and a release by the ID would cut the delay short
+		t.unindexID(id, &p, t.grantKeys(g, new(keyBuffer)))
 	}
-	p.done, p.call = true, CallID{}
+	p.done = true
+	p.id = callerID{}
+	p.hasHolder = false
+	p.pinned = false
 	if p.origin == fromBaseRules { // its record and its hash have no room for a profile
 		p.origin = fromAcquireSet
 	}

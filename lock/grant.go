@@ -36,6 +36,7 @@ type grants struct {
 	byToken   container.List[grantID]           // all; tokens only rise, so appending keeps the order
 	byRequest container.Index[grantID]          // those from a Q, by request number
 	byCall    *callIndex                        // the holds of those with a call ID
+	byHolder  holderIndex[grantID]              // those with a holder ID
 	deadlines container.DeadlineQueue[grantID]  // all but those in aside
 	aside     map[grantID]bool                  // expired, and taken out of deadlines; see reclaim.go
 	details   map[uint64]grantDetails           // by token
@@ -51,6 +52,7 @@ func (gs *grants) init() {
 	gs.byRequest = container.NewIndex(gs.requestHash)
 	gs.deadlines = container.NewDeadlineQueue(func(id grantID) *container.Timer[grantID] { return &gs.At(id).lease })
 	gs.byCall = newCallIndex()
+	gs.byHolder = holderIndex[grantID]{}
 	gs.details = map[uint64]grantDetails{}
 	gs.aside = map[grantID]bool{}
 	gs.due.seen = map[grantID]bool{}
@@ -80,17 +82,25 @@ func (t *Table) requesterOf(c *command) requester {
 
 // grant makes r, who began to wait at since, a holder of each of keys, and answers it. The
 // caller has checked that the keys have room and that a token is left. The grant takes over the
-// reference to note.
-func (t *Table) grant(r requester, note noteID, since Time, keys []keyID) {
+// reference to note. kept is nil unless it replaces a grant with a holder ID.
+func (t *Table) grant(r requester, note noteID, since Time, keys []keyID, kept *legacy) {
 	id, g := t.grants.Add()
 	g.lease.At, g.lease.Seq = uint64(t.after(Time(r.leaseMillis)*millisecond)), t.nextToken()
 	g.owner, g.granted, g.profile = r.owner, t.now, r.profile
 	t.attachNote(id, note)
-	if t.settings.ReleaseOnDisconnect && r.conn != 0 && r.conn&GatewayConn == 0 {
+	p := t.profiles.At(r.profile)
+	if t.settings.ReleaseOnDisconnect && r.conn != 0 && r.conn&GatewayConn == 0 && !p.hasHolder {
 		t.bindings.bind(id, r.conn)
 	}
-	place, numbered := 0, t.profiles.At(r.profile).numbered()
-	if numbered {
+	named, isJob := int(p.keys), p.isJob() // p may be freed below
+	place, numbered := 0, p.numbered()
+	if len(keys) < named {
+		g.profile = t.profiles.narrow(g.profile)
+	}
+	if kept != nil {
+		place = kept.place
+		t.inherit(g, kept)
+	} else if numbered {
 		place = t.lowestFreePlace(keys[0])
 	}
 	t.insertGrant(id, g, keys, place)
@@ -101,7 +111,11 @@ func (t *Table) grant(r requester, note noteID, since Time, keys []keyID) {
 	if t.watched() {
 		t.notifyWatchers(id, keys, 0)
 	}
-	o := t.newOutcome(Granted, r.conn, r.owner, t.keys.Bytes(keys[0]), len(keys))
+	o := t.newOutcome(Granted, r.conn, r.owner, t.keys.Bytes(keys[0]), named)
+	if isJob {
+		t.answerWithReceipt(o, id)
+		return
+	}
 	o.Token, o.Place, o.HasPlace, o.LeaseSeconds = g.token(), place, numbered, leaseSeconds(r.leaseMillis)
 	t.observers.sink.Outcome(o)
 }
@@ -127,8 +141,8 @@ func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 	if p.origin == fromExtended {
 		t.grants.byRequest.Add(t.grants.requestHash(id), id)
 	}
-	if p.hasCall() {
-		t.indexCall(id, p.call, keys)
+	if p.hasID() {
+		t.indexID(id, &p.profile, keys)
 	}
 	t.grants.byToken.Push(id, func(id grantID) *container.Links[grantID] { return t.grants.links(id) }) // inlined, unlike a method value
 	t.grants.deadlines.Add(id, &g.lease)
@@ -167,8 +181,8 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	if p.origin == fromExtended {
 		t.grants.byRequest.Remove(t.grants.requestHash(id), id)
 	}
-	if p.hasCall() {
-		t.unindexCall(id, p.call, keys)
+	if p.hasID() {
+		t.unindexID(id, &p.profile, keys)
 	}
 	if t.bindings.Len() > 0 {
 		t.bindings.unbind(id)
@@ -185,6 +199,23 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 		t.notes.release(note)
 	}
 	t.grants.Remove(id)
+}
+
+// indexID makes a grant known by its call ID or its holder ID, and unindexID undoes that.
+func (t *Table) indexID(id grantID, p *profile, keys []keyID) {
+	if p.hasHolder {
+		t.grants.byHolder.add(HolderID(p.id), keys, id)
+	} else {
+		t.indexCall(id, CallID(p.id), keys)
+	}
+}
+
+func (t *Table) unindexID(id grantID, p *profile, keys []keyID) {
+	if p.hasHolder {
+		t.grants.byHolder.remove(HolderID(p.id), keys, id)
+	} else {
+		t.unindexCall(id, CallID(p.id), keys)
+	}
 }
 
 // setDeadline changes the deadline of a grant, and moves it in everything that is sorted by that.

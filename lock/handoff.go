@@ -93,41 +93,61 @@ func (t *Table) serveFront(key keyID) {
 		t.dismiss(front)
 	case t.overdue(front):
 		t.pause(key)
-	case !t.isNext(front):
+	default:
+		t.serveIfNext(key, front)
+	}
+}
+
+// serveIfNext grants the front waiter of a key, if it has room there and its turn has come.
+func (t *Table) serveIfNext(key keyID, front waiterID) {
+	w := t.waiters.At(front)
+	held := t.holderCount(key) > 0
+	if held && !t.hasRoom(key, t.profiles.At(w.profile).limit) {
+		return // a pool may have enough other keys, but it is granted when one of those is looked at
+	}
+	switch keys := t.keysDueTo(front, new(keyBuffer)); {
+	case keys == nil:
 	case t.TokensLeft() == 0:
 		t.recordWaiter(front, NoTokenLeft)
-		t.answerWaiter(Busy, t.waiters.At(front))
+		t.answerWaiter(Busy, w)
 		t.removeWaiter(front)
-	case t.holderCount(key) == 0:
-		t.grantWaiter(front)
+	case !held:
+		t.grantWaiter(front, keys)
 	case t.handOffs.sharers < SharersPerEntry:
-		t.handOffs.sharers += t.workOf(t.waiters.At(front).profile)
-		t.grantWaiter(front)
+		t.handOffs.sharers += t.workOf(w.profile)
+		t.grantWaiter(front, keys)
 	default:
 		t.pause(key)
 	}
 }
 
-// isNext reports whether a waiter is in front, and has room, at all its keys. Until then
-// its free keys stay reserved for it. All queues are in the order of arrival, so waiters
-// never wait for each other in a circle.
-func (t *Table) isNext(id waiterID) bool {
+// keysDueTo returns the lowest keys at which a waiter is in front and has room, as many as it takes.
+// If there are not so many it returns nil, and its free keys stay reserved for it. All queues are in
+// the order of arrival, so waiters never wait for each other in a circle.
+func (t *Table) keysDueTo(id waiterID, buffer *keyBuffer) []keyID {
 	w := t.waiters.At(id)
-	for _, key := range t.waiterKeys(w, new(keyBuffer)) {
-		if t.front(key) != id || !t.hasRoom(key, t.profiles.At(w.profile).limit) {
-			return false
+	p := t.profiles.At(w.profile)
+	keys, takes := buffer[:0], p.takes()
+	for next, unseen := w.firstClaim, int(p.keys); len(keys) < takes; unseen-- {
+		if len(keys)+unseen < takes {
+			return nil
 		}
+		c := t.waiters.claims.At(next)
+		if t.front(c.key) == id && t.hasRoom(c.key, p.limit) {
+			keys = append(keys, c.key)
+		}
+		next = c.next
 	}
-	return true
+	return keys
 }
 
-func (t *Table) grantWaiter(id waiterID) {
+func (t *Table) grantWaiter(id waiterID, keys []keyID) {
 	w := t.waiters.At(id)
-	r, note, since, keys := w.requester, w.note, w.since, t.waiterKeys(w, new(keyBuffer))
+	r, note, since := w.requester, w.note, w.since
 	t.profiles.retain(r.profile) // for the grant: removeWaiter gives up the waiter's references
 	t.notes.retain(note)
 	t.removeWaiter(id)
-	t.grant(r, note, since, keys)
+	t.grant(r, note, since, keys, nil)
 }
 
 func (t *Table) pause(key keyID) {

@@ -12,7 +12,7 @@ const (
 	EndForced                            // by an operator
 	EndGivenBack                         // undelivered or withdrawn
 	EndDisconnected                      // see Settings.ReleaseOnDisconnect
-	EndReplaced                          // by a repeat of its request
+	EndReplaced                          // by a repeat of its request, or by its holder entering again
 )
 
 // String returns the reason as shown to people.
@@ -29,6 +29,7 @@ type End struct {
 	Identity
 	Reason                   EndReason
 	InTheWay                 bool // somebody was refused at Key because of this hold
+	HasHolderID              bool // a done grant had none any more
 	Granted, Deadline, Ended Time
 	GrantedUnixNanos         int64
 	UnixNanos                int64 // Ended by the wall clock
@@ -117,7 +118,7 @@ func (t *Table) recordEnd(id grantID, keys []keyID, reason EndReason, ended Time
 	h, p := &t.history, t.profiles.At(g.profile)
 	end := End{
 		Token: g.token(), Owner: g.owner, Identity: t.grantIdentity(id), Reason: reason,
-		Granted: g.granted, Deadline: g.deadline(), Ended: ended,
+		Granted: g.granted, Deadline: g.deadline(), Ended: ended, HasHolderID: p.hasHolder,
 	}
 	if h.epoch != 0 {
 		end.UnixNanos = h.epoch + int64(ended)

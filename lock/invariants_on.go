@@ -60,6 +60,7 @@ func (t *Table) checkNow() {
 	t.checkGrants(c)
 	t.checkWaiters(c)
 	t.checkWaiterIndexes()
+	t.checkHolderIDs()
 	t.checkKeys(c)
 	t.checkProfiles(c)
 	t.checkAccounts()
@@ -166,17 +167,19 @@ func (t *Table) checkGrants(c census) {
 			k.holders++
 			c.keys[key] = k
 		}
+		assert(!p.isPool(), "a grant has only the keys that it has taken", token)
+		assert(!p.pinned || p.hasHolder, "only a grant with a holder ID is pinned", token)
 		if !p.plain() {
 			details++
 		}
 		if p.hasCall() {
 			for _, key := range keys {
-				assert(t.grants.byCall.Has(callHold{p.call, key, token}), "a grant is found by its call ID", token)
+				assert(t.grants.byCall.Has(callHold{CallID(p.id), key, token}), "a grant is found by its call ID", token)
 				called++
 			}
 		}
 		if t.bindings.connOf(id) != 0 {
-			assert(!p.done, "a done grant is bound to no connection", token)
+			assert(!p.done && !p.hasHolder, "a grant that is done or has a holder ID is bound to no connection", token)
 			bound++
 		}
 		c.refs[g.profile]++
@@ -207,13 +210,13 @@ func (t *Table) checkGrants(c census) {
 
 func (t *Table) checkWaiters(c census) {
 	var arrival, digest uint64
-	var limited int
+	var limited, large int
 	n := t.checkArrivalList(t.waiters.all, t.waiters.allLinks, func(id waiterID) {
 		w := t.waiters.At(id)
 		keys := t.waiterKeys(w, new(keyBuffer))
 		assert(arrival < w.arrival() && w.arrival() <= t.waiters.arrivals, "arrivals ascend", w.arrival())
 		arrival = w.arrival()
-		assert(!t.isNext(id) || t.heldUp(w, keys), "no waiter is left behind", arrival)
+		assert(t.keysDueTo(id, new(keyBuffer)) == nil || t.heldUp(w, keys), "no waiter is left behind", arrival)
 		t.checkKeyOrder(keys, w.profile)
 		for _, key := range keys {
 			k := c.keys[key]
@@ -229,11 +232,13 @@ func (t *Table) checkWaiters(c census) {
 		if w.deadline() != never {
 			limited++
 		}
+		large += largeKeys(len(keys))
 		c.refs[w.profile]++
 		c.notes[w.note]++
 		digest += t.waiterDigest(w)
 	})
 	assert(n == t.waiters.Len(), "all waiters are listed", uint64(n))
+	assert(large == t.waiters.largeKeys && large <= LargeWaiterKeysMax, "the keys of large waiters are counted and bounded", uint64(large))
 	assert(digest == t.waiters.digest, "the digest of the waiters is up to date", digest)
 	assert(t.Detached() <= t.settings.waiterCap() || t.bounded(), "detached waiters are bounded", uint64(t.Detached()))
 	checkDeadlines(&t.waiters.deadlines, limited, func(id waiterID) container.Timer[waiterID] { return t.waiters.At(id).wait })
@@ -285,6 +290,39 @@ func (t *Table) checkWaiterIndexes() {
 		queued += t.positionCount(w)
 	}
 	assert(queued == uint64(ws.queued), "all attached waiters have a connection", queued)
+}
+
+func (t *Table) checkHolderIDs() {
+	taken := map[holderAtKey]bool{}
+	take := func(at holderAtKey) {
+		assert(!taken[at], "at each key, at most one waiter or live grant has a given holder ID", uint64(at.key))
+		taken[at] = true
+	}
+	var grants, waiters int // their entries in the two indexes
+	checkList(t.grants.byToken, t.grants.links, func(id grantID) {
+		g := t.grants.At(id)
+		if p := t.profiles.At(g.profile); p.hasHolder {
+			for _, key := range t.grantKeys(g, new(keyBuffer)) {
+				at := holderAtKey{HolderID(p.id), key}
+				if t.grants.byHolder[at] == id {
+					grants++
+				}
+				if !t.expired(id) {
+					take(at)
+					assert(t.liveGrantAt(at) == id, "a live grant is found by its holder ID", g.token())
+				}
+			}
+		}
+	})
+	t.waiters.claims.Walk(0, math.MaxInt, func(c *claim) {
+		if p := t.profiles.At(t.waiters.At(c.waiter).profile); p.hasHolder {
+			at := holderAtKey{HolderID(p.id), c.key}
+			take(at)
+			assert(t.waiters.byHolder[at] == c.waiter, "a waiter is found by its holder ID", uint64(c.waiter))
+			waiters++
+		}
+	})
+	assert(grants == len(t.grants.byHolder) && waiters == len(t.waiters.byHolder), "holder IDs belong to grants and waiters", uint64(grants))
 }
 
 func (t *Table) checkKeys(c census) {

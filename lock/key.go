@@ -1,10 +1,6 @@
 package lock
 
-import (
-	"slices"
-
-	"ticketing/lock/internal/container"
-)
+import "ticketing/lock/internal/container"
 
 // The records of the table and their links
 //
@@ -44,7 +40,8 @@ type (
 	keyDetailsID uint32
 )
 
-// keyBuffer has space for the keys of one grant, waiter or command. It stays on the stack.
+// keyBuffer has space for the keys of one grant. It stays on the stack. The keys of a waiter or a
+// command are appended to it, so that only those of a large pool go to the heap.
 type keyBuffer [SetMax]keyID
 
 // keyRecord exists while a key has a holder or a waiter.
@@ -93,38 +90,41 @@ func (ks *keys) init() {
 
 func (ks *keys) find(key []byte) keyID { return ks.Find(ks.Hash(key), key) }
 
-// findKey returns key i of a command, or 0 if it is not in the table.
-func (t *Table) findKey(c *command, i int) keyID {
-	if i == 0 {
-		return t.keys.Find(c.hash, c.keys.first)
+// findOrAdd returns the ID of a key. The caller must give a new one a holder or a waiter.
+func (ks *keys) findOrAdd(key []byte) keyID {
+	hash := ks.Hash(key)
+	if id := ks.Find(hash, key); id != 0 {
+		return id
 	}
-	return t.keys.find(c.keys.at(i))
+	return ks.Add(hash, key)
 }
 
+// findFirstKey returns the first key of a command, or 0 if it is not in the table.
+func (t *Table) findFirstKey(c *command) keyID { return t.keys.Find(c.hash, c.keys.first) }
+
+// findKeys is findFirstKey for all keys of a command.
 func (t *Table) findKeys(c *command, buffer *keyBuffer) []keyID {
-	for i := range c.keys.count {
-		buffer[i] = t.findKey(c, i)
-	}
-	return buffer[:c.keys.count]
+	return t.appendFoundKeys(buffer[:0], c)
 }
 
-// addMissingKeys adds the keys for which findKeys has found 0, and fills in their IDs. The
-// caller must give each a holder or a waiter, or it would stay in the table for ever.
-func (t *Table) addMissingKeys(c *command, found []keyID) []keyID {
-	for i, id := range found {
-		if id == 0 && i == 0 {
-			found[i] = t.keys.Add(c.hash, c.keys.first)
-		} else if id == 0 {
-			key := c.keys.at(i)
-			found[i] = t.keys.Add(t.keys.Hash(key), key)
-		}
+func (t *Table) appendFoundKeys(ids []keyID, c *command) []keyID {
+	ids = append(ids, t.findFirstKey(c))
+	for at := 0; at < len(c.keys.others); {
+		var key []byte
+		key, at = textAt(c.keys.others, at)
+		ids = append(ids, t.keys.find(key))
 	}
-	return found
+	return ids
 }
 
-// namesExactly reports whether the keys of a command are keys, no more and no fewer.
-func (t *Table) namesExactly(c *command, keys []keyID) bool {
-	return slices.Equal(t.findKeys(c, new(keyBuffer)), keys)
+// addKey adds key i of a command, which is not in the table. The caller must give it a holder or a
+// waiter, or it would stay in the table for ever.
+func (t *Table) addKey(c *command, i int) keyID {
+	if i == 0 {
+		return t.keys.Add(c.hash, c.keys.first)
+	}
+	key := c.keys.at(i)
+	return t.keys.Add(t.keys.Hash(key), key)
 }
 
 // detailsOf returns the details of a key, or nil if it has none. key may be 0.

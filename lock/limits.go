@@ -14,18 +14,21 @@ const (
 	// ReleaseLaterVersion is rules 4. They brought release later, call IDs, caps that bound
 	// memory, limits on more of the work of one entry, the waiting period, and refusals in the history.
 	ReleaseLaterVersion = 4
+	// JobsVersion is rules 5. They brought pools and holder IDs.
+	JobsVersion = 5
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
-	Version = ReleaseLaterVersion
+	Version = JobsVersion
 )
 
 // Limits of a command.
 const (
-	SetMax  = 16                  // keys of one acquire
+	SetMax  = 16                  // keys of one grant, and of any command but S, U and O
+	PoolMax = 64                  // keys that those three may name
 	KeyMax  = container.KeyLenMax // bytes of a key; the shortest has one
 	NoteMax = 120                 // bytes of a note
 	NameMax = 255                 // bytes of an address, and of a secret's name
 
-	CommandMaxBytes = callHeadLen + 1 + SetMax*(1+KeyMax) + 1 + NoteMax
+	CommandMaxBytes = jobHeadLen + 1 + PoolMax*(1+KeyMax) + 1 + NoteMax
 	ExpireMaxBytes  = expireHeadLen + 1 + KeyMax
 	AcquireMinBytes = acquireHeadLen + 1 + 1
 )
@@ -38,6 +41,11 @@ const (
 	SharersPerEntry  = 4096 // waiters that are granted a key beside other holders, and from rules 4 on paused keys
 	RemovalsPerEntry = 4096 // from rules 4 on: other waiters and grants that go although no command names them
 )
+
+// LargeWaiterKeysMax is how many keys the waiters that name more than SetMax may name together. An entry
+// is limited by its bytes, and a withdrawal is short. Without this cap, one entry of withdrawals could
+// take four times as long as it can with key sets.
+const LargeWaiterKeysMax = 100_000
 
 // ExpiresBytes is the most that a leader asks of AppendExpires for one entry.
 const ExpiresBytes = 640 << 10

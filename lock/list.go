@@ -22,6 +22,9 @@ type LockInfo struct {
 	Holders  int  // of this key
 	Waiters  int  // in this key's queue
 	Keys     int  // held under the token, this one included
+
+	HasHolderID bool
+	Pinned      bool // a second call with its holder ID relies on it
 }
 
 // WaiterInfo is one waiter, as shown to people.
@@ -32,8 +35,11 @@ type WaiterInfo struct {
 	Limited  bool // the wait has a Deadline
 	Deadline Time
 	Limit    int // 0 is none
-	Keys     int
+	Keys     int // that it names
+	Take     int // how many of them it wants, if they are a pool; otherwise 0
 	Detached bool
+
+	HasHolderID bool
 }
 
 // HashRequest returns the owner that listings show for a Request. The number itself
@@ -68,7 +74,7 @@ func (t *Table) describe(key keyID, id grantID) LockInfo {
 	return LockInfo{
 		Key: string(t.keys.Bytes(key)), Token: g.token(), Owner: publicOwner(g.owner, p.origin), Identity: t.grantIdentity(id),
 		Granted: g.granted, Deadline: g.deadline(), Limit: int(p.limit), Place: place, HasPlace: hasPlace, Done: p.done,
-		Holders: t.holderCount(key), Waiters: t.queueLen(key), Keys: int(p.keys),
+		Holders: t.holderCount(key), Waiters: t.queueLen(key), Keys: int(p.keys), HasHolderID: p.hasHolder, Pinned: p.pinned,
 	}
 }
 
@@ -141,6 +147,7 @@ func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
 		info := WaiterInfo{
 			Owner: publicOwner(w.owner, p.origin), Identity: t.waiterIdentity(w), Since: w.since, Limited: w.deadline() != never,
 			Deadline: w.deadline(), Limit: int(p.limit), Keys: int(p.keys), Detached: !t.attached(w),
+			Take: listedTake(p.takes(), int(p.keys)), HasHolderID: p.hasHolder,
 		}
 		if !f(&info) {
 			return

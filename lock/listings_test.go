@@ -125,7 +125,7 @@ func TestTheNamesOfConnectionsAreInASnapshotInOrder(t *testing.T) {
 
 func TestAnUpgradeToUnknownRulesChangesNothing(t *testing.T) {
 	table := tableOfRules4(func(*Settings) {})
-	if err := table.Upgrade(Version + 1); err == nil || table.Version() != Version {
+	if err := table.Upgrade(Version + 1); err == nil || table.Version() != ReleaseLaterVersion {
 		t.Errorf("rules %d: %v", table.Version(), err)
 	}
 }

@@ -13,6 +13,7 @@ const (
 	Mismatch                    // to a release or a renewal that names a key set wrongly
 	Withdrawn                   // W
 	Inspected                   // I; see inspect.go
+	Found                       // G, to an O that has found one grant
 )
 
 // Outcome is one decided request.
@@ -21,7 +22,7 @@ type Outcome struct {
 	Conn     Conn
 	Owner    uint64 // or request number, if the command has one
 	Token    uint64 // of the grant, or as the command named it
-	Key      []byte // of several, the first; valid only during the call
+	Key      []byte // of several, the first; with a Receipt, of the grant; valid only during the call
 	Keys     int    // how many the command named
 	Place    int    // the grant's index in a semaphore, if HasPlace
 	HasPlace bool
@@ -29,8 +30,11 @@ type Outcome struct {
 	// LeaseSeconds is what is left of the lease after Granted or Kept, rounded up and at most 18 hours. Otherwise it means nothing.
 	LeaseSeconds uint16
 	// Refusal comes with the TimedOut of a Detailed request whose wait is over or was 0, if
-	// something is still in its way, and with Inspected. It may be kept.
+	// something is still in its way, and with Inspected. It may be kept. An S, a U or an O also gets one
+	// if its holder ID is the reason.
 	Refusal *Refusal
+	// Receipt comes with the Granted of an S, the Kept of a U, and Found. It may be kept.
+	Receipt *Receipt
 }
 
 func leaseSeconds(millis uint32) uint16 { return uint16((min(millis, 65_535_000) + 999) / 1000) }
@@ -58,5 +62,6 @@ func (t *Table) newOutcome(v Result, c Conn, owner uint64, key []byte, keys int)
 	o := &t.observers.outcome
 	o.Result, o.Conn, o.Owner, o.Key, o.Keys = v, c, owner, key, keys
 	o.Token, o.Place, o.HasPlace, o.Delayed, o.Refusal = 0, 0, false, false, nil
+	o.Receipt = nil
 	return o
 }

@@ -3,7 +3,7 @@ package lock
 import "ticketing/lock/internal/container"
 
 // Identity says who holds or waits. Any part may be empty. It is there for listings, and
-// decides only one thing: who may release or renew a key set (see foreignSet).
+// decides only who may act on keys that it has not named (see foreignSet and mayWithdraw).
 type Identity struct {
 	Address    string // of the client
 	SecretName string // of the secret that it presented
@@ -22,7 +22,7 @@ const (
 	fromBaseRules  origin = iota // any acquire before rules 3; not resumed
 	fromAcquireSet               // an a, from wire 3; not resumed
 	fromAcquire                  // an A; resumed by key and owner
-	fromExtended                 // a Q; resumed by request number
+	fromExtended                 // a Q or an S; resumed by request number
 )
 
 // resumable reports whether a waiter is detached, not removed, when the leader changes.
@@ -40,6 +40,12 @@ func (t *Table) originOf(c *command) origin {
 	return fromAcquireSet
 }
 
+// callerID is a holder ID or a call ID. No acquire has both, so they share a field. Callers choose
+// call IDs freely, so only a flag can tell which of the two it is.
+type callerID [callerIDLen]byte
+
+const callerIDLen = 16
+
 type profileID uint32
 
 // profile is the part of an acquire that rarely differs from its client's previous one.
@@ -52,9 +58,14 @@ type profile struct {
 	try    uint16
 
 	// These are zero before rules 4.
-	detailed bool   // see Request.Detailed
-	done     bool   // only of a grant: it was released with a delay
-	call     CallID // never of a done grant
+	detailed bool     // see Request.Detailed
+	done     bool     // only of a grant: it was released with a delay
+	id       callerID // never of a done grant
+
+	// These are zero before rules 5.
+	take      uint8 // 0 unless it is of an S; of a grant, it equals keys
+	hasHolder bool  // id is a holder ID
+	pinned    bool  // only of a grant with a holder ID: a second call with that ID relies on it
 }
 
 // plain reports whether this is an exclusive lock on one key.
@@ -63,7 +74,9 @@ func (p *profile) plain() bool { return p.keys == 1 && p.limit == exclusive }
 // numbered reports whether this is a semaphore on one key, whose holders each get a place.
 func (p *profile) numbered() bool { return p.keys == 1 && p.limit > exclusive }
 
-func (p *profile) hasCall() bool { return p.call != CallID{} }
+func (p *profile) hasID() bool { return p.id != callerID{} }
+
+func (p *profile) hasCall() bool { return p.hasID() && !p.hasHolder }
 
 type profileRecord struct {
 	profile
@@ -111,7 +124,7 @@ func (ps *profiles) of(c *command, o origin) profileID {
 	if from.last != 0 {
 		p := ps.At(from.last)
 		if p.origin == o && int(p.keys) == c.keys.count && p.limit == c.limit && p.try == c.try && p.detailed == c.detailed &&
-			p.call == c.callID() {
+			p.take == c.take && p.hasHolder == c.hasHolder && p.id == c.callerID() {
 			p.refs++
 			return from.last
 		}
@@ -119,7 +132,8 @@ func (ps *profiles) of(c *command, o origin) profileID {
 	}
 	who := sender{from.Address, from.SecretName}
 	from.last = ps.intern(profile{
-		sender: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try, detailed: c.detailed, call: c.callID(),
+		sender: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try, detailed: c.detailed, id: c.callerID(),
+		take: c.take, hasHolder: c.hasHolder,
 	})
 	ps.retain(from.last)
 	return from.last
@@ -157,6 +171,14 @@ func (ps *profiles) release(id profileID) {
 		ps.accounts.release(p.account)
 		ps.Remove(id)
 	}
+}
+
+// senderOf returns who is at the other end of a connection, or nobody if it has no identity.
+func (ps *profiles) senderOf(conn Conn) sender {
+	if c := ps.clients[conn]; c != nil {
+		return sender{c.Address, c.SecretName}
+	}
+	return sender{}
 }
 
 func (ps *profiles) identify(conn Conn, who Identity) {

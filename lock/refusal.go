@@ -22,6 +22,12 @@ const (
 	RefusedDone                                   // the same, and the holder that is described is done
 	RefusedReserved                               // each key has room, but others have waited longer
 	RefusedWaitingPeriod                          // nothing is granted yet; see waitingperiod.go
+
+	// These come with only a key. The history has none of them.
+
+	RefusedSuperseded     // a later S with the waiter's holder ID has taken its position, or an O has ended its wait
+	RefusedHolderConflict // the holder ID holds or waits for something else, or a U or an O has found several grants
+	RefusedNothingHeld    // a U or an O has found no grant
 )
 
 // obstacle is the key that keeps an acquire from being granted, or 0.
@@ -49,6 +55,9 @@ func (t *Table) refuseTry(a *attempt) {
 		if a.detailed && a.access[i] == blocked {
 			in.consider(key, t.hasRoom(key, a.limit))
 		}
+	}
+	if in.key == 0 && a.hasHolder { // only the waiter with its holder ID is in its way
+		in = obstacle{key: a.ids[0], hasRoom: true}
 	}
 	t.refuse(t.newOutcome(TimedOut, a.conn, a.owner, a.keys.first, a.keys.count), in)
 }

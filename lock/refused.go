@@ -10,6 +10,8 @@ type Refused struct {
 	// number after "pid" in the note.
 	Identity
 	How          HowRefused
+	HasHolderID  bool
+	Take         int // how many keys it wanted of a pool; otherwise 0
 	Count        uint64
 	Asked, Ended Time // when it first asked, and when it last went without the key
 	// The same by the wall clock; see End.
@@ -65,23 +67,17 @@ func (t *Table) Refusals(key string, f func(*Refused) bool) {
 // loser is an acquire that goes without its keys.
 type loser struct {
 	Identity
-	how     HowRefused
-	since   Time
-	limit   limit
-	keys    int
-	names   [SetMax][]byte
-	blocked keyBuffer // those of its keys that are in its way, at their indexes; otherwise 0
+	how         HowRefused
+	since       Time
+	limit       limit
+	takes       int
+	hasHolderID bool
 }
 
-// fillLoser fills in what the command of an acquire says.
-func (t *Table) fillLoser(l *loser, c *command) {
-	if from := t.profiles.clients[c.conn]; from != nil {
-		l.Address, l.SecretName = from.Address, from.SecretName
-	}
-	l.Note, l.limit, l.keys = string(c.note()), c.limit, c.keys.count
-	for i := range l.keys {
-		l.names[i] = c.keys.at(i)
-	}
+// lostKey is one of the keys that a loser has named.
+type lostKey struct {
+	name    []byte
+	blocked keyID // 0 unless the key is in its way
 }
 
 // recordAttempt records an acquire that neither gets its keys nor waits.
@@ -89,14 +85,17 @@ func (t *Table) recordAttempt(a *attempt, how HowRefused) {
 	if !t.bounded() {
 		return
 	}
-	l := loser{how: how, since: a.since}
-	t.fillLoser(&l, a.command)
+	who := t.profiles.senderOf(a.conn).with(string(a.note()))
+	l := loser{Identity: who, how: how, since: a.since, limit: a.limit, takes: a.takes(), hasHolderID: a.hasHolder}
+	keys := make([]lostKey, 0, SetMax)
 	for i, key := range a.found() {
+		lost := lostKey{name: a.keys.at(i)}
 		if a.access[i] == blocked {
-			l.blocked[i] = key
+			lost.blocked = key
 		}
+		keys = append(keys, lost)
 	}
-	t.recordLoser(&l)
+	t.recordLoser(&l, keys)
 }
 
 // whichCap returns the cap that has kept an acquire from being granted or from waiting.
@@ -114,9 +113,8 @@ func (t *Table) whichCap(a *attempt) HowRefused {
 
 // recordRejection records an acquire that an edge has answered without asking the table.
 func (t *Table) recordRejection(c *command) {
-	l := loser{how: TooManyRequests, since: t.now}
-	t.fillLoser(&l, c)
-	t.recordLoser(&l)
+	a := t.newAttempt(c) // it is not assessed, so no key is in its way
+	t.recordAttempt(&a, TooManyRequests)
 }
 
 // recordWaiter records a waiter that is about to leave without its keys.
@@ -126,14 +124,16 @@ func (t *Table) recordWaiter(id waiterID, how HowRefused) {
 	}
 	w := t.waiters.At(id)
 	p := t.profiles.At(w.profile)
-	l := loser{Identity: t.waiterIdentity(w), how: how, since: t.waitingSince(w), limit: p.limit, keys: int(p.keys)}
-	for i, key := range t.waiterKeys(w, new(keyBuffer)) {
-		l.names[i] = t.keys.Bytes(key)
+	l := loser{Identity: t.waiterIdentity(w), how: how, since: t.waitingSince(w), limit: p.limit, takes: p.takes(), hasHolderID: p.hasHolder}
+	keys := make([]lostKey, 0, SetMax)
+	for _, key := range t.waiterKeys(w, new(keyBuffer)) {
+		lost := lostKey{name: t.keys.Bytes(key)}
 		if !t.hasRoom(key, p.limit) || t.attached(w) && t.front(key) != id {
-			l.blocked[i] = key
+			lost.blocked = key
 		}
+		keys = append(keys, lost)
 	}
-	t.recordLoser(&l)
+	t.recordLoser(&l, keys)
 }
 
 func (t *Table) whyDismissed(id waiterID) HowRefused {
@@ -147,10 +147,10 @@ func (t *Table) whyDismissed(id waiterID) HowRefused {
 }
 
 // recordLoser adds a record at each key, since an operator may ask about any key of a set.
-func (t *Table) recordLoser(l *loser) {
+func (t *Table) recordLoser(l *loser, keys []lostKey) {
 	r := Refused{
 		Identity: l.Identity, How: l.how, Count: 1, Asked: l.since, Ended: t.now, Waited: t.now - l.since,
-		AskedUnixNanos: t.Date(l.since),
+		AskedUnixNanos: t.Date(l.since), HasHolderID: l.hasHolderID, Take: listedTake(l.takes, len(keys)),
 	}
 	if epoch := t.history.epoch; epoch != 0 {
 		r.UnixNanos = epoch + int64(t.now)
@@ -160,22 +160,22 @@ func (t *Table) recordLoser(l *loser) {
 		r.Waited = max(r.Waited, Time(max(0, r.UnixNanos-r.AskedUnixNanos)))
 	}
 	otherKey := ""
-	for i := 0; i < l.keys && l.keys > 1 && otherKey == ""; i++ {
-		if l.blocked[i] != 0 {
-			otherKey = string(l.names[i])
+	for i := 0; i < len(keys) && len(keys) > 1 && otherKey == ""; i++ {
+		if keys[i].blocked != 0 {
+			otherKey = string(keys[i].name)
 		}
 	}
-	for i, name := range l.names[:l.keys] {
+	for _, key := range keys {
 		var newestHolder uint64
-		switch key := l.blocked[i]; {
+		switch {
 		case t.inWaitingPeriod():
 			r.Way = Way{Reason: RefusedWaitingPeriod}
-		case key == 0:
+		case key.blocked == 0:
 			r.Way = Way{OtherKey: otherKey}
 		default:
-			r.Way, newestHolder = t.wayAt(key, l.limit)
+			r.Way, newestHolder = t.wayAt(key.blocked, l.limit)
 		}
-		t.shelveRefusal(name, &r, newestHolder)
+		t.shelveRefusal(key.name, &r, newestHolder)
 	}
 }
 
@@ -238,12 +238,14 @@ type asker struct {
 	host, secretName          string
 	noteBeforePID, noteBehind string
 	how                       HowRefused
+	hasHolderID               bool
+	take                      uint8
 }
 
 func askerOf(s *story, r *Refused) asker {
 	_, fromPID, _ := strings.Cut(r.Note, " pid ")
 	before, behind := r.Note[:len(r.Note)-len(fromPID)], strings.TrimLeft(fromPID, "0123456789")
-	return asker{s, hostOf(r.Address), r.SecretName, before, behind, r.How}
+	return asker{s, hostOf(r.Address), r.SecretName, before, behind, r.How, r.HasHolderID, uint8(r.Take)}
 }
 
 // hostOf returns an address without its port. An IPv6 address has a port only behind brackets.

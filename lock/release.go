@@ -16,7 +16,7 @@ func (t *Table) release(c *command) {
 // grantNamedBy returns the grant that a release or a renewal names by its token and one key. If
 // there is none that c may act on, it answers c and returns 0.
 func (t *Table) grantNamedBy(c *command) grantID {
-	key := t.findKey(c, 0)
+	key := t.findFirstKey(c)
 	switch id := t.holderWithToken(key, c.token); {
 	case id == 0:
 		t.answer(NotHeld, c)
@@ -72,28 +72,33 @@ func (t *Table) renew(c *command) {
 	case t.expired(id), t.done(id), t.boundToClosing(id):
 		t.answer(NotHeld, c)
 	default:
-		if deadline := t.after(c.lease); deadline > t.grants.At(id).deadline() {
-			t.setDeadline(id, deadline)
-		}
+		t.extend(id, c.lease)
 		o := t.newOutcome(Kept, c.conn, c.owner, c.keys.first, c.keys.count)
 		o.Token, o.LeaseSeconds = c.token, leaseSeconds(uint32((t.grants.At(id).deadline()-t.now)/millisecond))
 		t.observers.sink.Outcome(o)
 	}
 }
 
+// extend makes a grant last for at least lease from now.
+func (t *Table) extend(id grantID, lease Time) {
+	if deadline := t.after(lease); deadline > t.grants.At(id).deadline() {
+		t.setDeadline(id, deadline)
+	}
+}
+
 // expire ends one holder of a key, unless it was renewed or has ended since the leader
 // proposed this.
 func (t *Table) expire(c *command) {
-	if id := t.holderWithToken(t.findKey(c, 0), c.token); id != 0 && t.expired(id) {
+	if id := t.holderWithToken(t.findFirstKey(c), c.token); id != 0 && t.expired(id) {
 		t.endGrant(id, EndExpired)
 	}
 }
 
 // revoke ends a grant by any of its keys: one that no client has seen, or that an
-// operator takes away. Somebody has seen a done grant, whatever became of its answer.
+// operator takes away.
 func (t *Table) revoke(c *command, reason EndReason) {
-	id := t.holderWithToken(t.findKey(c, 0), c.token)
-	if id == 0 || reason == EndGivenBack && t.lingers(id) {
+	id := t.holderWithToken(t.findFirstKey(c), c.token)
+	if id == 0 || reason == EndGivenBack && !t.mayGiveBack(id) {
 		t.answer(NotHeld, c)
 		return
 	}
@@ -101,16 +106,32 @@ func (t *Table) revoke(c *command, reason EndReason) {
 	t.endGrant(id, reason)
 }
 
+// mayGiveBack reports whether a grant may end because its acquire has failed. Somebody has seen a done
+// or pinned grant, whatever became of its answer, and relies on it until its deadline.
+func (t *Table) mayGiveBack(id grantID) bool {
+	p := t.profiles.At(t.grants.At(id).profile)
+	return !p.done && !p.pinned || t.expired(id)
+}
+
 // withdraw removes the waiter of a request, or ends its grant. The request may have been granted
 // while the withdrawal was on its way, and its client would then never release the key.
 func (t *Table) withdraw(c *command) {
-	key := t.findKey(c, 0)
+	key := t.findFirstKey(c)
 	if id := t.waiters.byRequest[c.owner]; id != 0 && slices.Contains(t.waiterKeys(t.waiters.At(id), new(keyBuffer)), key) {
 		t.dismiss(id)
-	} else if id := t.grants.ofRequest(c.owner); id != 0 && !t.lingers(id) && slices.Contains(t.grantKeys(t.grants.At(id), new(keyBuffer)), key) {
+	} else if id := t.grants.ofRequest(c.owner); id != 0 && t.mayGiveBack(id) && t.mayWithdraw(c.conn, key, id) {
 		t.endGrant(id, EndGivenBack)
 	}
 	t.answer(Withdrawn, c)
+}
+
+// mayWithdraw reports whether a withdrawal that names key may end a grant. The rights of conn were checked
+// only for that key. But the client of a pool cannot know which keys it got, so for an S the same secret's
+// name will also do.
+func (t *Table) mayWithdraw(conn Conn, key keyID, id grantID) bool {
+	g := t.grants.At(id)
+	p := t.profiles.At(g.profile)
+	return slices.Contains(t.grantKeys(g, new(keyBuffer)), key) || p.isJob() && t.profiles.senderOf(conn).secretName == p.secretName
 }
 
 // Renewal describes a renewal that is not in the log yet.

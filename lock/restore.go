@@ -3,7 +3,6 @@ package lock
 import (
 	"errors"
 	"fmt"
-	"slices"
 )
 
 // Restorer builds a table from the chunks of a snapshot. It trusts nothing in them:
@@ -149,7 +148,7 @@ func (r *Restorer) addClient() error {
 }
 
 func (r *Restorer) addPaused() error {
-	key, paused := string(r.in.keys(false).first), r.table.handOffs.paused
+	key, paused := string(r.in.keys(1).first), r.table.handOffs.paused
 	if last, _, _ := paused.Max(); r.in.broken || key <= last {
 		return errors.New("lock: snapshot with a broken paused key")
 	}
@@ -174,7 +173,7 @@ func (r *Restorer) addEnd() error {
 	}
 	from := origin(in.uint8())
 	end.Identity = in.identity()
-	key := in.keys(false).first
+	key := in.keys(1).first
 	if in.broken || end.Reason < EndReleased || end.Reason > EndReplaced {
 		return errors.New("lock: snapshot with a broken record of history")
 	}
@@ -199,13 +198,13 @@ func (r *Restorer) addGrant(kind byte) error {
 		previous = t.grants.At(last).token()
 	}
 	switch {
-	case in.broken || place > 0 && (!p.numbered() || place >= p.limit.holders()):
+	case in.broken || p.isPool() || place > 0 && (!p.numbered() || place >= p.limit.holders()):
 		return errors.New("lock: snapshot with a broken held key")
 	case g.token() <= previous || g.token() > t.grants.lastToken:
 		return fmt.Errorf("lock: snapshot with token %d between %d and %d", g.token(), previous, t.grants.lastToken)
 	case g.granted > t.now || g.deadline() < g.granted:
 		return fmt.Errorf("lock: snapshot with a grant from %d to %d, taken at %d", g.granted, g.deadline(), t.now)
-	case boundTo != 0 && (!t.settings.ReleaseOnDisconnect || p.done):
+	case boundTo != 0 && (!t.settings.ReleaseOnDisconnect || p.done || p.hasHolder):
 		return fmt.Errorf("lock: snapshot with key %q bound to a connection", names.first)
 	}
 	keys, err := r.admit(&p, g.owner, names, new(keyBuffer))
@@ -240,7 +239,9 @@ func (r *Restorer) addWaiter(kind byte) error {
 	in.require(w.term <= t.term && w.since <= t.now)
 	in.require(t.attached(w) || p.origin.resumable() || t.bounded() && !t.lastTransientAttached())
 	in.require(p.plain() || p.origin != fromAcquire)
-	in.require(!p.done)
+	in.require(!p.done && !p.pinned)
+	in.require(!p.isJob() || p.origin == fromExtended)
+	in.require(t.fitsLargeWaiterCap(names.count))
 	var previous uint64
 	if last := t.waiters.all.Last; last != 0 {
 		previous = t.waiters.At(last).arrival()
@@ -255,8 +256,13 @@ func (r *Restorer) addWaiter(kind byte) error {
 	if err != nil {
 		return err
 	}
-	inUse := func(key keyID) bool { return t.holderCount(key)+t.queueLen(key) > 0 }
-	if t.attached(w) && !slices.ContainsFunc(keys, inUse) && !t.heldUp(w, keys) {
+	unused := 0
+	for _, key := range keys {
+		if t.holderCount(key)+t.queueLen(key) == 0 {
+			unused++
+		}
+	}
+	if t.attached(w) && unused >= p.takes() && !t.heldUp(w, keys) {
 		return fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", names.first)
 	}
 	w.profile, w.note = t.profiles.intern(p), t.notes.intern(note)
@@ -274,23 +280,23 @@ func (t *Table) lastTransientAttached() bool {
 // admit makes the checks that grants and waiters have in common, and enters their keys.
 func (r *Restorer) admit(p *profile, owner uint64, names keyList, buffer *keyBuffer) ([]keyID, error) {
 	t := r.table
-	if p.originByte()&originFlags != 0 && !t.bounded() {
+	if p.originByte()&originFlags != 0 && !t.bounded() || p.isJob() && !t.hasJobs() {
 		return nil, fmt.Errorf("lock: snapshot of rules %d with a record of later rules for %q", t.settings.Version, names.first)
 	}
 	if p.origin == fromExtended && (t.grants.ofRequest(owner) != 0 || t.waiters.byRequest[owner] != 0) {
 		return nil, fmt.Errorf("lock: snapshot with a request for %q twice", names.first)
 	}
+	keys := buffer[:0]
 	for i := range names.count {
-		key := names.at(i)
-		hash := t.keys.Hash(key)
-		buffer[i] = t.keys.Find(hash, key)
-		if buffer[i] != 0 {
-			continue
-		}
-		if t.keys.Len() == CountMax {
+		name := names.at(i)
+		if t.keys.Len() == CountMax && t.keys.find(name) == 0 {
 			return nil, fmt.Errorf("lock: snapshot with more than %d keys", CountMax)
 		}
-		buffer[i] = t.keys.Add(hash, key)
+		key := t.keys.findOrAdd(name)
+		if at := (holderAtKey{HolderID(p.id), key}); p.hasHolder && (t.liveGrantAt(at) != 0 || t.waiters.byHolder[at] != 0) {
+			return nil, fmt.Errorf("lock: snapshot with a holder ID at key %q twice", name)
+		}
+		keys = append(keys, key)
 	}
-	return buffer[:names.count], nil
+	return keys, nil
 }

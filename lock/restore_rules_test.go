@@ -96,6 +96,32 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 	twoWaiters := func(version uint32, a, b change) records {
 		return records{head(version, 1, 2), forgedGrant(1), forgedWaiter(1, a), forgedWaiter(2, b)}
 	}
+	job := func(keys, take uint8, more ...change) change {
+		return func(f *forged) {
+			f.detailed = true
+			f.keys = keys
+			f.take = take
+			for _, c := range more {
+				c(f)
+			}
+		}
+	}
+	holder := func(id byte) change {
+		return func(f *forged) {
+			f.id[0] = id
+			f.hasHolder = true
+		}
+	}
+	pinned := func(f *forged) { f.pinned = true }
+	live := func(f *forged) { f.to = forgedNow + 1 }
+	bound := func(f *forged) { f.conn = 1 }
+	detached := func(f *forged) { f.term = 1 }
+	grantAndWaiter := func(a, b change) records { return records{head(Version, 1, 1), forgedGrant(1, a), forgedWaiter(1, b)} }
+	shelved := func(version uint32, e fact) records {
+		return records{head(version, 0, 0), appendNumbers(e.appendTo(nil), 0, 0, 0)}
+	}
+	endWithID := &End{Key: "a", Reason: EndForced, HasHolderID: true}
+	refusedPool := func(take int) *Refused { return &Refused{Key: "a", How: TriedOnce, Take: take} }
 	client := func(conn byte) []byte { return append(appendNumbers([]byte{recordClient}, uint64(conn)), 0, 0) }
 	closing := func(conn uint64) []byte { return appendNumbers([]byte{recordClosing}, conn) }
 	paused := func(key string) []byte { return appendText([]byte{recordPaused}, key) }
@@ -143,7 +169,7 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 		"a place is for one":   {twoGrants(places(1), places(0)), twoGrants(places(1), places(1)), "twice"},
 		"also among several":   {threeGrants(64), threeGrants(1), "twice"},
 		"done and unbound":     {grant(func(f *forged) { f.conn = 1 }), grant(func(f *forged) { f.conn, f.done = 1, true }), "bound"},
-		"done without a call":  {grant(func(f *forged) { f.call[0] = 1 }), grant(func(f *forged) { f.call[0], f.done = 1, true }), "broken held key"},
+		"done without a call":  {grant(func(f *forged) { f.id[0] = 1 }), grant(func(f *forged) { f.id[0], f.done = 1, true }), "broken held key"},
 		"the first origin":     {grant(func(f *forged) { f.origin = fromAcquireSet }), grant(func(f *forged) { f.origin = fromBaseRules }), "broken held key"},
 		"the last origin":      {nil, grant(func(f *forged) { f.origin++ }), "broken held key"},
 		"the longest note":     {grant(func(f *forged) { f.note = strings.Repeat("n", NoteMax) }), grant(func(f *forged) { f.note = strings.Repeat("n", NoteMax+1) }), "broken held key"},
@@ -158,6 +184,29 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 		"arrivals rise":        {nil, twoWaiters(Version, none, func(f *forged) { f.number = 1 }), "arrival 1 between 1"},
 		"detached ones first":  {twoWaiters(Version, transient(1), transient(1)), twoWaiters(Version, transient(2), transient(1)), "broken waiter"},
 		"detached in rules 4":  {twoWaiters(ExtendedVersion, transient(2), transient(2)), twoWaiters(ExtendedVersion, transient(1), transient(2)), "broken waiter"},
+
+		"jobs need rules 5":       {grant(job(1, 1)), records{head(ReleaseLaterVersion, 1, 0), forgedGrant(1, job(1, 1))}, "later rules"},
+		"so does an end's ID":     {shelved(Version, endWithID), shelved(ReleaseLaterVersion, endWithID), "broken record of history"},
+		"and a refused pool":      {shelved(Version, refusedPool(1)), shelved(ReleaseLaterVersion, refusedPool(1)), "broken record of history"},
+		"a refused pool's take":   {shelved(Version, refusedPool(SetMax)), shelved(Version, refusedPool(SetMax+1)), "broken record of history"},
+		"a job is detailed":       {nil, grant(job(1, 1, func(f *forged) { f.detailed = false })), "broken held key"},
+		"a grant is no pool":      {grant(job(2, 2)), grant(job(2, 1)), "broken held key"},
+		"the largest grant":       {grant(job(SetMax, SetMax)), grant(job(SetMax+1, SetMax+1)), "broken held key"},
+		"the largest set":         {waiter(func(f *forged) { f.keys = SetMax }), waiter(func(f *forged) { f.keys = SetMax + 1 }), "broken waiter"},
+		"the largest pool":        {waiter(job(PoolMax, 1, detached)), waiter(job(PoolMax+1, 1, detached)), "broken waiter"},
+		"a take of the keys":      {waiter(job(2, 2)), waiter(job(2, 3)), "broken waiter"},
+		"a pool is exclusive":     {waiter(job(2, 2, shared)), waiter(job(3, 2, shared)), "broken waiter"},
+		"a pool has to wait":      {waiter(job(3, 3)), waiter(job(3, 2)), "which is not held"},
+		"a job has a number":      {nil, waiter(job(1, 1, func(f *forged) { f.origin = fromAcquire })), "broken waiter"},
+		"a holder has an ID":      {nil, grant(job(1, 1, holder(0))), "broken held key"},
+		"and is a job":            {nil, grant(holder(1)), "broken held key"},
+		"a pin needs a holder":    {grant(job(1, 1, holder(1), pinned)), grant(job(1, 1, pinned)), "broken held key"},
+		"and not a call ID":       {nil, grant(job(1, 1, pinned, func(f *forged) { f.id[0] = 1 })), "broken held key"},
+		"no waiter is pinned":     {waiter(job(1, 1, holder(1))), waiter(job(1, 1, holder(1), pinned)), "broken waiter"},
+		"a holder is unbound":     {grant(job(1, 1, bound)), grant(job(1, 1, holder(1), bound)), "bound"},
+		"one live grant an ID":    {twoGrants(job(1, 1, shared, holder(1)), job(1, 1, shared, holder(1), live)), twoGrants(job(1, 1, shared, holder(1), live), job(1, 1, shared, holder(1))), "holder ID"},
+		"one waiter an ID":        {twoWaiters(Version, job(1, 1, holder(1)), job(1, 1, holder(2))), twoWaiters(Version, job(1, 1, holder(1)), job(1, 1, holder(1))), "holder ID"},
+		"an ID holds or it waits": {grantAndWaiter(job(1, 1, holder(1)), job(1, 1, holder(1))), grantAndWaiter(job(1, 1, holder(1), live), job(1, 1, holder(1))), "holder ID"},
 	} {
 		if err := firstComplaint(tc.sound...); err != nil {
 			t.Errorf("%s: the sound one is refused: %v", name, err)

@@ -121,7 +121,7 @@ func TestARestorerSaysWhatIsWrong(t *testing.T) {
 		at     int
 		bytes  []byte
 	}{
-		{"version 5, and this program reads versions up to 4", header, 1, []byte{0, 0, 0, 5}},
+		{"version 6, and this program reads versions up to 5", header, 1, []byte{0, 0, 0, 6}},
 		{"version 0, and", header, 1, []byte{0, 0, 0, 0}},
 		{"settings with unknown flags", header, 13 + 16, []byte{255}},
 		{"than 268435455", header, 13 + settingsLen + 16, []byte{1}},
@@ -210,7 +210,7 @@ func TestARestorerKeepsItsFirstError(t *testing.T) {
 }
 
 func FuzzRestore(f *testing.F) {
-	for _, table := range []*Table{New(), tableWithAll(), tableWithSets(), tableWithSharing()} {
+	for _, table := range []*Table{New(), tableWithAll(), tableWithSets(), tableWithSharing(), tableOfEveryRules5Record()} {
 		f.Add(bytes.Join(records(table), nil), uint16(20))
 	}
 	f.Fuzz(func(t *testing.T, b []byte, cut uint16) {

@@ -85,7 +85,11 @@ func tableOfEveryRules4Record() *Table {
 }
 
 func TestEveryBitOfASnapshotOfRules4Counts(t *testing.T) {
-	good := records(tableOfEveryRules4Record())
+	checkEveryBit(t, tableOfEveryRules4Record())
+}
+
+func checkEveryBit(t *testing.T, table *Table) {
+	good := records(table)
 	if _, err := restore(good...); err != nil {
 		t.Fatal(err)
 	}

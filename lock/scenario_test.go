@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -19,13 +20,13 @@ var rewrite = flag.Bool("rewrite", false, "write what the table answers into tes
 // that happens, or (after ">") what must follow from it:
 //
 //	start REGIME [FLAGS]    a LeaderStart; REGIME is lazy or strict, FLAGS are
-//	                        rules=, keys=, waiters=, waiters-per-key=, seed=, wait-zero-blocks, release-on-gone
+//	                        rules=, keys=, waiters=, waiters-per-key=, seed=, grant-after-ms=, wait-zero-blocks, release-on-gone
 //	at TIME COMMAND         an entry; TIME is log time
 //	and [N] COMMAND         one more command, or N times, in the same entry
 //	due [waited] max=N      what AppendExpires gives at the time of the last entry
 //	sweep max=N             an entry made of that, as the node proposes it
-//	upgrade                 the switch to the newest rules
-//	next, list, counts      what the table shows; also queue key=, history [key=]
+//	upgrade [rules=]        the switch to rules 3, or to those given
+//	next, list, counts      what the table shows; also queue key=, history [key=], refusals [key=]
 //
 // COMMAND is nothing (the entry only moves time) or one of
 //
@@ -38,6 +39,10 @@ var rewrite = flag.Bool("rewrite", false, "write what the table answers into tes
 //	renew CONN token= lease-ms= key=          withdraw CONN number= key=
 //	identify CONN address= secret=            force CONN token= key=
 //	clock unix=                               drain
+//	release-later CONN token= delay-ms= key=
+//	request CONN ... take= holder=            an S; the holder is a text, hashed with no secret's name
+//	renew-holder CONN number= lease-ms= holder= keys=
+//	find-holder CONN number= holder= keys=
 func TestScenarios(t *testing.T) {
 	for _, path := range scenarios(t) {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
@@ -146,17 +151,19 @@ func (p *player) step(lines []string) {
 			if h.Keys > 1 {
 				set = some(" of=", h.Keys)
 			}
-			p.say("%s token=%d owner=%d from %s to %s waiters=%d%s", h.Key, h.Token, h.Owner, seconds(h.Granted), seconds(h.Deadline), h.Waiters, set+nameText(h.Identity))
+			p.say("%s token=%d owner=%d from %s to %s waiters=%d%s", h.Key, h.Token, h.Owner, seconds(h.Granted), seconds(h.Deadline), h.Waiters, set+nameText(h.Identity)+word(" holder-id", h.HasHolderID)+word(" pinned", h.Pinned))
 			return true
 		})
 	case "upgrade":
-		if err := p.table.Upgrade(ExtendedVersion); err != nil {
+		if err := p.table.Upgrade(uint32(cmp.Or(args.sized("rules", 32), ExtendedVersion))); err != nil {
 			p.t.Fatal(err)
 		}
 	case "queue":
 		p.table.Queue(args.values["key"], p.showWaiter)
 	case "history":
 		p.table.History(args.values["key"], p.showEnd)
+	case "refusals":
+		p.table.Refusals(args.values["key"], p.showRefused)
 	case "counts":
 		p.say("keys=%d waiters=%d last-token=%d%s", p.table.Keys(), p.table.Waiters(), p.table.LastToken(), some(" reserved=", p.table.Reserved())+some(" detached=", p.table.Detached()))
 	default:
@@ -165,14 +172,32 @@ func (p *player) step(lines []string) {
 }
 
 func (p *player) showWaiter(w *WaiterInfo) bool {
-	p.say("owner=%d since %s detached=%v%s", w.Owner, seconds(w.Since), w.Detached, nameText(w.Identity))
+	p.say("owner=%d since %s detached=%v%s", w.Owner, seconds(w.Since), w.Detached, nameText(w.Identity)+some(" take=", w.Take)+word(" holder-id", w.HasHolderID))
 	return true
 }
 
 func (p *player) showEnd(e *End) bool {
 	p.say("%s token=%d %s at %s%s", e.Key, e.Token, e.Reason, seconds(e.Ended),
-		some(" unix=", int(e.UnixNanos/1e9))+some(" waiters=", e.Waiters)+some(" waited-ms=", int(e.Waited/millisecond))+nameText(e.Identity))
+		some(" unix=", int(e.UnixNanos/1e9))+some(" waiters=", e.Waiters)+some(" waited-ms=", int(e.Waited/millisecond))+nameText(e.Identity)+word(" holder-id", e.HasHolderID))
 	return true
+}
+
+func (p *player) showRefused(r *Refused) bool {
+	p.say("%s %s count=%d way=%s%s", r.Key, r.How, r.Count, cmp.Or(reasonNames[r.Reason], r.OtherKey, "none"), some(" take=", r.Take)+word(" holder-id", r.HasHolderID))
+	return true
+}
+
+var reasonNames = [...]string{
+	RefusedHeld: "held", RefusedDone: "done", RefusedReserved: "reserved", RefusedWaitingPeriod: "waiting-period",
+	RefusedSuperseded: "superseded", RefusedHolderConflict: "holder-conflict", RefusedNothingHeld: "nothing-held",
+}
+
+// word is nothing for false.
+func word(text string, shown bool) string {
+	if !shown {
+		return ""
+	}
+	return text
 }
 
 func nameText(n Identity) string {
@@ -184,13 +209,19 @@ func nameText(n Identity) string {
 
 // Outcome makes player a Sink.
 func (p *player) Outcome(o *Outcome) {
-	letter := "?ATBRKNMW"[o.Result : o.Result+1]
+	letter := resultLetters[o.Result : o.Result+1]
 	key := string(o.Key)
 	if o.Keys > 1 {
 		key += some(" keys=", o.Keys)
 	}
 	if o.HasPlace {
 		key += fmt.Sprint(" place=", o.Place)
+	}
+	if r := o.Receipt; r != nil {
+		key += fmt.Sprintf(" has=%s left=%s%s", strings.Join(r.Keys, ","), seconds(r.Remaining), word(" pinned", r.Pinned))
+	}
+	if r := o.Refusal; r != nil {
+		key += fmt.Sprintf(" %s at %s%s", reasonNames[r.Reason], r.Key, some(" holders=", r.Holders))
 	}
 	switch o.Result {
 	case Granted:
@@ -297,6 +328,14 @@ func (a arguments) keys() (keys [][]byte) {
 	return keys
 }
 
+// holder is zero when it is not given.
+func (a arguments) holder() HolderID {
+	if !a.flag("holder") {
+		return HolderID{}
+	}
+	return HashHolder("", []byte(a.text("holder")))
+}
+
 func (a arguments) settings(regime string) Settings {
 	s := Settings{
 		Version: ExtendedVersion, MaxKeys: 1000, MaxWaiters: 1000, MaxWaitersPerKey: 1000,
@@ -304,6 +343,7 @@ func (a arguments) settings(regime string) Settings {
 		ReleaseOnDisconnect: a.flag("release-on-gone"),
 		TakeOverExpired:     regime == "lazy",
 		TokenSeed:           a.number("seed"),
+		GrantAfter:          Time(a.number("grant-after-ms")) * millisecond,
 	}
 	if regime != "lazy" && regime != "strict" {
 		a.t.Fatalf("no regime %q", regime)
@@ -377,7 +417,14 @@ func (a arguments) appendCommand(b []byte, words []string) []byte {
 		return AppendRequest(b, c, &Request{
 			Number: a.number("number"), WaitMillis: uint32(a.sized("wait-ms", 32)), LeaseMillis: uint32(a.sized("lease-ms", 32)),
 			Limit: uint16(a.sized("limit", 16)), Try: uint16(a.sized("try", 16)), Keys: a.keys(), Note: []byte(a.text("note")),
+			Take: int(a.sized("take", 8)), Holder: a.holder(),
 		})
+	case "renew-holder":
+		return AppendRenewHolder(b, c, a.number("number"), uint32(a.sized("lease-ms", 32)), a.holder(), a.keys())
+	case "find-holder":
+		return AppendFindHolder(b, c, a.number("number"), a.holder(), a.keys())
+	case "release-later":
+		return AppendReleaseLater(b, c, a.number("token"), uint32(a.sized("delay-ms", 32)), key())
 	case "renew":
 		return AppendRenew(b, c, a.number("token"), uint32(a.sized("lease-ms", 32)), key())
 	case "withdraw":

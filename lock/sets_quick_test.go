@@ -180,22 +180,25 @@ func TestKeySetsLeaveNoRecordsBehind(t *testing.T) {
 	})
 }
 
-// A set's snapshot is one record however large it is.
-func TestTheLargestSetGoesThroughASnapshot(t *testing.T) {
+// A pool's snapshot is one record however large it is.
+func TestTheLargestPoolGoesThroughASnapshot(t *testing.T) {
 	table := New()
 	settings := roomy(false)
 	settings.Version = Version
 	table.Start(0, settings)
 	var keys [][]byte
-	for i := range byte(SetMax) {
+	for i := range byte(PoolMax) {
 		keys = append(keys, append(bytes.Repeat([]byte{'k'}, KeyMax-1), 'a'+i))
 	}
 	long := string(make([]byte, 2*NameMax))
-	request := AppendRequest(nil, 1, &Request{WaitMillis: 1000, Keys: keys, Note: make([]byte, NoteMax), CallID: CallID{1}})
-	b := AppendAcquireSet(AppendIdentify(nil, 1, long, long), 1, 2, 0, 60, keys)
+	request := AppendRequest(nil, 1, &Request{WaitMillis: 1000, Limit: 1, Keys: keys, Note: make([]byte, NoteMax), Take: SetMax, Holder: HolderID{1}})
+	b := AppendIdentify(nil, 1, long, long)
+	for set := range slices.Chunk(keys, SetMax) {
+		b = AppendAcquireSet(b, 1, 2, 0, 60, set)
+	}
 	table.Apply(1, append(b, request...), &discard{})
 	chunks := records(table)
-	if len(chunks) != 5 || len(chunks[4]) != recordMax || len(request) != CommandMaxBytes {
+	if len(chunks) != 8 || len(chunks[7]) != recordMax || len(request) != CommandMaxBytes {
 		t.Fatalf("%d chunks, the last of %d bytes; a command of %d", len(chunks), len(chunks[len(chunks)-1]), len(request))
 	}
 	equalDigests(t, "restored", table, copyOf(t, table))

@@ -39,6 +39,7 @@ type fact interface {
 	// bytes is about the memory that it takes, with its record and its share of all indexes.
 	bytes() int
 	appendTo(b []byte) []byte
+	needsRules5() bool
 }
 
 func (e *End) shelf() shelfKind {

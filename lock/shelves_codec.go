@@ -7,6 +7,21 @@ import (
 
 // The history of rules 4 in snapshots and in the digest. snapshot_codec.go lists the records.
 
+// The flags in the record of an end.
+const (
+	endInTheWay = 1 << iota
+	endHasHolderID
+	endFlags = 1<<iota - 1
+)
+
+// In the record of a refusal, these share a byte with HowRefused. So a record that uses nothing of
+// rules 5 has the bytes and the hash that it had before them.
+const (
+	refusedHasHolderID = 1 << 7
+	refusedHasTake     = 1 << 6 // take:1 follows that byte
+	refusedFlags       = refusedHasHolderID | refusedHasTake
+)
+
 // appendHistory appends all of the history but its records.
 func (t *Table) appendHistory(b []byte) []byte {
 	s, c := t.history.shelves, &t.history.calendar
@@ -51,44 +66,79 @@ func (s *shelves) appendRecord(b []byte, id recordID) []byte {
 func (e *End) appendTo(b []byte) []byte {
 	b = appendNumbers(append(b, recordHold), e.ID, e.Token, e.Owner, uint64(e.Granted), uint64(e.Deadline), uint64(e.Ended),
 		uint64(e.GrantedUnixNanos), uint64(e.UnixNanos), uint64(e.Waiters), uint64(e.Waited))
-	inTheWay := byte(0)
+	var flags byte
 	if e.InTheWay {
-		inTheWay = 1
+		flags |= endInTheWay
 	}
-	return appendText(appendIdentity(append(b, byte(e.Reason), inTheWay), e.Identity), e.Key)
+	if e.HasHolderID {
+		flags |= endHasHolderID
+	}
+	return appendText(appendIdentity(append(b, byte(e.Reason), flags), e.Identity), e.Key)
 }
 
 func (r *recordReader) hold() *End {
 	e := &End{
 		ID: r.uint64(), Token: r.uint64(), Owner: r.uint64(), Granted: r.time(), Deadline: r.time(), Ended: r.time(),
 		GrantedUnixNanos: int64(r.uint64()), UnixNanos: int64(r.uint64()), Waiters: r.count(), Waited: r.time(),
-		Reason: EndReason(r.uint8()), InTheWay: r.uint8() != 0, Identity: r.identity(), Key: string(r.keys(false).first),
+		Reason: EndReason(r.uint8()),
 	}
-	r.require(e.Reason >= EndReleased && e.Reason <= EndReplaced)
+	flags := r.uint8()
+	e.InTheWay = flags&endInTheWay != 0
+	e.HasHolderID = flags&endHasHolderID != 0
+	e.Identity = r.identity()
+	e.Key = string(r.keys(1).first)
+	r.require(e.Reason >= EndReleased && e.Reason <= EndReplaced && flags&^endFlags == 0)
 	return e
 }
 
 func (r *Refused) appendTo(b []byte) []byte {
 	b = appendNumbers(append(b, recordRefused), r.ID, r.Count, uint64(r.Asked), uint64(r.Ended), uint64(r.AskedUnixNanos),
 		uint64(r.UnixNanos), uint64(r.Waited))
-	b = appendText(appendIdentity(append(b, byte(r.How)), r.Identity), r.Key)
+	b = appendText(appendIdentity(r.appendHow(b), r.Identity), r.Key)
 	b = appendNumbers(b, uint64(r.Holders), r.Token, uint64(r.Since), uint64(r.SinceUnixNanos))
 	return appendText(appendIdentity(append(b, byte(r.Reason)), r.By), r.OtherKey)
+}
+
+func (r *Refused) appendHow(b []byte) []byte {
+	how := byte(r.How)
+	if r.HasHolderID {
+		how |= refusedHasHolderID
+	}
+	if r.Take == 0 {
+		return append(b, how)
+	}
+	return append(b, how|refusedHasTake, byte(r.Take))
+}
+
+// how reads what appendHow has written.
+func (r *recordReader) how(e *Refused) {
+	how := r.uint8()
+	e.How = HowRefused(how &^ refusedFlags)
+	e.HasHolderID = how&refusedHasHolderID != 0
+	if how&refusedHasTake != 0 {
+		e.Take = int(r.uint8())
+		r.require(e.Take >= 1 && e.Take <= SetMax)
+	}
 }
 
 func (r *recordReader) refused() *Refused {
 	e := &Refused{
 		ID: r.uint64(), Count: r.uint64(), Asked: r.time(), Ended: r.time(), AskedUnixNanos: int64(r.uint64()),
 		UnixNanos: int64(r.uint64()), Waited: r.time(),
-		How: HowRefused(r.uint8()), Identity: r.identity(), Key: string(r.keys(false).first),
-		Way: Way{
-			Holders: r.count(), Token: r.uint64(), Since: r.time(), SinceUnixNanos: int64(r.uint64()),
-			Reason: RefusalReason(r.uint8()), By: r.identity(), OtherKey: string(r.text()),
-		},
+	}
+	r.how(e)
+	e.Identity = r.identity()
+	e.Key = string(r.keys(1).first)
+	e.Way = Way{
+		Holders: r.count(), Token: r.uint64(), Since: r.time(), SinceUnixNanos: int64(r.uint64()),
+		Reason: RefusalReason(r.uint8()), By: r.identity(), OtherKey: string(r.text()),
 	}
 	r.require(e.How >= TriedOnce && e.How <= TooManyRequests && e.Reason <= RefusedWaitingPeriod && len(e.OtherKey) <= KeyMax)
 	return e
 }
+
+func (e *End) needsRules5() bool     { return e.HasHolderID }
+func (r *Refused) needsRules5() bool { return r.HasHolderID || r.Take != 0 }
 
 // count reads a number of holders or waiters.
 func (r *recordReader) count() int {
@@ -120,6 +170,7 @@ func (r *Restorer) addShelved(e fact) error {
 	sh := &h.shelves.shelf[e.shelf()]
 	_, _, ended := e.about()
 	in.require(sh.count == 0 || h.shelves.At(sh.records.Last).number < shelved.number)
+	in.require(!e.needsRules5() || r.table.hasJobs())
 	in.require(shelved.number <= h.shelves.lastNumber && ended <= r.table.now && sh.bytes+e.bytes() <= e.shelf().bytesMax())
 	if in.broken {
 		return errors.New("lock: snapshot with a broken record of history")

@@ -12,7 +12,7 @@ import (
 //	grant    = token:8 owner:8 granted:8 deadline:8 bound-to:8
 //	waiter   = arrival:8 conn:8 owner:8 deadline:8
 //	identity = address secret-name note
-//	profile  = origin:1 limit:2 try:2 identity [call-id:16]
+//	profile  = origin:1 limit:2 try:2 identity [call-id:16 or holder-id:16] [take:1]
 //
 // From rules 4 on, the top bits of a profile's origin are the flags below.
 // Grants and waiters from before rules 3 keep their old records after an upgrade.
@@ -43,13 +43,19 @@ const (
 
 const (
 	originDone     = 1 << 7
-	originHasCall  = 1 << 6
+	originHasID    = 1 << 6
 	originDetailed = 1 << 5
-	originFlags    = originDone | originHasCall | originDetailed
+
+	// These need rules 5.
+	originJob       = 1 << 4 // it has a take
+	originHasHolder = 1 << 3 // its ID is a holder ID
+	originPinned    = 1 << 2
+
+	originFlags = originDone | originHasID | originDetailed | originJob | originHasHolder | originPinned
 )
 
 // recordMax is the length of the longest record, a waiter's.
-const recordMax = 1 + 4*8 + 4 + 2*8 + 5 + 3 + 2*NameMax + NoteMax + callIDLen + 1 + SetMax*(1+KeyMax)
+const recordMax = 1 + 4*8 + 4 + 2*8 + 5 + 3 + 2*NameMax + NoteMax + callerIDLen + 1 + 1 + PoolMax*(1+KeyMax)
 
 // preamble returns the records that are encoded at once.
 func (t *Table) preamble() [][]byte {
@@ -151,13 +157,16 @@ func appendProfile(b []byte, p *profile, note []byte) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, p.originByte()), uint16(p.limit))
 	b = binary.BigEndian.AppendUint16(b, p.try)
 	b = appendText(appendText(appendText(b, p.address), p.secretName), note)
-	if p.hasCall() {
-		b = append(b, p.call[:]...)
+	if p.hasID() {
+		b = append(b, p.id[:]...)
+	}
+	if p.isJob() {
+		b = append(b, p.take)
 	}
 	return b
 }
 
-// originByte is the origin with the flags of rules 4. A profile that uses nothing of those rules
+// originByte is the origin with the flags of rules 4 and 5. A profile that uses nothing of those rules
 // has the record and the hash that it had before them.
 func (p *profile) originByte() byte {
 	b := byte(p.origin)
@@ -167,8 +176,17 @@ func (p *profile) originByte() byte {
 	if p.done {
 		b |= originDone
 	}
-	if p.hasCall() {
-		b |= originHasCall
+	if p.hasID() {
+		b |= originHasID
+	}
+	if p.isJob() {
+		b |= originJob
+	}
+	if p.hasHolder {
+		b |= originHasHolder
+	}
+	if p.pinned {
+		b |= originPinned
 	}
 	return b
 }
@@ -227,8 +245,9 @@ func (r *recordReader) senderAndNote() (sender, []byte) {
 	return *from, note
 }
 
-func (r *recordReader) keys(counted bool) (l keyList) {
-	n := l.decode(r.rest, 0, counted)
+// keys reads one key or, if there may be more, a count and that many.
+func (r *recordReader) keys(most int) (l keyList) {
+	n := l.decode(r.rest, 0, most)
 	r.require(n > 0)
 	r.take(n)
 	return l
@@ -238,9 +257,9 @@ func (r *recordReader) keys(counted bool) (l keyList) {
 func (r *recordReader) profileAndKeys(kind byte) (p profile, note []byte, keys keyList) {
 	switch kind {
 	case recordOldGrant, recordOldWaiter:
-		p.limit, keys = exclusive, r.keys(false)
+		p.limit, keys = exclusive, r.keys(1)
 	case recordOldMultiKeyGrant, recordOldMultiKeyWaiter:
-		p.limit, keys = exclusive, r.keys(true)
+		p.limit, keys = exclusive, r.keys(SetMax)
 		r.require(keys.count > 1)
 	default:
 		first := r.uint8()
@@ -248,11 +267,21 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, note []byte, keys k
 		p.limit = limit(r.uint16())
 		p.try = r.uint16()
 		p.sender, note = r.senderAndNote()
-		if first&originHasCall != 0 {
-			p.call = CallID(r.take(callIDLen))
-			r.require(p.hasCall() && !p.done)
+		if first&originHasID != 0 {
+			p.id = callerID(r.take(callerIDLen))
+			r.require(p.hasID() && !p.done)
 		}
-		keys = r.keys(true)
+		if first&originJob != 0 {
+			p.take = r.uint8()
+			keys = r.keys(PoolMax)
+			r.require(p.detailed && validTake(int(p.take), keys.count, p.limit))
+		} else {
+			keys = r.keys(SetMax)
+		}
+		p.hasHolder = first&originHasHolder != 0
+		r.require(!p.hasHolder || p.isJob() && p.hasID())
+		p.pinned = first&originPinned != 0
+		r.require(!p.pinned || p.hasHolder)
 		r.require(p.origin != fromBaseRules && p.origin <= fromExtended)
 	}
 	p.keys = uint8(keys.count)

@@ -109,6 +109,10 @@ func (t *Table) apply(c *command) {
 		t.acquire(c, 0)
 	case opAcquireExtended:
 		t.request(c)
+	case opRenewHolder:
+		t.renewHolder(c)
+	case opFindHolder:
+		t.findHolder(c)
 	case opRelease:
 		t.release(c)
 	case opReleaseLater:
@@ -153,6 +157,9 @@ func (t *Table) extended() bool { return t.settings.Version >= ExtendedVersion }
 
 // bounded reports whether rules 4 are active, with their bounds on memory and on the work of an entry.
 func (t *Table) bounded() bool { return t.settings.Version >= ReleaseLaterVersion }
+
+// hasJobs reports whether rules 5 are active.
+func (t *Table) hasJobs() bool { return t.settings.Version >= JobsVersion }
 
 // workOf is what a waiter or grant with profile p counts for in the limits on the work of an entry.
 // Each key of a set has its own queue, holders and history, so from rules 4 on each one counts.

@@ -49,13 +49,16 @@ type waiters struct {
 
 	// Each waiter is in one of these, depending on its origin.
 	byOwner   map[ownerAtKey]arrivalList // from an A; several may have the same owner and key
-	byRequest map[uint64]waiterID        // from a Q, by request number
+	byRequest map[uint64]waiterID        // from a Q or an S, by request number
 	transient container.List[waiterID]   // cannot be resumed; the detached ones come first, and are about to go
 
-	queued   int    // claims of attached waiters
-	arrivals uint64 // the last arrival number
-	digest   uint64
-	peak     int // the most waiters since resetMaps
+	byHolder holderIndex[waiterID] // those with a holder ID
+
+	queued    int    // claims of attached waiters
+	largeKeys int    // claims of those that name more than SetMax keys
+	arrivals  uint64 // the last arrival number
+	digest    uint64
+	peak      int // the most waiters since resetMaps
 }
 
 type ownerAtKey struct {
@@ -75,6 +78,7 @@ const burstMin = 8192
 
 func (ws *waiters) resetMaps() {
 	ws.byOwner, ws.byRequest, ws.peak = map[ownerAtKey]arrivalList{}, map[uint64]waiterID{}, 0
+	ws.byHolder = holderIndex[waiterID]{}
 }
 
 func (ws *waiters) allLinks(id waiterID) *container.Links[waiterID]    { return &ws.At(id).all }
@@ -102,12 +106,13 @@ func (ws *waiters) setOwnerList(owner ownerAtKey, l arrivalList) {
 
 // waiterKeys returns the keys of a waiter in the order of their bytes.
 func (t *Table) waiterKeys(w *waiter, buffer *keyBuffer) []keyID {
-	n := 0
-	for id := w.firstClaim; id != 0; n++ {
+	keys := buffer[:0]
+	for id := w.firstClaim; id != 0; {
 		c := t.waiters.claims.At(id)
-		buffer[n], id = c.key, c.next
+		keys = append(keys, c.key)
+		id = c.next
 	}
-	return buffer[:n]
+	return keys
 }
 
 // positionCount is at how many keys a waiter waits.
@@ -142,7 +147,12 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 	}
 	ws.all.Push(id, ws.allLinks)
 	ws.peak = max(ws.peak, ws.Len())
-	switch t.profiles.At(w.profile).origin {
+	ws.largeKeys += largeKeys(len(keys))
+	p := t.profiles.At(w.profile)
+	if p.hasHolder {
+		ws.byHolder.add(HolderID(p.id), keys, id)
+	}
+	switch p.origin {
 	case fromAcquire:
 		owner, l := ws.ownerList(w)
 		l.Push(id, ws.originLinks)
@@ -161,7 +171,12 @@ func (t *Table) removeWaiter(id waiterID) {
 	ws := &t.waiters
 	w := ws.At(id)
 	t.unlinkWaiter(id)
-	switch t.profiles.At(w.profile).origin {
+	p := t.profiles.At(w.profile)
+	ws.largeKeys -= largeKeys(int(p.keys))
+	if p.hasHolder {
+		ws.byHolder.remove(HolderID(p.id), t.waiterKeys(w, new(keyBuffer)), id)
+	}
+	switch p.origin {
 	case fromAcquire:
 		owner, l := ws.ownerList(w)
 		l.remove(id, ws.originLinks)
@@ -202,6 +217,10 @@ func (t *Table) resume(id waiterID, c *command) {
 	t.unlinkWaiter(id)
 	t.profiles.release(w.profile)
 	t.notes.release(w.note)
+	if c.owner != w.owner { // it has come by the holder ID
+		delete(t.waiters.byRequest, w.owner)
+		t.waiters.byRequest[c.owner] = id
+	}
 	w.requester, w.note = t.requesterOf(c), t.notes.intern(c.note())
 	w.term, w.wait.At = t.term, uint64(t.waitDeadline(c))
 	t.linkWaiter(id)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -71,8 +72,19 @@ func (e *entry) applyTo(table *Table, sink Sink) {
 type transcript []string
 
 func (r *transcript) Outcome(o *Outcome) {
-	*r = append(*r, fmt.Sprintf("%c to c%d, owner %d, token %d, key %q", "?ATBRKNMW"[o.Result], o.Conn, o.Owner, o.Token, o.Key)+fmt.Sprint(", of ", o.Keys, o.Place, o.HasPlace))
+	line := fmt.Sprintf("%c to c%d, owner %d, token %d, key %q", resultLetters[o.Result], o.Conn, o.Owner, o.Token, o.Key)
+	line += fmt.Sprint(", of ", o.Keys, o.Place, o.HasPlace)
+	// The sums of older rules were made without receipts and refusals, so only those of rules 5 appear.
+	if o.Receipt != nil {
+		line += fmt.Sprint(", ", *o.Receipt)
+	}
+	if o.Refusal != nil && o.Refusal.Reason >= RefusedSuperseded {
+		line += fmt.Sprintf(", reason %d at %q", o.Refusal.Reason, o.Refusal.Key)
+	}
+	*r = append(*r, line)
 }
+
+const resultLetters = "?ATBRKNMWIG"
 
 // walk is a table and the generator of its next entries.
 type walk struct {
@@ -90,7 +102,7 @@ func newWalk(d dice) *walk {
 
 func (w *walk) settings() Settings {
 	return Settings{
-		Version:             uint32(BaseVersion + w.IntN(3)),
+		Version:             uint32(BaseVersion + w.IntN(4)),
 		MaxKeys:             uint32(2 + w.IntN(w.keys)),
 		MaxWaiters:          uint32(w.IntN(9)),
 		MaxWaitersPerKey:    uint32(1 + w.IntN(5)),
@@ -108,7 +120,7 @@ func (w *walk) next(sink Sink) entry {
 		s := w.settings()
 		e.start = &s
 	} else if w.IntN(30) == 0 {
-		e.batch = EncodeUpgrade(uint32(ExtendedVersion + w.IntN(2)))
+		e.batch = EncodeUpgrade(uint32(ExtendedVersion + w.IntN(3)))
 	} else {
 		for range w.IntN(6) {
 			e.batch = w.command(e.batch, e.now)
@@ -190,6 +202,9 @@ func (w *walk) heldSet() (token uint64, keys [][]byte) {
 
 func (w *walk) command(b []byte, now Time) []byte {
 	c := Conn(w.IntN(w.conns))
+	if w.table.hasJobs() && w.IntN(2) == 0 {
+		return w.jobCommand(b, c)
+	}
 	if w.table.extended() && w.IntN(2) == 0 {
 		return w.sharingCommand(b, c)
 	}
@@ -252,6 +267,45 @@ func (w *walk) sharingCommand(b []byte, c Conn) []byte {
 	}
 	if w.table.bounded() {
 		r.Detailed, r.CallID[0] = w.IntN(2) == 0, byte(w.IntN(3))
+	}
+	return AppendRequest(b, c, r)
+}
+
+// jobCommand appends a command of rules 5, or the withdrawal of one. The keys, take and limit mostly follow
+// from a shape, of which there are few, so that retries match and holders enter again.
+func (w *walk) jobCommand(b []byte, c Conn) []byte {
+	number := w.IntN(4 * w.keys)
+	shape := number % 4
+	r := &Request{
+		Number: uint64(number), WaitMillis: uint32(w.IntN(5)-1) * uint32(1+w.IntN(2)*2500), LeaseMillis: uint32(w.IntN(6000)),
+		Limit: 1, Try: uint16(w.IntN(4)), Note: []byte("xy"[w.IntN(3):]), Take: 1,
+	}
+	switch shape {
+	case 0: // a lock, a semaphore or a reader
+		r.Keys = [][]byte{walkKey(0)}
+		r.Limit = uint16(number % 3)
+	case 1, 2:
+		r.Keys = [][]byte{walkKey(0), walkKey(1), walkKey(2)}
+		r.Take = shape
+	case 3:
+		r.Keys = w.set()
+		if w.IntN(4) == 0 {
+			r.Keys = append(r.Keys, keysOf(strings.Split("lmnopqrstuvwxyz", "")...)...) // a large pool
+		}
+		r.Take = 1 + w.IntN(min(len(r.Keys), SetMax))
+	}
+	holder := HolderID{byte(1 + number%3)}
+	switch w.IntN(8) {
+	case 0:
+		return AppendRenewHolder(b, c, r.Number, r.LeaseMillis, holder, r.Keys)
+	case 1:
+		return AppendFindHolder(b, c, r.Number, holder, r.Keys)
+	case 2:
+		return AppendWithdraw(b, c, r.Number, r.Keys[0])
+	case 3, 4, 5, 6:
+		r.Holder = holder
+	case 7:
+		r.CallID[0] = byte(w.IntN(3))
 	}
 	return AppendRequest(b, c, r)
 }

@@ -86,7 +86,7 @@ const (
 	rejectTimeout = time.Second
 
 	// readBytes is the most that one read takes from a socket: some hundred requests, so
-	// that busy sockets do not hold up the others. It is more than any frame.
+	// that busy sockets do not hold up the others. Only the frame of a very large pool takes two reads.
 	readBytes = 8 << 10
 
 	// roundBytesMax is how much a loop reads before a turn, and how much a round collects

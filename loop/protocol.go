@@ -39,10 +39,11 @@ func protocolWire2(overTLS bool) *protocol {
 			var random [proto.NonceBytes]byte
 			rand.Read(random[:])
 			offer := proto.Capabilities{
-				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Full: full, MaxLeaseMillis: e.MaxLeaseMillis,
+				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Jobs: e.Jobs(),
+				Full: full, MaxLeaseMillis: e.MaxLeaseMillis,
 			}
 			return &handshakeWire2{
-				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed},
+				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed, Jobs: offer.Jobs},
 				nonce: offer.Nonce(&random),
 			}
 		},

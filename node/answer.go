@@ -39,7 +39,7 @@ func (r *router) Outcome(o *lock.Outcome) {
 }
 
 func (n *Node) answer(o *lock.Outcome) {
-	n.stats.answered(o.Result)
+	n.stats.answered(o)
 	if o.Result == lock.Kept {
 		n.noteRenewed(o.Conn)
 	}

@@ -126,6 +126,7 @@ func (n *Node) view() exchange.View {
 		Draining:    n.drain.begun(),
 		Extended:    n.extended(),
 		Detailed:    n.table.Version() >= lock.ReleaseLaterVersion,
+		Jobs:        n.table.Version() >= lock.JobsVersion,
 		Self:        n.cfg.Consensus.Node,
 		MaxInflight: n.cfg.MaxInflight,
 

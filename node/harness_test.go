@@ -181,8 +181,9 @@ func (r *replica) expect(c *edge.Conn, want string) {
 func words(t testing.TB, b []byte) (list []string) {
 	var f proto.Reply
 	var why proto.Inspection
+	var receipt proto.Receipt
 	for len(b) > 0 {
-		n, ok := proto.ParseInspectReply(b, &f, &why)
+		n, ok := proto.ParseJobReply(b, &f, &why, &receipt)
 		if n == 0 || !ok {
 			t.Fatalf("no whole frame: %q", b)
 		}
@@ -190,10 +191,19 @@ func words(t testing.TB, b []byte) (list []string) {
 		switch f.Op {
 		case 'A':
 			list = append(list, fmt.Sprintf("A %d %d %s", f.Token, f.Owner, f.Text))
+		case 'G':
+			word := fmt.Sprintf("G %d %d %s left %d", f.Token, f.Owner, receipt.Keys, receipt.RemainingMillis)
+			if receipt.HasPlace {
+				word += fmt.Sprint(" place ", receipt.Place)
+			}
+			if receipt.Pinned {
+				word += " pinned"
+			}
+			list = append(list, word)
 		case 'T', 'B', 'W':
 			list = append(list, fmt.Sprintf("%c %d %s", f.Op, f.Owner, f.Text))
 		case 'H', 'I':
-			obstacle := [...]string{"free", "held", "done", "reserved", "denied", "waiting period"}[why.Obstacle]
+			obstacle := [...]string{"free", "held", "done", "reserved", "denied", "waiting period", "superseded", "holder conflict", "nothing held"}[why.Obstacle]
 			if f.Op == 'I' {
 				obstacle = fmt.Sprintf("(%d waiting) %s", why.Waiters, obstacle)
 			}

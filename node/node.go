@@ -45,7 +45,8 @@ type Config struct {
 	WindowBytes, QueueBytesMax int
 	// EntryBytes scales down the entries of queued commands, and the window with them. 0 is the default.
 	EntryBytes int
-	// OvershootKeys replaces overshootKeys, so that a test reaches it with few requests. It is at least lock.SetMax, or 0.
+	// OvershootKeys replaces overshootKeys, so that a test reaches it with few requests. 0 is the default.
+	// An acquire that names more keys than that exceeds it.
 	OvershootKeys int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
 	Quotas func() Quotas

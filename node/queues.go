@@ -141,6 +141,9 @@ func (q *queues) add(b *exchange.Batch, commands []byte, renewsHeldLock func(*lo
 // own are the queues of the command's tenant.
 func (q *queues) chooseQueue(c *connQueues, own *tenantQueues, s *lock.Sent, renewsHeldLock func(*lock.Sent) bool) (queue *share, after *run) {
 	if s.Token == 0 {
+		if renewsHeldLock(s) { // by holder ID, so its answer is matched by number and not by order
+			return &own.renewals, nil
+		}
 		return &own.others, nil
 	}
 	if earlier := q.index[connToken{c.id, s.Token}]; earlier != nil {

@@ -15,7 +15,8 @@ import (
 //
 // The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. Those
 // acquires may exceed the quota by overshootKeys. Beyond that, the tenant's commands wait until an entry is applied and
-// the counts are newer. The retry of an accepted acquire is never refused.
+// the counts are newer. The retry of an accepted acquire is never refused, and nor is a holder that enters again
+// or takes the position of its own waiter.
 
 // Quotas has the quota of each tenant. It must not be modified: a reload makes a new map.
 type Quotas map[string]quota.Quota
@@ -93,8 +94,11 @@ func (n *Node) judgeAcquire(tenant string, left allowance, r *lock.Sent, command
 	}
 	qs := &n.quotas
 	unapplied := qs.byTenant[tenant]
-	repeats := n.table.Repeats(r)
 	wanted := qs.wanted(r)
+	mayFollowOwn := wanted && unapplied.keys > 0 // an acquire of this tenant for one of its keys may be unapplied
+	isPool := r.Takes() < r.Keys
+	// Behind a release, several pools that look like repeats of one grant could each take other keys.
+	repeats := n.table.Repeats(r) || n.table.RepeatsHolder(r) && !(isPool && mayFollowOwn)
 
 	refusals := qs.refusals[tenant]
 	var exceeded *uint64 // the counter of the quota that r exceeds, if any
@@ -102,13 +106,13 @@ func (n *Node) judgeAcquire(tenant string, left allowance, r *lock.Sent, command
 	case repeats:
 	case left.surplus:
 		exceeded = &refusals.Connections
-	case r.Keys > left.keys:
+	case r.Takes() > left.keys, r.Keys > left.keys && n.table.WouldWait(r, wanted): // a waiter counts for all that it names
 		exceeded = &refusals.Keys
 	case r.Keys > left.waiters && n.table.WouldWait(r, wanted):
 		exceeded = &refusals.Waiters
 	}
 	if exceeded != nil {
-		if r.Try > 0 && unapplied.keys > 0 && wanted {
+		if mayFollowOwn && (r.Try > 0 || r.HasHolderID()) {
 			return false // r may repeat an acquire that the table has yet to see
 		}
 		*exceeded++
@@ -118,7 +122,7 @@ func (n *Node) judgeAcquire(tenant string, left allowance, r *lock.Sent, command
 	}
 
 	overshoot := cmp.Or(n.cfg.OvershootKeys, overshootKeys)
-	if unapplied.keys+r.Keys-overshoot > max(0, left.keys) {
+	if unapplied.keys > 0 && unapplied.keys+r.Keys-overshoot > max(0, left.keys) {
 		return false
 	}
 	// Only an acquire that may add a waiter counts against their quota. If single tries and acquires of free keys

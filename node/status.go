@@ -21,12 +21,16 @@ type Counts struct {
 }
 
 // answered counts an answer that the table has given.
-func (c *Counts) answered(v lock.Result) {
-	switch v {
+func (c *Counts) answered(o *lock.Outcome) {
+	switch o.Result {
 	case lock.Granted:
 		c.Grants++
 	case lock.TimedOut:
-		c.TimeOuts++
+		if o.Refusal != nil && o.Refusal.Reason == lock.RefusedNothingHeld { // a renewal or release by holder ID
+			c.NotHeld++
+		} else {
+			c.TimeOuts++
+		}
 	case lock.Busy:
 		c.Busy++
 	case lock.Released:

@@ -21,14 +21,26 @@ type UpgradeConfig struct {
 	// Delay is how long all members must have run a program that knows the newest
 	// rules, without interruption.
 	Delay consensus.MonotonicTime
-	// Stay prevents the automatic switch.
+	// Stay prevents the automatic switch, and keeps a new store on previousReleaseRules.
 	Stay bool
 }
+
+// previousReleaseRules is the newest version that the release before this one knows.
+const previousReleaseRules = lock.ReleaseLaterVersion
 
 // Program is what a member says about the program that it runs.
 type Program struct {
 	Rules uint32 // the newest version that it knows; 0: it does not say
 	Stay  bool   // it objects to the automatic switch
+}
+
+// Accepts returns the newest rules with which a store may begin. A cluster in memory begins anew at each
+// repair, and that must not be the switch to which a member objects.
+func (p Program) Accepts() uint32 {
+	if p.Stay {
+		return min(p.Rules, previousReleaseRules)
+	}
+	return p.Rules
 }
 
 // Rules is the state of an upgrade.
@@ -91,11 +103,8 @@ func (n *Node) upgradeObstacle() (o obstacle, id consensus.NodeID) {
 func (n *Node) leaderStart(slot consensus.Slot) []byte {
 	s := n.cfg.Settings
 	version := n.table.Version()
-	if slot == 1 { // a new store starts with the newest rules that all members know
-		version = s.Version
-		for i := range n.others {
-			version = min(version, n.others[i].program.Rules)
-		}
+	if slot == 1 {
+		version = n.foundingRules()
 	}
 	s.Version = max(version, cmp.Or(n.cfg.Upgrade.From, s.Version))
 	if slot != 1 {
@@ -107,6 +116,15 @@ func (n *Node) leaderStart(slot consensus.Slot) []byte {
 		s.Version = max(s.Version, lock.ReleaseLaterVersion)
 	}
 	return lock.AppendSettings(nil, s)
+}
+
+// foundingRules returns the rules of a new store: the newest that all members accept.
+func (n *Node) foundingRules() uint32 {
+	version := Program{Rules: n.newestRules(), Stay: n.cfg.Upgrade.Stay}.Accepts()
+	for i := range n.others {
+		version = min(version, n.others[i].program.Accepts())
+	}
+	return version
 }
 
 // RaiseSafeguards gives this node's first entries at least that waiting period and token seed.

@@ -56,6 +56,23 @@ func TestANewStoreStartsWithTheNewestRulesThatAllKnow(t *testing.T) {
 	newTrio(t, newProgram).leader(nil).expectRules(1, "to run the new program")
 }
 
+// A cluster in memory gets a new store at each repair, and the previous release must be able to take over afterwards.
+func TestANewStoreStaysOnTheRulesOfThePreviousReleaseIfAMemberSaysSo(t *testing.T) {
+	upgradable := func(c *Config) { c.Upgrade = UpgradeConfig{From: lock.BaseVersion, Delay: testDelay} }
+	r := newReplica(t, upgradable, func(c *Config) { c.Upgrade.Stay = true })
+	r.expectRules(lock.ReleaseLaterVersion, "--stay-on-version")
+	if r.edge.Jobs() || !r.edge.Detailed() {
+		t.Error("the edge does not offer the requests of rules 4")
+	}
+
+	tr := newTrio(t, upgradable)
+	tr.introduce(Program{Rules: lock.Version}, 1, 2, 3)
+	tr.introduce(Program{Rules: lock.Version, Stay: true}, 2, 3)
+	if got := tr.leader(nil).node.Rules(); got.Active != lock.ReleaseLaterVersion {
+		t.Errorf("a new cluster has %+v", got)
+	}
+}
+
 func TestAStandaloneServerSwitchesAfterTheDelayAndKeepsItsWaiters(t *testing.T) {
 	r := newReplica(t, oldProgram)
 	r.reopen(newProgram)

@@ -13,6 +13,7 @@ func (e *Edge) Deliver(d *exchange.Delivery) {
 	}
 	e.answered += uint64(len(d.Answers))
 	keys, refusals := d.Keys, d.Refusals
+	receipts := d.Receipts
 	for i := range d.Answers {
 		a := &d.Answers[i]
 		switch a.Result {
@@ -22,6 +23,9 @@ func (e *Edge) Deliver(d *exchange.Delivery) {
 		case lock.Inspected:
 			e.routeInspection(a, keys[:a.KeyLen], refusals[0])
 			refusals = refusals[1:]
+		case exchange.Receipted:
+			e.routeReceipt(a, keys[:a.KeyLen], receipts[0])
+			receipts = receipts[1:]
 		default:
 			e.route(a, keys[:a.KeyLen])
 		}
@@ -38,13 +42,8 @@ func (e *Edge) Deliver(d *exchange.Delivery) {
 // route passes an answer to its connection.
 func (e *Edge) route(a *exchange.Answer, key []byte) {
 	c := e.find(a.Conn)
-	if c == nil { // the answer to a probe, or for a connection that has been closed
-		if a.Conn == e.probeID() {
-			e.probes.returned++
-		}
-		if a.Result == lock.Granted && e.leads() {
-			e.releaseUndelivered(a.Token, key)
-		}
+	if c == nil {
+		e.routeToNobody(a, key)
 		return
 	}
 	c.inflight -= int(a.Keys)
@@ -77,6 +76,16 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 		e.respond(c, a, key)
 	default:
 		e.respond(c, a, key)
+	}
+}
+
+// routeToNobody handles the answer to a probe, or one for a connection that has been closed.
+func (e *Edge) routeToNobody(a *exchange.Answer, key []byte) {
+	if a.Conn == e.probeID() {
+		e.probes.returned++
+	}
+	if a.Result == lock.Granted && e.leads() {
+		e.releaseUndelivered(a.Token, key)
 	}
 }
 

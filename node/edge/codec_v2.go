@@ -17,6 +17,8 @@ type V2 struct {
 	Extended bool
 	// Detailed also adds X (acquire), D (release later) and I (inspect). It requires Edge.Detailed.
 	Detailed bool
+	// Jobs also adds S (acquire), U (renew by holder ID) and O (find by holder ID). It requires Edge.Jobs.
+	Jobs bool
 }
 
 // ErrorsNameRequest implements Codec.
@@ -27,6 +29,8 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	var f proto.Request
 	var reason proto.Reason
 	switch {
+	case v.Jobs:
+		n, reason = proto.ParseJobRequest(b, &f)
 	case v.Detailed:
 		n, reason = proto.ParseInspectRequest(b, &f)
 	case v.Extended:
@@ -64,8 +68,27 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 		r.Op = Withdraw
 	case proto.OpInspect:
 		r.Op = Inspect
+	case proto.OpAcquireJob:
+		r.setJob(AcquireJob, &f)
+	case proto.OpRenewHolder:
+		r.setJob(RenewHolder, &f)
+	case proto.OpFindHolder:
+		r.setJob(FindHolder, &f)
 	}
 	return n, true
+}
+
+// setJob fills r from an S, U or O frame. The fields that the frame lacks become zero.
+func (r *Request) setJob(op Op, f *proto.Request) {
+	r.Op = op
+	r.WaitMillis = f.WaitMillis
+	r.LeaseMillis = f.LeaseMillis
+	r.Keys = splitKeys(r.Keys[:0], f.Keys)
+	r.Limit = f.Limit
+	r.Try = f.Try
+	r.Note = f.Note
+	r.Take = int(f.Take)
+	r.HolderID = f.HolderID
 }
 
 func splitKeys(keys [][]byte, text []byte) [][]byte {

@@ -74,6 +74,9 @@ func (e *Edge) Extended() bool { return e.view.Extended }
 // and requests that are Detailed.
 func (e *Edge) Detailed() bool { return e.view.Detailed }
 
+// Jobs reports whether a new connection may have a codec that yields AcquireJob, RenewHolder and FindHolder.
+func (e *Edge) Jobs() bool { return e.view.Jobs }
+
 // Open adds an authenticated connection.
 func (e *Edge) Open(codec Codec, client Client) *Conn {
 	if len(e.free) == 0 {

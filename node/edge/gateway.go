@@ -14,7 +14,7 @@ type Gateway struct{ V2 }
 // Parse implements Codec.
 func (g Gateway) Parse(b []byte, r *Request) (n int, ok bool) {
 	if op := proto.Op(b[0]); op != proto.OpCaller && op != proto.OpCall {
-		return V2{Extended: true, Detailed: g.Detailed}.Parse(b, r)
+		return V2{Extended: true, Detailed: g.Detailed, Jobs: g.Jobs}.Parse(b, r)
 	}
 	r.Op, r.Invalid = SetCaller, 0
 	return proto.ParseCaller(b, &r.Caller)

@@ -1,5 +1,9 @@
 package edge
 
+import "ticketing/lock"
+
+const millisecond lock.Time = 1e6
+
 const (
 	// DropFactor times the in-flight limit is how much a connection may have unanswered,
 	// releases, renewals and inspects included, before it is dropped.

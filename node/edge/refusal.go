@@ -8,7 +8,7 @@ import (
 	"ticketing/proto"
 )
 
-// Only the frames X and I of wire 2 ask who holds a key, so these answers need no Codec.
+// Only the frames X and I and the job requests of wire 2 ask who holds a key, so these answers need no Codec.
 
 var obstacles = [...]proto.Obstacle{
 	lock.RefusedHeld:     proto.ObstacleHeld,
@@ -16,9 +16,13 @@ var obstacles = [...]proto.Obstacle{
 	lock.RefusedReserved: proto.ObstacleReserved,
 
 	lock.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod,
+
+	lock.RefusedSuperseded:     proto.ObstacleSuperseded,
+	lock.RefusedHolderConflict: proto.ObstacleHolderConflict,
+	lock.RefusedNothingHeld:    proto.ObstacleNothingHeld,
 }
 
-// routeRefusal tells a client what was in the way of its acquire, whose first key is given. A
+// routeRefusal tells a client what was in the way of its request, whose first key is given. A
 // client that has lost the right to that obstacle during its wait learns nothing about it.
 func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refusal) {
 	c := e.find(a.Conn)
@@ -31,7 +35,7 @@ func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refus
 		e.respondDenied(c, a.ID, firstKey)
 		return
 	}
-	e.countAnswer(c, a.ID, true)
+	e.countAnswer(c, a.ID, why.Reason != lock.RefusedNothingHeld) // clean-ups find nothing all the time
 	e.describeHolder(c, a, key, why)
 }
 
@@ -51,7 +55,6 @@ func (e *Edge) routeInspection(a *exchange.Answer, key []byte, found *lock.Refus
 
 // describeHolder sends the H or I frame of a.
 func (e *Edge) describeHolder(c *Conn, a *exchange.Answer, key []byte, why *lock.Refusal) {
-	const millisecond lock.Time = 1e6
 	frame := proto.Inspection{Waiters: uint32(why.Waiters), Refusal: proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders),
 		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(min(why.Remaining/millisecond, math.MaxUint32)),

@@ -19,13 +19,21 @@ const (
 	ReleaseSet                // exactly these keys
 	AcquireExtended           // one key or more, with a limit, a try and a note
 	Renew                     // a renewal; the lease in milliseconds
-	Withdraw                  // takes back an AcquireExtended
+	Withdraw                  // takes back an AcquireExtended or an AcquireJob
 	ReleaseLater              // by one key, after a delay
 	Inspect                   // asks who holds one key
 	SetCaller                 // says whose requests follow; see Gateway
+	AcquireJob                // an AcquireExtended that is Detailed, with a take and perhaps a holder ID
+	RenewHolder               // a renewal by holder ID; the lease in milliseconds
+	FindHolder                // the first step of a release by holder ID
 )
 
-func (op Op) acquires() bool { return op == Acquire || op == AcquireSet || op == AcquireExtended }
+func (op Op) acquires() bool { return op == Acquire || op == AcquireSet || op.acquiresByNumber() }
+
+// acquiresByNumber reports whether op is an acquire with a request number, a try and a note.
+func (op Op) acquiresByNumber() bool { return op == AcquireExtended || op == AcquireJob }
+
+func (op Op) isJobRequest() bool { return op == AcquireJob || op == RenewHolder || op == FindHolder }
 
 // Request is a request of any protocol.
 type Request struct {
@@ -41,6 +49,8 @@ type Request struct {
 	Note                    []byte
 	Detailed                bool // an AcquireExtended whose refusal is to say why
 	Caller                  proto.Caller
+	Take                    int
+	HolderID                []byte // its text; nil if an AcquireJob has none
 }
 
 func (r *Request) isProbe() bool {
@@ -89,14 +99,17 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	}
 	tooLong := e.exceedsMaxLease(r)
 	if tooLong && !r.Op.acquires() {
+		if r.Op == RenewHolder { // its answer is matched by its number, and so may pass others
+			e.refuseAsBusy(c, r)
+			return
+		}
 		r.neutralize()
 	}
 	inflight := c.inflight + len(r.Keys)
 	excess := inflight > lightInflight && e.unfetched >= unfetchedBusyBytes
 	switch {
 	case r.Op.acquires() && (tooLong || excess || inflight > e.maxInflight(c)):
-		e.submission.Counts.Busy++
-		e.refuse(c, r.ID, lock.Busy, r.Keys[0])
+		e.refuseAsBusy(c, r)
 		e.logRejection(c, r)
 	case inflight > DropFactor*e.maxInflight(c):
 		c.state = Overloaded
@@ -112,14 +125,19 @@ func (e *Edge) handle(c *Conn, r *Request) {
 			e.addExcess(c, len(e.submission.Commands)-before)
 		}
 		switch {
-		case r.Op == Withdraw || r.Op == AcquireExtended && r.Try > 0:
+		case r.Op == Withdraw || r.Try > 0 && r.Op.acquiresByNumber():
 			e.submission.Batches[len(e.submission.Batches)-1].Supersedes = true
 		case r.Op == Inspect:
 			e.submission.Batches[len(e.submission.Batches)-1].Inspects = true
-		case r.Op == Keep || r.Op == Renew:
+		case r.Op == Keep || r.Op == Renew || r.Op == RenewHolder:
 			e.submission.Batches[len(e.submission.Batches)-1].Renewals = true
 		}
 	}
+}
+
+func (e *Edge) refuseAsBusy(c *Conn, r *Request) {
+	e.submission.Counts.Busy++
+	e.refuse(c, r.ID, lock.Busy, r.Keys[0])
 }
 
 // addExcess counts a command that c has sent to a stalled sequencer. At the bound on memory it drops
@@ -163,7 +181,7 @@ func (e *Edge) logRejection(c *Conn, r *Request) {
 	c.rejected = true
 	e.rejections++
 	var note []byte
-	if r.Op == AcquireExtended { // the others leave that of an earlier request in r
+	if r.Op.acquiresByNumber() { // the others leave that of an earlier request in r
 		note = r.Note
 	}
 	e.identify(c)
@@ -196,6 +214,27 @@ func appendCommand(b []byte, from *Conn, r *Request) []byte {
 		return lock.AppendInspect(b, c, r.ID, r.Keys[0])
 	case Withdraw:
 		return lock.AppendWithdraw(b, c, r.ID, r.Keys[0])
+	}
+	return appendJobCommand(b, from, r)
+}
+
+func appendJobCommand(b []byte, from *Conn, r *Request) []byte {
+	var holder lock.HolderID
+	call := from.call
+	if r.HolderID != nil {
+		holder = lock.HashHolder(from.client.SecretName, r.HolderID)
+		call = lock.CallID{} // a release by the call ID would go by token, and so end a pinned grant
+	}
+	switch r.Op {
+	case AcquireJob:
+		return lock.AppendRequest(b, from.id, &lock.Request{
+			Number: r.ID, WaitMillis: r.WaitMillis, LeaseMillis: r.LeaseMillis, Limit: r.Limit, Try: r.Try, Keys: r.Keys, Note: r.Note,
+			CallID: call, Take: r.Take, Holder: holder,
+		})
+	case RenewHolder:
+		return lock.AppendRenewHolder(b, from.id, r.ID, r.LeaseMillis, holder, r.Keys)
+	case FindHolder:
+		return lock.AppendFindHolder(b, from.id, r.ID, holder, r.Keys)
 	}
 	panic(fmt.Sprintf("BUG: request of kind %d", r.Op))
 }

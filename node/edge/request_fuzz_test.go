@@ -19,18 +19,21 @@ import (
 // every member, at every later start too. Whatever bytes a client sends must therefore become
 // commands that the active rules can apply, also when the tokens run out.
 func FuzzEveryRequestCanBeApplied(f *testing.F) {
-	for _, stream := range extremeRequests() {
+	for _, stream := range append(extremeRequests(), extremeJobRequests()...) {
 		f.Add(stream)
 	}
 	detailed := edge.V2{Extended: true, Detailed: true}
+	jobs := edge.V2{Extended: true, Detailed: true, Jobs: true}
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		for rules, codecs := range map[uint32][]edge.Codec{
 			lock.BaseVersion:         {edge.V2{}, edge.V3{}},
 			lock.ExtendedVersion:     {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
 			lock.ReleaseLaterVersion: {detailed, edge.V3{}, edge.Gateway{V2: detailed}},
+			lock.JobsVersion:         {jobs, edge.Gateway{V2: jobs}},
 		} {
 			for _, codec := range codecs {
-				batch := commandsFor(codec, rules, stream)
+				batch := commandsFor(codec, rules, 0, stream)
+				batch = append(batch, commandsFor(codec, rules, proto.LeaseMinMillis, stream)...)
 				for _, seed := range []uint64{0, lock.TokenMax - 1} {
 					table := lock.New()
 					table.Start(0, lock.Settings{Version: rules, MaxKeys: 100, MaxWaiters: 100, MaxWaitersPerKey: 100, TokenSeed: seed})
@@ -47,11 +50,12 @@ type discard struct{}
 func (discard) Outcome(*lock.Outcome) {}
 
 // commandsFor returns what reaches the log from a connection that sends stream and closes.
-func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
+func commandsFor(codec edge.Codec, rules, maxLeaseMillis uint32, stream []byte) []byte {
 	e := edge.New(0)
+	e.MaxLeaseMillis = maxLeaseMillis
 	e.Deliver(&exchange.Delivery{View: &exchange.View{
 		Ballot: consensus.Ballot{Round: 1, Node: 1}, MaxInflight: 1000,
-		Extended: rules >= lock.ExtendedVersion, Detailed: rules >= lock.ReleaseLaterVersion,
+		Extended: rules >= lock.ExtendedVersion, Detailed: rules >= lock.ReleaseLaterVersion, Jobs: rules >= lock.JobsVersion,
 	}})
 	c := e.Open(codec, edge.Client{Address: strings.Repeat("a", 2*lock.NameMax), SecretName: strings.Repeat("n", 2*lock.NameMax)})
 	e.Receive(c, stream)
@@ -100,6 +104,30 @@ func extremeRequests() (streams [][]byte) {
 			v2 = proto.AppendInspect(v2, most, keys[0])
 			v2 = proto.AppendReleaseLater(v2, 1, math.MaxUint32, keys[0])
 			streams = append(streams, v2, v2[bytes.IndexByte(v2, '\n')+1:])
+		}
+	}
+	return streams
+}
+
+// extremeJobRequests is extremeRequests for S, U and O.
+func extremeJobRequests() (streams [][]byte) {
+	call := proto.AppendCaller(nil, &proto.Caller{CallID: [16]byte{1}})
+	for _, count := range []int{1, lock.SetMax, lock.SetMax + 1, lock.PoolMax} {
+		for _, keyLen := range []int{2, lock.KeyMax} {
+			var list []string
+			for i := range count {
+				list = append(list, fmt.Sprintf("%0*d", keyLen, i))
+			}
+			keys, id := []byte(strings.Join(list, " ")), []byte(list[0])
+			var stream []byte
+			for number, holderID := range [][]byte{id, nil, id} {
+				stream = proto.AppendAcquireJob(stream, &proto.Request{
+					Owner: uint64(number), WaitMillis: math.MaxUint32, LeaseMillis: math.MaxUint32, Limit: 1, Take: uint8(min(count, lock.SetMax)),
+					HolderID: holderID, Keys: keys, Note: bytes.Repeat([]byte("n"), lock.NoteMax),
+				})
+			}
+			stream = proto.AppendFindHolder(proto.AppendRenewHolder(stream, 0, math.MaxUint32, id, keys), 0, id, keys)
+			streams = append(streams, stream, append(bytes.Clone(call), stream...))
 		}
 	}
 	return streams

@@ -45,10 +45,10 @@ func (c *Conn) mayUseKeys(r *Request) bool {
 	return true
 }
 
-// deny answers a request for a key that the client may not use. Only X and I have an answer
-// for that. The others get answers that every client knows and that reveal nothing about the key.
+// deny answers a request for a key that the client may not use. Only X, I and the job requests have an
+// answer for that. The others get answers that every client knows and that reveal nothing about the key.
 func (e *Edge) deny(c *Conn, r *Request) {
-	if r.Op == AcquireExtended && r.Detailed {
+	if r.Op == AcquireExtended && r.Detailed || r.Op.isJobRequest() {
 		e.respondDenied(c, r.ID, r.Keys[0])
 		return
 	}

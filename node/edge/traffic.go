@@ -10,7 +10,8 @@ import (
 type Traffic struct {
 	Name, Address string
 	// Refusals are acquires that have ended without a grant: the key stayed held, the server
-	// was busy, or the client lacked the right.
+	// was busy, or the client lacked the right. A renewal or release by holder ID that is refused
+	// counts too, unless it has only found nothing held.
 	Requests, Refusals uint64
 }
 
@@ -23,7 +24,7 @@ type trafficLog struct {
 // connTraffic is what a connection has counted. A gateway's counts stay 0, since they are its callers'.
 type connTraffic struct {
 	requests, refusals uint64
-	// callers has the refusal to count for each unanswered acquire of a gateway, by request number. The
+	// callers has the refusal to count for each such request of a gateway that is unanswered, by number. The
 	// answer comes when the connection has long been speaking for others. It is nil for other connections.
 	callers map[uint64]Traffic
 }
@@ -41,7 +42,7 @@ func (e *Edge) countFirstRequest(c *Conn, r *Request) {
 		return
 	}
 	e.endTraffic(c)
-	if r.Op.acquires() {
+	if r.Op.acquires() || r.Op.isJobRequest() {
 		c.traffic.callers[r.ID] = Traffic{Name: c.client.SecretName, Address: c.client.Address, Refusals: 1}
 	}
 }

@@ -12,6 +12,8 @@ const (
 	Settled
 	// Refused is a lock.TimedOut that comes with a lock.Refusal, in Delivery.Refusals.
 	Refused
+	// Receipted is a lock.Granted, Kept or Found that comes with a lock.Receipt. Both are in Delivery.Receipts.
+	Receipted
 	// Evicted: the connection's queued requests have been dropped to free memory, so it must be closed.
 	Evicted
 
@@ -41,10 +43,18 @@ type Answer struct {
 	LeaseSeconds uint16 // see lock.Outcome
 }
 
+// Receipt is the rest of an Answer that is Receipted.
+type Receipt struct {
+	Result lock.Result
+	*lock.Receipt
+}
+
 const (
 	answerBytes = 32
 	// refusalBytes is the most that a lock.Refusal takes. It shares all texts but its key and note with the table.
 	refusalBytes = 104 + lock.KeyMax + lock.NoteMax
+	// receiptBytes is the most that a Receipt takes.
+	receiptBytes = 64 + lock.SetMax*(16+lock.KeyMax)
 )
 
 // Delivery goes from the sequencer to an edge.
@@ -52,6 +62,7 @@ type Delivery struct {
 	Answers  []Answer
 	Keys     []byte          // of the answers, back to back
 	Refusals []*lock.Refusal // of the answers that are Refused or lock.Inspected, in their order
+	Receipts []Receipt       // of the answers that are Receipted, in their order
 	View     *View           // nil: unchanged. It is never modified.
 }
 
@@ -70,6 +81,10 @@ func (d *Delivery) Add(o *lock.Outcome) {
 			a.Result = Refused
 		}
 	}
+	if o.Receipt != nil {
+		d.Receipts = append(d.Receipts, Receipt{o.Result, o.Receipt})
+		a.Result = Receipted
+	}
 }
 
 // Empty reports whether d has nothing to say.
@@ -77,7 +92,7 @@ func (d *Delivery) Empty() bool { return len(d.Answers) == 0 && d.View == nil }
 
 // Bytes returns the memory that the answers take.
 func (d *Delivery) Bytes() int {
-	return len(d.Answers)*answerBytes + len(d.Keys) + len(d.Refusals)*refusalBytes
+	return len(d.Answers)*answerBytes + len(d.Keys) + len(d.Refusals)*refusalBytes + len(d.Receipts)*receiptBytes
 }
 
 // MoveTo appends d to dst and empties it.
@@ -85,6 +100,7 @@ func (d *Delivery) MoveTo(dst *Delivery) {
 	move(&dst.Answers, &d.Answers)
 	move(&dst.Keys, &d.Keys)
 	move(&dst.Refusals, &d.Refusals)
+	move(&dst.Receipts, &d.Receipts)
 	if d.View != nil {
 		dst.View, d.View = d.View, nil
 	}
@@ -93,5 +109,6 @@ func (d *Delivery) MoveTo(dst *Delivery) {
 // Reset empties d for reuse.
 func (d *Delivery) Reset() {
 	clear(d.Refusals)
-	*d = Delivery{Answers: recycle(d.Answers), Keys: recycle(d.Keys), Refusals: recycle(d.Refusals)}
+	clear(d.Receipts)
+	*d = Delivery{Answers: recycle(d.Answers), Keys: recycle(d.Keys), Refusals: recycle(d.Refusals), Receipts: recycle(d.Receipts)}
 }

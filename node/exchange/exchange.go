@@ -57,6 +57,8 @@ type View struct {
 	Extended bool
 	// Detailed: rules 4 are active. Nor does that.
 	Detailed bool
+	// Jobs: rules 5 are active. Nor does that.
+	Jobs bool
 	// Leader is 0 if unknown, and on a standalone server.
 	Leader, Self  consensus.NodeID
 	LeaderAddress Address

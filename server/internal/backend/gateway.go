@@ -31,7 +31,7 @@ func (b *Backend) State(ctx context.Context) (gateway.State, error) {
 	return gateway.State{
 		Members: members, Leader: v.node.Leader, Ready: learning || b.readiness(&v.node) == nil,
 		Extended: v.rules.Active >= lock.ExtendedVersion, Detailed: v.rules.Active >= lock.ReleaseLaterVersion,
-		WaitingPeriod: v.grantsIn,
+		Jobs: v.rules.Active >= lock.JobsVersion, WaitingPeriod: v.grantsIn,
 	}, err
 }
 

@@ -52,6 +52,7 @@ type State struct {
 	Ready    bool   // it leads, or hears from a live leader
 	Extended bool   // the active rules have extended requests
 	Detailed bool   // they also have release later and call IDs
+	Jobs     bool   // they also have pools and holder IDs
 	// WaitingPeriod is for how much longer nothing is granted.
 	WaitingPeriod time.Duration
 }

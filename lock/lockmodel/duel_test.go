@@ -72,6 +72,7 @@ type held struct {
 	Keys                  int // of its grant
 	Holders, Limit, Place int
 	HasPlace, Done        bool
+	HasHolderID, Pinned   bool
 	Label
 }
 
@@ -80,6 +81,8 @@ type waiting struct {
 	Owner, Since, Until uint64
 	Limit, Keys         int
 	Detached            bool
+	HasHolderID         bool
+	Take                int
 	Label
 }
 
@@ -88,7 +91,7 @@ type ended struct {
 	Token, Owner                                uint64
 	Granted, Deadline, Ended, Waited, UnixNanos uint64
 	Waiters                                     int
-	InTheWay                                    bool
+	InTheWay, HasHolderID                       bool
 	Label
 }
 
@@ -102,25 +105,29 @@ func (i instant) String() string {
 func (m *Model) held(key string, g *Grant) held {
 	return held{
 		key, g.Token, shownOwner(&g.Claim), g.Granted, g.Deadline, len(m.queues[key]), len(g.Keys),
-		len(m.holders[key]), int(g.Limit), g.Place, g.HasPlace(), g.Done, g.Label,
+		len(m.holders[key]), int(g.Limit), g.Place, g.HasPlace(), g.Done, g.Holder != noHolder, g.Pinned, g.Label,
 	}
 }
 
 func shownOwner(c *Claim) uint64 {
-	if c.Op != Request {
+	if !c.Op.numbered() {
 		return c.Owner
 	}
 	hash := sha256.Sum256(binary.BigEndian.AppendUint64(nil, c.Owner))
 	return binary.BigEndian.Uint64(hash[:])
 }
 
-func (m *Model) play(s step) []Outcome {
+func (m *Model) play(s step) (outcomes []Outcome) {
 	if s.start != nil {
 		m.Start(s.now, *s.start)
-		return nil
+	} else {
+		m.Upgrade(s.upgrade)
+		outcomes = m.Apply(s.now, s.batch)
 	}
-	m.Upgrade(s.upgrade)
-	return m.Apply(s.now, s.batch)
+	if m.Watch != nil {
+		m.Watch(nil, nil) // a referee must also see the changes that have no outcome
+	}
+	return outcomes
 }
 
 func (m *Model) view(p probe) view {
@@ -154,11 +161,16 @@ func (m *Model) view(p probe) view {
 			if w.legacy {
 				w.Since = unspecified
 			}
-			v.Waiting = append(v.Waiting, waiting{key, shownOwner(&w.Claim), w.Since, w.Until, int(w.Limit), len(w.Keys), w.Detached, w.Label})
+			v.Waiting = append(v.Waiting, waiting{
+				key, shownOwner(&w.Claim), w.Since, w.Until, int(w.Limit), len(w.Keys), w.Detached, w.Holder != noHolder, w.PoolTake(), w.Label,
+			})
 		}
 	}
 	for _, e := range slices.Backward(m.history) {
-		v.History = append(v.History, ended{e.Key, e.Reason, e.Token, shownOwner(&e.Claim), e.Granted, e.Deadline, e.Ended, e.Waited, e.UnixNanos, e.Waiters, e.InTheWay, e.Label})
+		v.History = append(v.History, ended{
+			e.Key, e.Reason, e.Token, shownOwner(&e.Claim), e.Granted, e.Deadline, e.Ended, e.Waited, e.UnixNanos,
+			e.Waiters, e.InTheWay, e.Holder != noHolder, e.Label,
+		})
 	}
 	v.Losses = maps.Clone(m.losses)
 	v.Expires = m.Expires(p.now, p.onlyWaited, p.limit)
@@ -175,7 +187,7 @@ func compare(m *Model, other subject, s step) (difference string) {
 	}()
 	want, got := m.play(s), other.play(s)
 	if !slices.EqualFunc(want, got, func(a, b Outcome) bool { return reflect.DeepEqual(a, b) }) {
-		return fmt.Sprintf("outcomes:\n model: %s\n other: %s", joined(want, outcomeText), joined(got, outcomeText))
+		return fmt.Sprintf("outcomes:\n model: %s\n other: %s", joined(want, fullOutcomeText), joined(got, fullOutcomeText))
 	}
 	// The rules leave open which of the waited grants a small limit selects.
 	s.probe.limit += len(m.Expires(s.probe.now, true, m.Keys()))
@@ -208,12 +220,22 @@ func compareViews(model, other view) (difference string) {
 type contest struct {
 	perEntry   int
 	challenger func() subject
-	large      bool // logs with more waiters than one entry may time out, grant or remove
+	large      bool  // logs with more waiters than one entry may time out, grant or remove
+	jobs       bool  // logs that switch to jobsVersion, and whose promises a referee checks
+	reached    tally // if not nil, it counts the jobCases of such logs
+}
+
+// newModel returns the model's side of a duel.
+func (c contest) newModel() *Model {
+	if c.jobs {
+		return newReferee(c.perEntry, c.reached).model
+	}
+	return New(c.perEntry)
 }
 
 // duel plays log and returns the step at which the sides differ first, or -1.
 func (c contest) duel(log []step) (at int, difference string) {
-	m, other := New(c.perEntry), c.challenger()
+	m, other := c.newModel(), c.challenger()
 	for i, s := range log {
 		if difference := compare(m, other, s); difference != "" {
 			return i, difference
@@ -224,11 +246,20 @@ func (c contest) duel(log []step) (at int, difference string) {
 
 // simulate generates and applies the log of a seed, up to the first difference.
 func (c contest) simulate(seed uint64) (log []step, difference string) {
-	g := newGenerator(seed, c)
+	return c.follow(newGenerator(seed, c))
+}
+
+func (c contest) follow(g *generator) (log []step, difference string) {
 	other := c.challenger()
 	for s, ok := g.next(); ok && difference == ""; s, ok = g.next() {
 		log = append(log, s)
+		if c.reached != nil {
+			countStepCases(c.reached, g.model, s)
+		}
 		difference = compare(g.model, other, s)
+	}
+	if c.reached != nil {
+		countLosses(c.reached, g.model)
 	}
 	return log, difference
 }

@@ -101,7 +101,7 @@ func (g *generator) repeat() Command {
 	c := g.request()
 	c.Owner, c.Try = earlier.Owner, earlier.Try+pick[uint16](g, 1, 1, 1, 2, 0, math.MaxUint16)
 	if !g.one(8) {
-		c.Set = earlier.Keys
+		c.Set = earlier.Keys[:min(len(earlier.Keys), lockSetMax)]
 	}
 	if !g.one(8) {
 		c.Limit = earlier.Limit

@@ -28,10 +28,11 @@ type generator struct {
 	limits      []uint16 // that its requests choose from
 	sharingFrom int      // the step that switches to extendedVersion
 	doneFrom    int      // the one that switches to releaseLaterVersion
+	jobsFrom    int      // the one that switches to jobsVersion
 }
 
 func newGenerator(seed uint64, c contest) *generator {
-	g := &generator{rng: rand.New(rand.NewPCG(seed, 0)), model: New(c.perEntry), c: c}
+	g := &generator{rng: rand.New(rand.NewPCG(seed, 0)), model: c.newModel(), c: c}
 	g.keys = []string{"a", "b", "ab", strings.Repeat("k", 128)}[:1+g.rng.IntN(4)]
 	g.sets = len(g.keys) > 1 && g.one(2)
 	if g.sets && g.one(2) {
@@ -47,6 +48,9 @@ func newGenerator(seed uint64, c contest) *generator {
 	g.doneFrom = pick(g, 1, g.sharingFrom, 2+g.rng.IntN(stepsPerRun), 0)
 	if g.one(20) {
 		g.now = 1 << 62
+	}
+	if c.jobs {
+		g.planJobs()
 	}
 	return g
 }
@@ -85,6 +89,8 @@ func (g *generator) next() (s step, ok bool) {
 // upgrade is the version that this step switches to, or 0.
 func (g *generator) upgrade() uint32 {
 	switch g.made {
+	case g.jobsFrom:
+		return jobsVersion
 	case g.doneFrom:
 		return releaseLaterVersion
 	case g.sharingFrom:
@@ -125,6 +131,9 @@ func (g *generator) settings() *Settings {
 	}
 	if g.c.large {
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = 2*manyKeys, 1_000_000, 1_000_000
+	}
+	if g.c.jobs {
+		g.adaptToJobs(s)
 	}
 	return s
 }
@@ -196,6 +205,9 @@ func (g *generator) rush() []Command {
 }
 
 func (g *generator) command() Command {
+	if g.model.settings.Version >= jobsVersion && !g.one(3) {
+		return g.jobCommand()
+	}
 	if g.model.bounded() && g.one(8) {
 		return g.releaseLater()
 	}

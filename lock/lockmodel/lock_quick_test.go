@@ -34,14 +34,18 @@ func mustAgree(t *testing.T, c contest, volume int) {
 	for seed := firstSeed(t); volume > 0; seed++ {
 		log, difference := c.simulate(seed)
 		volume -= commands(log)
-		if difference == "" {
-			continue
+		if difference != "" {
+			c.fail(t, seed, log, difference)
 		}
-		if !c.large { // too long a story
-			difference = c.story(c.shrink(log))
-		}
-		t.Fatalf("model and table part; repeat with LOCK_SEED=%d\n%.20000s", seed, difference)
 	}
+}
+
+func (c contest) fail(t *testing.T, seed uint64, log []step, difference string) {
+	t.Helper()
+	if !c.large { // too long a story
+		difference = c.story(c.shrink(log))
+	}
+	t.Fatalf("model and table part; repeat with LOCK_SEED=%d\n%.20000s", seed, difference)
 }
 
 func TestTableAgreesWithModel(t *testing.T) {
@@ -100,7 +104,7 @@ func TestAFailureIsShrunk(t *testing.T) {
 func TestDigestTellsStatesApart(t *testing.T) {
 	first := firstSeed(t)
 	for seed := first; seed < first+need.Size[uint64](40, 400); seed++ {
-		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry})
+		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0})
 		var log []step
 		for s, ok := g.next(); ok; s, ok = g.next() {
 			log = append(log, s)
@@ -148,10 +152,17 @@ func altered(g *generator, log []step) []step {
 			if a.CallID != noCall {
 				changes = append(changes, func() { a.CallID[7]++ }, func() { a.Detailed = !a.Detailed })
 			}
+		case JobRequest:
+			changes = append(changes, func() { a.Holder[7]++ }, func() { a.Take = 1 })
+		case RenewHolder:
+			changes = append(changes, func() { a.Op = FindHolder })
 		default:
 			continue
 		}
 		pick(g, changes...)()
+		if a.Op == JobRequest {
+			*a = wellFormed(*a)
+		}
 		return log
 	}
 	return log
@@ -166,13 +177,14 @@ func stateText(m *Model) string {
 	text := fmt.Sprintf("%s last=%d grants from %d", settingsText(settings), m.lastToken, m.grantsFrom)
 	for _, k := range m.List() {
 		text += fmt.Sprintf("\n%s n%d y%d p%d %v %t %x", keyText(k), k.Limit, k.Try, k.Place, k.Label, k.Detailed, k.CallID)
+		text += fmt.Sprintf(" %t %x %t", k.Op == JobRequest, k.Holder, k.Pinned)
 		if m.settings.ReleaseOnDisconnect {
 			text += fmt.Sprintf(" tied to c%d", k.Conn)
 		}
 	}
 	for _, w := range m.waiters {
 		text += fmt.Sprintf("; %v c%d o%d l%d n%d y%d until %d %v", w.Keys, w.Conn, w.Owner, w.Lease, w.Limit, w.Try, w.Until, w.Label)
-		text += fmt.Sprintf(" %t %x", w.Detailed, w.CallID)
+		text += fmt.Sprintf(" %t %x %t %x k%d", w.Detailed, w.CallID, w.Op == JobRequest, w.Holder, w.Take)
 	}
 	return text
 }

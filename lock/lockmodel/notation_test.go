@@ -3,6 +3,7 @@ package lockmodel
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,8 +11,9 @@ import (
 
 // The notation of scripts and failures. A command or outcome is its letter and its
 // fields, each with a letter in front: c connection, o owner, t token, w wait, l lease,
-// n limit, y try, p place. Times have the command's own unit. The keys of a set are
-// joined by a plus, and an outcome shows the first and how many there are.
+// n limit, y try, k take, h holder ID, p place. Times have the command's own unit. The keys of a set are
+// joined by a plus, and an outcome shows the first and how many there are. A refusal
+// follows in parentheses, and a receipt in brackets.
 
 func keyName(key string) string {
 	if len(key) > 8 {
@@ -37,6 +39,12 @@ func layout(c *Command) (format string, fields []any) {
 		return " c%d o%d w%d l%d", []any{&c.Conn, &c.Owner, &c.WaitMillis, &c.Lease}
 	case Request:
 		return " c%d o%d w%d l%d n%d y%d", []any{&c.Conn, &c.Owner, &c.WaitMillis, &c.LeaseMillis, &c.Limit, &c.Try}
+	case JobRequest:
+		return " c%d o%d w%d l%d n%d y%d k%d h%d", []any{&c.Conn, &c.Owner, &c.WaitMillis, &c.LeaseMillis, &c.Limit, &c.Try, &c.Take, &c.Holder[0]}
+	case RenewHolder:
+		return " c%d o%d l%d h%d", []any{&c.Conn, &c.Owner, &c.LeaseMillis, &c.Holder[0]}
+	case FindHolder:
+		return " c%d o%d h%d", []any{&c.Conn, &c.Owner, &c.Holder[0]}
 	case Release, Free, Force:
 		return " c%d t%d", []any{&c.Conn, &c.Token}
 	case ReleaseSet:
@@ -80,10 +88,20 @@ func parseCommand(t *testing.T, text string) Command {
 	if _, err := fmt.Sscanf(text[1:], format, fields...); err != nil {
 		t.Fatalf("command %q: %v", text, err)
 	}
-	if c.Op == AcquireSet || c.Op == ReleaseSet || c.Op == Request {
+	if slices.Contains([]Op{AcquireSet, ReleaseSet, Request, JobRequest, RenewHolder, FindHolder}, c.Op) {
 		c.Key, c.Set = "", strings.Split(c.Key, "+")
 	}
 	return c
+}
+
+var refusalWords = []string{"", "held", "done", "reserved", "waiting period", "superseded", "conflict", "nothing held"}
+
+// fullOutcomeText also has what scripts leave out.
+func fullOutcomeText(o Outcome) string {
+	if o.Refusal == (Refusal{}) {
+		return outcomeText(o)
+	}
+	return fmt.Sprintf("%s %+.8v", outcomeText(o), o.Refusal)
 }
 
 func outcomeText(o Outcome) string {
@@ -95,11 +113,19 @@ func outcomeText(o Outcome) string {
 		key += fmt.Sprintf(" p%d", o.Place)
 	}
 	if o.Refusal != (Refusal{}) {
-		key += fmt.Sprintf(" %+.8v", o.Refusal)
+		key += fmt.Sprintf(" (%s at %s)", refusalWords[o.Refusal.Reason], keyName(o.Refusal.Key))
+	}
+	if r := o.Receipt; r != nil {
+		key += fmt.Sprintf(" [%s %s]", setName(r.Keys), clockText(r.Remaining))
+		if r.Pinned {
+			key += " pinned"
+		}
 	}
 	switch o.Result {
 	case Granted:
 		return fmt.Sprintf("A c%d o%d t%d %s", o.Conn, o.Owner, o.Token, key)
+	case Found:
+		return fmt.Sprintf("G c%d o%d t%d %s", o.Conn, o.Owner, o.Token, key)
 	case TimedOut, Busy, Withdrawn:
 		return fmt.Sprintf("%c c%d o%d %s", " ATBRKNMW"[o.Result], o.Conn, o.Owner, key)
 	default:

@@ -103,11 +103,15 @@ func encode(b []byte, commands []Command) []byte {
 			b = lock.AppendRevoke(b, lock.Conn(c.Conn), c.Token, key)
 		case AcquireSet:
 			b = lock.AppendAcquireSet(b, lock.Conn(c.Conn), c.Owner, c.WaitMillis, c.Lease, bytesOf(c.Set))
-		case Request:
+		case Request, JobRequest:
 			b = lock.AppendRequest(b, lock.Conn(c.Conn), &lock.Request{
 				Number: c.Owner, WaitMillis: c.WaitMillis, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try,
-				Keys: bytesOf(c.Set), Note: []byte(c.Note), Detailed: c.Detailed, CallID: c.CallID,
+				Keys: bytesOf(c.Set), Note: []byte(c.Note), Detailed: c.Detailed, CallID: c.CallID, Take: c.Take, Holder: c.Holder,
 			})
+		case RenewHolder:
+			b = lock.AppendRenewHolder(b, lock.Conn(c.Conn), c.Owner, c.LeaseMillis, c.Holder, bytesOf(c.Set))
+		case FindHolder:
+			b = lock.AppendFindHolder(b, lock.Conn(c.Conn), c.Owner, c.Holder, bytesOf(c.Set))
 		case ReleaseLater:
 			b = lock.AppendReleaseLater(b, lock.Conn(c.Conn), c.Token, c.LeaseMillis, key)
 		case Renew:
@@ -156,7 +160,11 @@ func (s *sink) Outcome(o *lock.Outcome) {
 	if r := o.Refusal; r != nil {
 		why = Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
 	}
-	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, o.Delayed, why, nil})
+	var receipt *Receipt
+	if r := o.Receipt; r != nil {
+		receipt = &Receipt{r.Keys, uint64(r.Remaining), r.Pinned}
+	}
+	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, o.Delayed, why, receipt})
 }
 
 // snapshot begins one; one that is still being read is given up.
@@ -172,8 +180,8 @@ func (b *table) snapshot(chunkSize int) {
 }
 
 // recordMax is more bytes than a chunk may have above what was asked for: the
-// keys of one set, a name, and some numbers.
-const recordMax = lock.SetMax*(1+lock.KeyMax) + 2*lock.NameMax + lock.NoteMax + 100
+// keys of one pool, a name, and some numbers.
+const recordMax = lock.PoolMax*(1+lock.KeyMax) + 2*lock.NameMax + lock.NoteMax + 100
 
 // readOn reads a chunk. After the last one, it restores a table, replays the entries
 // since, and replaces the original.
@@ -250,7 +258,7 @@ func (b *table) view(p probe) view {
 	t.History("", collect(&v.History, endedOf))
 	v.Losses = map[Loss]int{}
 	t.Refusals("", func(r *lock.Refused) bool {
-		v.Losses[Loss{Key: r.Key, How: r.How.String()}] += int(r.Count)
+		v.Losses[Loss{r.Key, r.How.String(), r.HasHolderID, r.Take}] += int(r.Count)
 		return true
 	})
 	b.checkObservers()
@@ -301,7 +309,7 @@ func collect[From, To any](list *[]To, convert func(From) To) func(From) bool {
 func heldOf(h *lock.LockInfo) held {
 	return held{
 		h.Key, h.Token, h.Owner, uint64(h.Granted), uint64(h.Deadline), h.Waiters, h.Keys,
-		h.Holders, h.Limit, h.Place, h.HasPlace, h.Done, Label(h.Identity),
+		h.Holders, h.Limit, h.Place, h.HasPlace, h.Done, h.HasHolderID, h.Pinned, Label(h.Identity),
 	}
 }
 
@@ -310,13 +318,13 @@ func waitingOf(key string, w *lock.WaiterInfo) waiting {
 	if w.Limited {
 		until = uint64(w.Deadline)
 	}
-	return waiting{key, w.Owner, uint64(w.Since), until, w.Limit, w.Keys, w.Detached, Label(w.Identity)}
+	return waiting{key, w.Owner, uint64(w.Since), until, w.Limit, w.Keys, w.Detached, w.HasHolderID, w.Take, Label(w.Identity)}
 }
 
 func endedOf(e *lock.End) ended {
 	return ended{
 		e.Key, e.Reason.String(), e.Token, e.Owner, uint64(e.Granted), uint64(e.Deadline), uint64(e.Ended),
-		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, e.InTheWay, Label(e.Identity),
+		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, e.InTheWay, e.HasHolderID, Label(e.Identity),
 	}
 }
 

@@ -45,7 +45,7 @@ const (
 	Acquire      Op = 'A' // Conn, Owner, Wait, Lease, Key
 	AcquireSet   Op = 'a' // Conn, Owner, WaitMillis, Lease, Set
 	Request      Op = 'Q' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Detailed, CallID
-	JobRequest   Op = 'S' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Take, Holder
+	JobRequest   Op = 'S' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Take, Holder or CallID
 	RenewHolder  Op = 'U' // Conn, Owner, LeaseMillis, Set, Holder
 	FindHolder   Op = 'O' // Conn, Owner, Set, Holder
 	Release      Op = 'R' // Conn, Token, Key

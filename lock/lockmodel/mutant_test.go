@@ -40,10 +40,10 @@ func (c contest) differs(seed uint64) bool {
 }
 
 // caught reports whether bug makes a difference within some logs.
-func caught(bug string, firstSeed, logs uint64) bool {
+func caught(bug string, jobs bool, firstSeed, logs uint64) bool {
 	for seed := firstSeed; seed < firstSeed+logs; seed++ {
 		perEntry := 1 + int(seed%2)
-		c := contest{perEntry: perEntry, challenger: func() subject { return mutant{New(perEntry), bug} }}
+		c := contest{perEntry: perEntry, challenger: func() subject { return mutant{New(perEntry), bug} }, jobs: jobs}
 		if c.differs(seed) {
 			return true
 		}
@@ -51,21 +51,49 @@ func caught(bug string, firstSeed, logs uint64) bool {
 	return false
 }
 
-func TestMutantModels(t *testing.T) {
-	if caught("", 1, 50) {
+func TestMutantModels(t *testing.T)       { mustCatchModels(t, false) }
+func TestMutantModelsOnJobs(t *testing.T) { mustCatchModels(t, true) }
+
+func mustCatchModels(t *testing.T, jobs bool) {
+	if caught("", jobs, 1, 50) {
 		t.Fatal("the intact model differs from itself")
 	}
 	for _, b := range mutation.Bugs() {
-		if b.Check == t.Name() && !caught(b.Name, b.Seed, 1000) {
+		if b.Check == t.Name() && !caught(b.Name, jobs, b.Seed, 1000) {
 			t.Errorf("%s was not caught: %s", b.Name, b.About)
 		}
 	}
 }
 
-// These bugs are in rules of the table that the simulator does not reach.
-func TestMutantTables(t *testing.T) {
+// Each of these bugs of the model must break the promise that it names, with no table to compare with.
+func TestMutantPromises(t *testing.T) {
 	defer func() { active.Bug = "" }()
-	c := contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable}
+	for _, b := range mutation.Bugs() {
+		name, found := strings.CutPrefix(b.Check, t.Name()+"/")
+		if !found {
+			continue
+		}
+		active.Bug = b.Name
+		try := playWithSmallBounds
+		if promise(name) == noStarvation {
+			try = func(seed uint64) { runCrowd(seed, New(lock.TimeoutsPerEntry)) }
+		}
+		for seed := b.Seed; breachBy(func() { try(seed) }).promise != promise(name); seed++ {
+			if seed == b.Seed+1000 {
+				t.Errorf("%s was not caught: %s", b.Name, b.About)
+				break
+			}
+		}
+	}
+}
+
+// These bugs are in rules of the table that the simulator does not reach.
+func TestMutantTables(t *testing.T)       { mustCatchTables(t, false) }
+func TestMutantTablesOnJobs(t *testing.T) { mustCatchTables(t, true) }
+
+func mustCatchTables(t *testing.T, jobs bool) {
+	defer func() { active.Bug = "" }()
+	c := contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, jobs: jobs}
 	exposes := func(bug string, seed uint64) bool {
 		active.Bug = bug
 		return c.differs(seed)

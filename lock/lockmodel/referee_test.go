@@ -6,7 +6,7 @@ import (
 )
 
 // A promise is what users rely on, whatever the rules are. A duel misses a mistake that both
-// sides share, such as one in TABLE.md. So a referee checks the promises on the model, without
+// sides share, such as one in the rules. So a referee checks the promises on the model, without
 // using its rules, and the duel shows that the table does the same.
 type promise string
 

@@ -77,7 +77,7 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 	if renewsItself := a.autoRenew || a.releases; renewsItself && !a.choseLease {
 		a.lowestLimit = max(MinLease, 2*a.stopBefore, caller.NeedsLease(ctx))
 	}
-	a.readAt, a.deadline = a.began, a.began+a.timeout+p.client.leaderTimeout
+	p.startWait(&a.request)
 	for pauses := 1; ; pauses++ {
 		lock, again, err := p.queueOnce(ctx, a)
 		if err == nil {
@@ -95,6 +95,12 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 	}
 }
 
+// startWait sets the one deadline of the acquire r, which has just begun.
+func (p *pool) startWait(r *request) {
+	r.readAt = r.began
+	r.deadline = r.began + r.timeout + p.client.leaderTimeout
+}
+
 // pause waits for d, unless r must stop before.
 func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 	select {
@@ -110,26 +116,16 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 // usable grant, and that the caller's wait allows another.
 func (p *pool) queueOnce(ctx context.Context, a *acquireOptions) (lock *grant, again bool, err error) {
 	r := &a.request
-	r.id, r.tries = 0, 0 // send gives it a number
+	r.startTurn()
 	got, err := p.do(ctx, r)
-	switch {
-	case err != nil:
-		p.withdraw(r, nil)
-		return nil, false, err
-	case got.op == proto.ReplyBusy:
-		if r.tries > 1 { // a busy server may have refused this try, yet still hold an earlier one
-			p.withdraw(r, nil)
-		}
-		return nil, false, withUnknownOutcome(cmp.Or(got.from.checkMaxLease(r), ErrBusy), got.unknown)
-	case got.op == proto.ReplyTimedOut:
-		// If the protocol could not express the caller's whole wait, queue again for the rest.
-		// But an older server also denies a key by timing out at once, and asking again would spin.
-		shortened := got.sentAt+r.wait < r.began+r.timeout
-		waited := p.client.now()-got.sentAt >= r.wait/2
-		if !waited && r.wait >= denialWaitMin && !explains(got.from.features, r) && len(p.client.keyring.secret()) > 0 {
-			got.refusal = ErrDenied
-		}
-		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
+	if err != nil || !got.isGrant() {
+		again, err = p.endTurn(r, &got, err)
+		return nil, again, err
+	}
+	if got.receipt != nil { // from here on, it is an ordinary acquire of the keys that were granted
+		narrowed := *r
+		narrowed.keys = got.receipt.keys
+		r = &narrowed
 	}
 	arrivedAt := p.client.now()
 	if got.since, got.lease, err = p.refresh(ctx, r, got, arrivedAt, longWait(a, got.lease)); err == nil {
@@ -141,6 +137,36 @@ func (p *pool) queueOnce(ctx context.Context, a *acquireOptions) (lock *grant, a
 	p.giveBack(r, got.token)
 	temporary := errors.Is(err, ErrLost) || errors.Is(err, ErrUnavailable) && ctx.Err() == nil
 	return nil, temporary && p.waitLeft(r) > 0, err
+}
+
+// startTurn makes the acquire r a new one to the servers. send gives it a number.
+func (r *request) startTurn() {
+	r.id = 0
+	r.tries = 0
+}
+
+// endTurn handles a turn of r that has brought no grant: it has failed with err, or else got is a refusal.
+// It returns whether to take another turn, and the error for the caller.
+func (p *pool) endTurn(r *request, got *answer, err error) (again bool, _ error) {
+	switch {
+	case err != nil:
+		p.withdraw(r, nil)
+		return false, err
+	case got.op == proto.ReplyBusy:
+		if r.tries > 1 { // a busy server may have refused this try, yet still hold an earlier one
+			p.withdraw(r, nil)
+		}
+		return false, withUnknownOutcome(cmp.Or(got.from.checkMaxLease(r), ErrBusy), got.unknown)
+	}
+	// If the protocol could not express the caller's whole wait, queue again for the rest.
+	// But an older server also denies a key by timing out at once, and asking again would spin.
+	shortened := got.sentAt+r.wait < r.began+r.timeout
+	waited := p.client.now()-got.sentAt >= r.wait/2
+	if !waited && r.wait >= denialWaitMin && !explains(got.from.features, r) && len(p.client.keyring.secret()) > 0 {
+		got.refusal = ErrDenied
+	}
+	refusal := cmp.Or(got.refusal, ErrTimeout)
+	return shortened && waited && errors.Is(refusal, ErrTimeout), withUnknownOutcome(refusal, got.unknown)
 }
 
 // refresh returns the lease of a new grant, and the time from which it counts. The client must assume

@@ -28,17 +28,20 @@ func (p *pool) cancel(cn *conn, cl *call, r *request) {
 	cn.abandon(cl)
 }
 
-// giveBack releases a grant of the acquire r that no caller has got.
+// giveBack releases a grant of the acquire r that no caller has got. r must have no holder ID.
 func (p *pool) giveBack(r *request, token uint64) {
-	p.inBackground(&chore{request: request{op: proto.OpRelease, keys: r.keys, id: token}, lease: r.lease})
+	p.inBackground(&chore{request: request{op: proto.OpRelease, keys: r.keys, id: token, caller: r.caller}, lease: r.lease})
 }
 
 // withdraw takes the acquire r out of its queues, or releases its grant, if it was sent as an
 // extended request. If its latest try is unanswered, cn must be that try's connection. On any
 // other the withdrawal could arrive first, and the try would then hold the key for nobody.
+//
+// It goes out in the name of r's HTTP caller, if there is one. The grant of a pool may lack the key that
+// a withdrawal names, and a server then ends it only for the secret's name that has acquired it.
 func (p *pool) withdraw(r *request, cn *conn) {
 	if r.tries > 0 {
-		p.inBackground(&chore{request: request{op: proto.OpWithdraw, keys: r.keys, id: r.id}, lease: r.lease, first: cn})
+		p.inBackground(&chore{request: request{op: proto.OpWithdraw, keys: r.keys, id: r.id, caller: r.caller}, lease: r.lease, first: cn})
 		r.tries = 0
 	}
 }

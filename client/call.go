@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ticketing/proto"
 )
 
 // call is one try of a request: one frame on one connection. It completes exactly once, with an
@@ -49,13 +51,25 @@ type answer struct {
 	unknown bool   // an earlier try may have taken effect as well
 	place   uint16 // in a semaphore
 	token   uint64
-	refusal error       // why an acquire timed out or an inspect failed, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
-	found   *Inspection // for OpInspect, unless there is a refusal
+	refusal error          // why the request was refused, if the server said; see errorOfRefusal
+	found   *Inspection    // for OpInspect, unless there is a refusal
+	receipt *serverReceipt // for ReplyReceipt
 	from    *conn
 	breaks  uint64        // the pool's count from before that connection could break
 	sentAt  time.Duration // of the try that was answered
 	since   time.Duration // the decision was made no earlier than this
 	lease   time.Duration // that this try asked for
+}
+
+// isGrant reports whether the request has got or found a grant.
+func (a *answer) isGrant() bool { return a.op == proto.ReplyAcquired || a.op == proto.ReplyReceipt }
+
+// serverReceipt is what the answer to a job request says about a grant, besides its token.
+type serverReceipt struct {
+	keys      []string      // sorted
+	remaining time.Duration // of the lease, when the server decided
+	place     int           // -1 if it has none
+	pinned    bool          // a second call with the holder ID relies on the grant
 }
 
 // newCall reuses a call if it can, so that a request allocates nothing.
@@ -71,9 +85,14 @@ func (c *Client) newCall(r *request) *call {
 
 // recycle takes back a completed call that nothing refers to any more.
 func (c *Client) recycle(cl *call) {
-	cl.request, cl.number, cl.next = request{}, 0, nil
-	cl.readsAnswer, cl.abandoned, cl.removed = false, false, false
-	cl.answer, cl.err = answer{}, nil
+	cl.request = request{}
+	cl.number = 0
+	cl.next = nil
+	cl.readsAnswer = false
+	cl.abandoned = false
+	cl.removed = false
+	cl.answer = answer{}
+	cl.err = nil
 	cl.done.Store(false)
 	c.spareCalls.Put(cl)
 }

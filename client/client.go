@@ -123,7 +123,7 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 	if err := c.keyring.load(&c.log); err != nil {
 		return nil, err
 	}
-	c.main, err = newPool(c, addrs, negotiateWire2, &inspectingFeatures)
+	c.main, err = newPool(c, addrs, negotiateWire2, &jobFeatures)
 	c.sets = c.main
 	if err == nil && c.wire3 != nil {
 		c.sets, err = c.wire3.newPool(c)

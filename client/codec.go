@@ -9,7 +9,7 @@ import (
 
 // request is what the client asks of a server, in either protocol.
 type request struct {
-	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw or OpInspect
+	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpRenewHolder or OpFindHolder
 	keys       []string      // sorted
 	id         uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
 	lease      time.Duration // acquire, renewal
@@ -36,12 +36,15 @@ type request struct {
 
 	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 
+	holderID string // in the form of a key; empty if there is none
+
 	// The rest is for acquires.
 	timeout       time.Duration // the caller's whole wait; 0 tries once
 	began         time.Duration // when that wait began, by the client's clock
 	wait          time.Duration // the part of it that the latest try asked for
 	limit         uint16        // the most holders; 0 means any number
 	tries         uint16        // how often it has been sent with this id as an extended request
+	take          uint8         // see WithTake; 0 if the caller has not given it
 	note          []byte
 	atLeast       time.Duration // see WithAtLeast
 	releasesLater bool          // the grant is of no use unless the server accepts OpReleaseLater
@@ -56,8 +59,16 @@ func (r *request) isProbeToServer() bool { return r.op == proto.OpRelease && r.i
 
 // isForHeldLock reports whether r is a renewal or a release.
 func (r *request) isForHeldLock() bool {
-	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && r.hasEffect()
+	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && r.hasEffect() || r.findsByHolder()
 }
+
+// findsByHolder reports whether r is a renewal by holder ID, or the first step of such a release.
+func (r *request) findsByHolder() bool {
+	return r.op == proto.OpRenewHolder || r.op == proto.OpFindHolder
+}
+
+// isJobRequest reports whether r needs one of the frames for pools and holder IDs.
+func (r *request) isJobRequest() bool { return r.take != 0 || r.holderID != "" }
 
 // nowFor is the present time, or a little earlier.
 func (c *Client) nowFor(r *request) time.Duration {
@@ -88,6 +99,7 @@ type features struct {
 	extended   bool // limits, notes, withdrawal, and retries that replace earlier tries
 	detailed   bool // release later, and refusals that say why
 	inspects   bool
+	jobs       bool // pools and holder IDs
 
 	unit, maxWait, maxLease time.Duration // waits and leases are multiples of unit
 
@@ -98,6 +110,11 @@ type features struct {
 func (f *features) check(r *request) error {
 	var missing string
 	switch {
+	case r.isJobRequest() && !f.jobs:
+		if f.renewal {
+			return unsupportedError("pools and holder IDs require rules 5 on the server: install the current ticketd, then run `ticket upgrade`")
+		}
+		missing = "a pool"
 	case (r.op == proto.OpReleaseLater || r.releasesLater) && !f.detailed:
 		if f.renewal {
 			return unsupportedError("a release after a delay " + extendedFeatures.remedy)
@@ -125,17 +142,17 @@ func (f *features) check(r *request) error {
 
 // exceeds reports whether f can express more than other, of the same protocol.
 func (f *features) exceeds(other *features) bool {
-	return f.extended && !other.extended || f.detailed && !other.detailed || f.inspects && !other.inspects
+	return f.extended && !other.extended || f.detailed && !other.detailed || f.inspects && !other.inspects || f.jobs && !other.jobs
 }
 
 // explains reports whether a server with these features says why it refuses the acquire r. The
-// HTTP gateway does not ask: it looks up the holder itself, within the rights of its own caller.
-func explains(f *features, r *request) bool { return f.detailed && r.caller == nil }
+// HTTP gateway does not ask if it has the choice: it looks up the holder itself, within the rights of its own caller.
+func explains(f *features, r *request) bool { return f.detailed && r.caller == nil || r.isJobRequest() }
 
 // replyKey is the number that an answer echoes of its request. Requests with the same replyKey
 // and the same key, such as a renewal and a release of one lock, are answered in order.
 type replyKey struct {
-	op uint64 // a proto.Op, in wire 2 only; renewals and delayed releases count as OpRelease
+	op uint64 // a proto.Op, in wire 2 only; renewals and delayed releases count as OpRelease, and all job requests as OpAcquire
 	id uint64
 }
 
@@ -158,8 +175,12 @@ func (f *serverFrame) answers(r *request) bool {
 		return false
 	}
 	switch f.op {
-	case proto.ReplyAcquired, proto.ReplyTimedOut, proto.ReplyBusy:
-		return r.op == proto.OpAcquire
+	case proto.ReplyAcquired:
+		return r.op == proto.OpAcquire && !r.isJobRequest()
+	case proto.ReplyReceipt:
+		return r.findsByHolder() || r.isJobRequest() && r.couldGet(f.receipt.keys)
+	case proto.ReplyTimedOut, proto.ReplyBusy:
+		return r.op == proto.OpAcquire || r.findsByHolder()
 	case proto.ReplyReleased:
 		return r.op == proto.OpRelease || r.op == proto.OpReleaseLater
 	case proto.ReplyKept:

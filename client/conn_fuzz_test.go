@@ -21,6 +21,7 @@ func FuzzServerBytes(f *testing.F) {
 		proto.AppendWithdrawn(proto.AppendAcquiredPlace(nil, 1, 7, key, 2), 7, key),
 		proto.AppendRefused(nil, 7, key, &proto.Refusal{Obstacle: proto.ObstacleHeld, Holders: 1, Note: key}),
 		proto.AppendInspected(nil, 5, key, &proto.Inspection{Refusal: proto.Refusal{Obstacle: proto.ObstacleHeld, Holders: 1}, Waiters: 2}),
+		proto.AppendReceipt(nil, 1, 6, &proto.Receipt{Keys: []byte("a k")}), proto.AppendReceipt(nil, 1, 8, &proto.Receipt{Keys: key}),
 		proto.AppendMoved(nil, "b:1"), proto.AppendLeader(nil, "b:1"), proto.AppendError(nil, proto.NoLeader), []byte("\n\n"), []byte("?"),
 	} {
 		f.Add(frames)
@@ -32,11 +33,13 @@ func FuzzServerBytes(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, keys := newConn(cl.main, &endpoint{server: &server{}}, near, &wire2Codec{offered: &inspectingFeatures}), []string{"k"}
+		c, keys := newConn(cl.main, &endpoint{server: &server{}}, near, &wire2Codec{offered: &jobFeatures}), []string{"k"}
 		calls := []*call{
 			c.send(request{op: proto.OpAcquire, id: 7, keys: keys}), c.send(request{op: proto.OpWithdraw, id: 7, keys: keys}),
 			c.send(request{op: proto.OpKeep, id: 1, keys: keys}), c.send(request{op: proto.OpRelease, id: 1, keys: keys}),
 			c.send(request{op: proto.OpInspect, keys: keys}),
+			c.send(request{op: proto.OpFindHolder, keys: keys, holderID: "job"}),
+			c.send(request{op: proto.OpAcquire, id: 8, keys: []string{"j", "k"}, take: 1}),
 		}
 		feedAndClose(t, c, far, calls, input)
 	})

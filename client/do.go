@@ -29,7 +29,7 @@ func (c *Client) Do(ctx context.Context, key string, work func(context.Context, 
 
 // DoSet is Do for several keys, which it acquires like AcquireSet.
 func (c *Client) DoSet(ctx context.Context, keys []string, work func(context.Context, *Set) error, options ...AcquireOption) error {
-	set, err := asSet(c.sets.acquire(ctx, keys, acquireOptions{releases: true}, options))
+	set, err := c.acquireSet(ctx, keys, acquireOptions{releases: true}, options)
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,11 @@
 // queues, and grants that arrive too late are released.
 //
 // [WithLimit] makes a key a semaphore, [Shared] a read lock, and [Client.Elect] a
-// role with one leader. [Client.AcquireSet] locks several keys at once. Against an
-// older server, calls that it cannot serve fail with [ErrUnsupported].
+// role with one leader. [Client.AcquireSet] locks several keys at once, or with [WithTake]
+// any few of a pool. Against an older server, calls that it cannot serve fail with [ErrUnsupported].
+//
+// A lock of [Client.AcquireAs] belongs to a job, and not to a process. Any process that knows the
+// job's holder ID can take it again, renew it with [Client.KeepAs], or release it with [Client.ReleaseAs].
 //
 // A server of release 1.0.0 knows neither retries nor withdrawals. A repeated acquire can
 // wait behind its own lost grant there, and its error then matches both [ErrTimeout] and

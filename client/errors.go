@@ -18,8 +18,15 @@ var (
 	// ErrLeaseTooLong means that a lease or a delay is above the server's --max-lease. See MaxLeaseError.
 	ErrLeaseTooLong = errors.New("longer than the server's limit on leases")
 	// ErrNotHeld means that the key is not held with this token: the lease has expired
-	// or the lock was released.
+	// or the lock was released. From KeepAs, it means that the holder ID holds none of the keys.
 	ErrNotHeld = errors.New("lock not held with this token")
+	// ErrSuperseded means that a later AcquireAs with the same holder ID has taken over this call's position
+	// in the queue, or that ReleaseAs has ended its wait. Do not repeat the call, which would undo that.
+	ErrSuperseded = errors.New("superseded by a later acquire or a release with the same holder ID")
+	// ErrHolderConflict means that the holder ID holds or waits for one of the keys, but with other keys, another
+	// limit or another take. From KeepAs and ReleaseAs, it means that the ID has several locks at the keys.
+	// Nothing has changed.
+	ErrHolderConflict = errors.New("holder conflict")
 	// ErrLost means that the lock is no longer guaranteed to be held. Do, Hold, Elect and
 	// Lock.Err add the cause. That matches ErrNotHeld if a server said that the lock is gone, and
 	// ErrUnavailable, ErrAuth or ErrClosed if the lease ran out because renewals failed.
@@ -53,8 +60,8 @@ var (
 	// Nothing was sent.
 	ErrArgument = errors.New("invalid argument")
 	// ErrUnsupported means that the server is too old for a limit, a shared lock, a key
-	// set, a fraction of a second, a release after a delay or Inspect. Such an error also
-	// matches ErrArgument.
+	// set, a fraction of a second, a release after a delay, Inspect, a pool or a holder ID.
+	// Such an error also matches ErrArgument.
 	ErrUnsupported = errors.New("not supported by the server")
 )
 
@@ -63,6 +70,15 @@ type unsupportedError string
 func (e unsupportedError) Error() string { return string(e) }
 
 func (unsupportedError) Unwrap() []error { return []error{ErrUnsupported, ErrArgument} }
+
+// errNothingHeld is ErrNotHeld for a call that has no token.
+var errNothingHeld error = nothingHeldError{}
+
+type nothingHeldError struct{}
+
+func (nothingHeldError) Error() string { return "nothing is held there with this holder ID" }
+
+func (nothingHeldError) Unwrap() error { return ErrNotHeld }
 
 // errOutOfTime means that a request has reached its deadline.
 var errOutOfTime = errors.New("out of time")

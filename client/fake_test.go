@@ -99,6 +99,7 @@ type session struct {
 	extended bool          // set before handshake to offer Q, P and W
 	detailed bool          // the same for X and D too
 	inspects bool          // the same for I too
+	jobs     bool          // the same for S, U and O too
 	nonce    byte          // set before handshake; the challenge repeats it
 	maxLease time.Duration // set before handshake to announce that limit
 	wasReset atomic.Bool
@@ -106,7 +107,7 @@ type session struct {
 
 func (s *session) handshake() bool {
 	random := [proto.NonceBytes]byte(bytes.Repeat([]byte{s.nonce}, proto.NonceBytes))
-	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
+	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, Jobs: s.jobs, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
 	nonce := offered.Nonce(&random)
 	if _, err := s.nc.Write(proto.AppendNonceChallenge(nil, nonce)); err != nil {
 		return false
@@ -133,6 +134,9 @@ func (s *session) next() (r proto.Request, ok bool) {
 	}
 	if s.inspects {
 		parse = proto.ParseInspectRequest
+	}
+	if s.jobs {
+		parse = proto.ParseJobRequest
 	}
 	ok = s.frame(func(b []byte) (int, error) {
 		n, reason := parse(b, &r)

@@ -77,6 +77,12 @@ func errorOfRefusal(key []byte, why *proto.Refusal) error {
 		return &HeldError{Key: string(key)}
 	case proto.ObstacleHeld, proto.ObstacleDone:
 		return heldError(key, why)
+	case proto.ObstacleSuperseded:
+		return ErrSuperseded
+	case proto.ObstacleHolderConflict:
+		return fmt.Errorf("%w: at %q, this holder ID has a lock or a waiting call with other keys, another limit or another take", ErrHolderConflict, key)
+	case proto.ObstacleNothingHeld:
+		return errNothingHeld
 	}
 	return nil
 }

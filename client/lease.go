@@ -32,7 +32,8 @@ type leaseState struct {
 	unread  bool   // there was a renewal before renewed was made
 	warned  bool   // a call of the same Client has waited behind it, and said so
 
-	autoRenew bool // it is renewed until it ends
+	autoRenew     bool // it is renewed until it ends
+	renewalQueued bool // it is with the renewer. In backgroundRenewal, this flag would take eight bytes
 
 	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
 	// alarm: a lock that is just acquired and released needs none.
@@ -89,7 +90,7 @@ func (l *grant) leftAt(now time.Duration) time.Duration {
 // renewalErr is RenewalErr for a caller that holds mu.
 func (l *grant) renewalErr() error {
 	switch {
-	case l.ending != notEnded, l.failure == nil && !l.renewal.underWay():
+	case l.ending != notEnded, l.failure == nil && !l.isRenewalUnderWay():
 		return l.explainFailure()
 	case l.pool.refused.Load():
 		// A server takes a second to refuse a secret, and the renewal may not have waited that long.

@@ -89,6 +89,7 @@ func firstSelfCheck(r *request) time.Duration {
 // is the one that should release them.
 func (c *Client) checkSelfWait(r *request, now time.Duration) (next time.Duration) {
 	next = now + selfWaitTime
+	inTheWay := map[string][]*grant{}
 	for _, key := range r.keys {
 		var old []*grant
 		limit := holdersAllowed(r.limit)
@@ -101,7 +102,13 @@ func (c *Client) checkSelfWait(r *request, now time.Duration) (next time.Duratio
 				old, limit = append(old, l), min(limit, holdersAllowed(l.limit))
 			}
 		}
-		if len(old) >= limit && markWarned(old) {
+		if len(old) >= limit {
+			inTheWay[key] = old
+		}
+	}
+	isKeptOut := len(r.keys)-len(inTheWay) < r.keysToTake() // the acquire of a pool can do without some keys
+	for _, key := range r.keys {
+		if isKeptOut && markWarned(inTheWay[key]) {
 			c.log.alert("a call has long been waiting for a lock that the same client holds, and may be waiting for itself; locks are not re-entrant",
 				"key", key, "waited", (now - r.began).Round(time.Second))
 		}

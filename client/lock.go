@@ -34,6 +34,7 @@ type grant struct {
 
 	pool       *pool
 	keys       []string
+	names      mappedNames // only for Set.Names. It is no field of Set, which programs build with Set{lock}
 	token      uint64
 	lease      time.Duration // that it asks for, unless it follows a lower limit; see latest
 	grantedOn  *conn

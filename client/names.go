@@ -21,7 +21,10 @@ func KeyFor(name string) (string, error) {
 }
 
 // sortedKeys returns the distinct keys for names, in a new slice.
-func sortedKeys(names ...string) (keys []string, err error) {
+func sortedKeys(names ...string) ([]string, error) { return sortedKeysUpTo(SetKeysMax, names) }
+
+// sortedKeysUpTo is sortedKeys with another limit than that of a key set.
+func sortedKeysUpTo(most int, names []string) (keys []string, err error) {
 	keys = make([]string, len(names))
 	for i, name := range names {
 		if keys[i], err = KeyFor(name); err != nil {
@@ -32,8 +35,39 @@ func sortedKeys(names ...string) (keys []string, err error) {
 		slices.Sort(keys)
 		keys = slices.Compact(keys)
 	}
-	if len(keys) < 1 || len(keys) > SetKeysMax {
-		return nil, invalid("got %d keys, a key set must have 1 to %d", len(keys), SetKeysMax)
+	if len(keys) < 1 || len(keys) > most {
+		what := "a key set"
+		if most > SetKeysMax {
+			what = "a pool"
+		}
+		return nil, invalid("got %d keys, %s must have 1 to %d", len(keys), what, most)
 	}
 	return keys, nil
+}
+
+// mappedNames has, by their keys, those of a caller's names that are not their own keys. Usually it is nil.
+type mappedNames map[string]string
+
+// mappedNamesOf takes names that are known to be valid.
+func mappedNamesOf(names []string) (mapped mappedNames) {
+	for _, name := range names {
+		if key, _ := proto.KeyFor(name); key != name {
+			if mapped == nil {
+				mapped = mappedNames{}
+			}
+			mapped[key] = name
+		}
+	}
+	return mapped
+}
+
+// forKeys returns the name of each key, in a new slice.
+func (m mappedNames) forKeys(keys []string) []string {
+	names := slices.Clone(keys)
+	for i, key := range keys {
+		if name, isMapped := m[key]; isMapped {
+			names[i] = name
+		}
+	}
+	return names
 }

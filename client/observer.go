@@ -10,7 +10,7 @@ import (
 )
 
 // WithObserver has observe called once for each acquire, and once for the end of each lock that was
-// acquired. Use it for metrics and traces. It may be called by several goroutines at once.
+// acquired, other than by AcquireAs. Use it for metrics and traces. It may be called by several goroutines at once.
 //
 // EventAcquire comes on the caller's goroutine, with its context, just before the call returns or
 // starts its work. Elect has one for each campaign. EventEnd comes later: on the goroutine that
@@ -26,7 +26,7 @@ func WithObserver(observe func(context.Context, Event)) Option {
 // Event reports an acquire, or the end of a lock. See WithObserver.
 type Event struct {
 	Kind    EventKind
-	Keys    []string // mapped and sorted; nil if the names were invalid
+	Keys    []string // mapped and sorted; nil if the names were invalid. Of a pool, those that were granted, if any
 	Outcome Outcome
 	Waited  time.Duration // from the beginning of the acquire to its result
 	Held    time.Duration // from the grant to the end of the lock; 0 for EventAcquire
@@ -71,16 +71,26 @@ type observation struct {
 	reported     atomic.Bool
 }
 
+// acquireEvent describes the acquire a, which has just ended with err.
+func (c *Client) acquireEvent(ctx context.Context, a *acquireOptions, granted []string, err error) Event {
+	keys := granted
+	if err != nil {
+		keys = a.keys
+	}
+	return Event{Kind: EventAcquire, Keys: slices.Clone(keys), Outcome: outcomeOfAcquire(ctx, err), Waited: max(c.now()-a.began, 0), Err: err}
+}
+
 // reportAcquire reports that the acquire a has got l, or failed with err. It returns the error for its caller.
 func (c *Client) reportAcquire(ctx context.Context, a *acquireOptions, l *grant, err error) error {
-	waited := max(c.now()-a.began, 0)
-	c.observe(ctx, Event{Kind: EventAcquire, Keys: slices.Clone(a.keys), Outcome: outcomeOfAcquire(ctx, err), Waited: waited, Err: err})
 	if err != nil {
+		c.observe(ctx, c.acquireEvent(ctx, a, nil, err))
 		return err
 	}
+	event := c.acquireEvent(ctx, a, l.keys, nil)
+	c.observe(ctx, event)
 	l.mu.Lock()
 	valid := l.leftAt(c.now()) > 0 // first, or recordEnd would compete for the report
-	l.observation.ctx, l.observation.waited = context.WithoutCancel(ctx), waited
+	l.observation.ctx, l.observation.waited = context.WithoutCancel(ctx), event.Waited
 	l.mu.Unlock()
 	if valid || l.inBlock { // a block finds out for itself that it is too late
 		return nil

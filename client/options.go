@@ -20,6 +20,7 @@ type acquireOptions struct {
 	once       bool // try once; request.timeout is 0 until WithWait sets it
 	releases   bool // the call releases the lock by itself, as Do does
 	autoRenew  bool
+	byHolderID bool // the call is AcquireAs
 	stopBefore time.Duration
 	notice     caller.Notice // by which the caller stops the work itself
 	choseLease bool
@@ -34,8 +35,13 @@ func (a *acquireOptions) reject(format string, args ...any) {
 
 // WithWait sets how long Acquire waits for the lock. d must be positive, and is
 // rounded up to a millisecond. By default Acquire waits until its context is done.
+// Only AcquireAs also accepts 0, and then tries once.
 func WithWait(d time.Duration) AcquireOption {
 	return func(a *acquireOptions) {
+		if d == 0 && a.byHolderID {
+			a.once = true
+			return
+		}
 		if d <= 0 {
 			a.reject("wait %v is not positive; use TryOnce to try once", d)
 			return
@@ -97,7 +103,6 @@ func WithStopBefore(d time.Duration) AcquireOption {
 // apply completes a, which so far says only what kind of call it is for.
 func (a *acquireOptions) apply(names []string, options []AcquireOption) error {
 	a.op, a.lease, a.limit, a.note = proto.OpAcquire, DefaultLease, 1, defaultNote()
-	a.keys, a.err = sortedKeys(names...)
 	if len(options) > 0 {
 		changed := *a // what an option gets is on the heap, which a call without options is spared
 		for _, option := range options {
@@ -105,6 +110,8 @@ func (a *acquireOptions) apply(names []string, options []AcquireOption) error {
 		}
 		*a = changed
 	}
+	a.setKeys(names)
+	a.checkTake()
 	switch {
 	case a.once && a.timeout != 0:
 		a.reject("TryAcquire and TryOnce do not wait")
@@ -116,6 +123,18 @@ func (a *acquireOptions) apply(names []string, options []AcquireOption) error {
 	}
 	a.releasesLater = a.atLeast > 0
 	return a.err
+}
+
+// setKeys comes after the options, which say how many keys there may be.
+func (a *acquireOptions) setKeys(names []string) {
+	most := SetKeysMax
+	if a.take != 0 {
+		most = PoolKeysMax
+	}
+	var err error
+	if a.keys, err = sortedKeysUpTo(most, names); err != nil {
+		a.err = errors.Join(err, a.err)
+	}
 }
 
 // WithLease sets the time after which the lock expires unless it is renewed, from

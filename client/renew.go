@@ -21,8 +21,7 @@ import (
 
 // backgroundRenewal is the state of a lock's renewal. The lock's mu guards it.
 type backgroundRenewal struct {
-	queued bool  // it is with the renewer
-	sent   *call // the latest, while it is neither answered nor late
+	sent *call // the latest, while it is neither answered nor late
 	// late is the first of the late ones. It keeps its connection from becoming idle, because the
 	// server may always be that slow. Later ones do not, or a stall would pile up connections.
 	late *call
@@ -47,7 +46,7 @@ func (r *backgroundRenewal) dropLate() {
 	}
 }
 
-func (r *backgroundRenewal) underWay() bool { return r.queued || r.sent != nil }
+func (l *grant) isRenewalUnderWay() bool { return l.renewalQueued || l.renewal.sent != nil }
 
 // advanceRenewal starts a renewal if one is due, and another if it is late. It returns when
 // to call it again. The caller holds mu.
@@ -69,13 +68,13 @@ func (l *grant) advanceRenewal(now time.Duration) (next time.Duration) {
 		r.dropSent()
 	}
 	switch due := l.renewalDue(); {
-	case r.underWay():
+	case l.isRenewalUnderWay():
 	case now < due:
 		return due
 	case l.pool.client.closing.Load():
 		l.renewalFailed(ErrClosed)
 	default:
-		r.queued = true
+		l.renewalQueued = true
 		l.pool.renewer.add(l.queuedAt(now))
 	}
 	return l.until
@@ -126,7 +125,7 @@ func (l *grant) sendRenewal(cn *conn) {
 	} else {
 		r.lease = l.fixedLeaseToAsk(l.pool.client.now(), cn.features.unit)
 	}
-	l.renewal.queued = false
+	l.renewalQueued = false
 	cl := newRenewalCall(l, cn, &r)
 	if cn.queue(cl, false) == nil {
 		l.renewal.sent = cl
@@ -142,7 +141,7 @@ func (l *grant) stillNeedsRenewal() bool {
 	if now := l.pool.client.now(); l.leftAt(now) > 0 && l.renewalDue() <= now {
 		return true
 	}
-	l.renewal.queued = false
+	l.renewalQueued = false
 	l.advance()
 	return false
 }

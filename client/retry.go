@@ -27,7 +27,9 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 	if err := p.features.check(r); err != nil {
 		return got, err
 	}
-	r.caller = caller.From(ctx)
+	if r.caller == nil { // one from the backlog has brought it along
+		r.caller = caller.From(ctx)
+	}
 	p.startDeadline(r)
 	// This is retry written out. Each frame on the way to a wait costs a busy client time.
 	for failed := (failures{}); ; {

@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"math"
 	"net"
+	"strings"
 	"time"
 
 	"ticketing/proto"
@@ -36,6 +37,10 @@ var (
 		keepAlives: true, renewal: true, sets: true, extended: true, detailed: true, inspects: true,
 		unit: extendedFeatures.unit, maxWait: extendedFeatures.maxWait, maxLease: extendedFeatures.maxLease,
 	}
+	jobFeatures = features{
+		keepAlives: true, renewal: true, sets: true, extended: true, detailed: true, inspects: true, jobs: true,
+		unit: extendedFeatures.unit, maxWait: extendedFeatures.maxWait, maxLease: extendedFeatures.maxLease,
+	}
 )
 
 func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool, greeted func()) (codec, error) {
@@ -51,6 +56,8 @@ func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool, gre
 
 func featuresOf(ch *proto.Challenge) *features {
 	switch {
+	case ch.Jobs():
+		return &jobFeatures
 	case ch.Inspect():
 		return &inspectingFeatures
 	case ch.Detailed():
@@ -97,9 +104,17 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	for _, further := range r.keys[1:] {
 		c.keys = append(append(c.keys, ' '), further...)
 	}
+	if r.findsByHolder() {
+		return c.appendHolderRequest(b, cl)
+	}
 	acquire := proto.Request{
 		WaitMillis: uint32(min(r.wait.Milliseconds(), proto.WaitForever)), LeaseMillis: c.leaseMillisOf(r),
 		Owner: r.id, Limit: r.limit, Try: r.tries, Keys: c.keys, Note: r.note,
+	}
+	if r.isJobRequest() {
+		acquire.Take = uint8(r.keysToTake())
+		acquire.HolderID = []byte(r.holderID)
+		return proto.AppendAcquireJob(b, &acquire), echo
 	}
 	if explains(c.offered, r) {
 		return proto.AppendAcquireDetailed(b, &acquire), echo
@@ -107,12 +122,27 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	return proto.AppendAcquireExtended(b, &acquire), echo
 }
 
+// appendHolderRequest is the end of append for a renewal or release by holder ID. c.keys has its keys.
+func (c *wire2Codec) appendHolderRequest(b []byte, cl *call) ([]byte, replyKey) {
+	r := &cl.request
+	// Its answers look like those to an acquire. No server remembers its number, which need only differ on this connection.
+	echo := replyKey{uint64(proto.OpAcquire), cl.number}
+	if r.op == proto.OpRenewHolder {
+		return proto.AppendRenewHolder(b, cl.number, uint32(r.lease.Milliseconds()), []byte(r.holderID), c.keys), echo
+	}
+	return proto.AppendFindHolder(b, cl.number, []byte(r.holderID), c.keys), echo
+}
+
 func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 	var r proto.Reply
 	var found proto.Inspection
-	if c.offered.detailed {
+	var receipt proto.Receipt
+	switch {
+	case c.offered.jobs:
+		n, ok = proto.ParseJobReply(b, &r, &found, &receipt)
+	case c.offered.detailed:
 		n, ok = proto.ParseInspectReply(b, &r, &found)
-	} else {
+	default:
 		n, ok = proto.ParseReply(b, &r)
 	}
 	if n == 0 || !ok {
@@ -129,6 +159,11 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 	case proto.ReplyRefused: // its key is the one in the way, which need not be the first
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAcquire), r.Owner}
 		f.key, f.op, f.refusal = nil, proto.ReplyTimedOut, errorOfRefusal(r.Text, &found.Refusal)
+	case proto.ReplyReceipt: // its first key need not be that of the request
+		f.isAnswer = true
+		f.to = replyKey{uint64(proto.OpAcquire), r.Owner}
+		f.key = nil
+		f.receipt = serverReceiptOf(&receipt)
 	case proto.ReplyInspected:
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpInspect), r.Owner}
 		f.found, f.refusal = inspectionOf(r.Text, &found)
@@ -140,4 +175,18 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpRelease), r.Token}
 	}
 	return n, true
+}
+
+// serverReceiptOf copies what the frame has, whose buffer is about to be reused.
+func serverReceiptOf(sent *proto.Receipt) *serverReceipt {
+	receipt := &serverReceipt{
+		keys:      strings.Split(string(sent.Keys), " "),
+		remaining: time.Duration(sent.RemainingMillis) * time.Millisecond,
+		place:     -1,
+		pinned:    sent.Pinned,
+	}
+	if sent.HasPlace {
+		receipt.place = int(sent.Place)
+	}
+	return receipt
 }

@@ -174,7 +174,7 @@ func (p *pool) queueForHolder(ctx context.Context, r *request) (lasting, error) 
 		if err == nil && got.isGrant() {
 			granted, err := p.makeUpForWait(ctx, r, &got)
 			if err != nil {
-				p.withdraw(r, nil)
+				p.withdraw(r, got.from) // at once, because Close retires a connection with an abandoned renewal
 			}
 			return granted, err
 		}

@@ -91,7 +91,7 @@ func TestAfterALongWaitAReceiptIsRenewedByItsToken(t *testing.T) {
 	}{
 		"a tenth of the lease":   {time.Second, lease, guaranteedPart(lease) - time.Second, false},
 		"more than that":         {time.Second + 1, lease, guaranteedPart(lease), true},
-		"more than the lease":    {2 * lease, lease, guaranteedPart(lease), true},
+		"more than the lease":    {lease + time.Second, lease, guaranteedPart(lease), true},
 		"a later deadline stays": {2 * time.Second, time.Hour, guaranteedPart(time.Hour) - 2*time.Second, true},
 	} {
 		withJobsEnv(t, func(t *testing.T, env *testEnv) {
@@ -104,7 +104,7 @@ func TestAfterALongWaitAReceiptIsRenewedByItsToken(t *testing.T) {
 				}
 				s.wantEnd()
 			})
-			if got, err := env.client.AcquireAs(t.Context(), "job", abc, lease, WithTake(2)); err != nil || got.Remaining != tc.want {
+			if got, err := env.client.AcquireAs(t.Context(), "job", abc, lease, WithTake(2), WithWait(time.Minute)); err != nil || got.Remaining != tc.want {
 				t.Errorf("%s: got %+v, %v; want %v left", name, got, err, tc.want)
 			}
 		})
@@ -160,7 +160,7 @@ func TestAnAcquireWithAHolderIDIsUndoneOnlyByAWithdrawal(t *testing.T) {
 					s.wantOnlyWithdrawal(r)
 				})
 				withdrawable, withdraw := caller.Withdrawable(ctx)
-				if _, err := env.client.AcquireAs(withdrawable, "job", []string{"a"}, lease); !errors.Is(err, tc.want) {
+				if _, err := env.client.AcquireAs(withdrawable, "job", []string{"a"}, lease, WithWait(time.Minute)); !errors.Is(err, tc.want) {
 					t.Errorf("got %v, want %v", err, tc.want)
 				}
 				withdraw() // after an error, this must add nothing
@@ -174,7 +174,7 @@ func TestARetryKeepsItsHolderIDAndCountsFromItsOwnSending(t *testing.T) {
 		first := make(chan proto.Request, 1)
 		env.serveInTurn("a:1", func(s *session) {
 			first <- s.want(opS)
-			pass(20 * time.Second)
+			pass(8 * time.Second)
 		}, func(s *session) {
 			r := s.want(opS)
 			if r.Owner != (<-first).Owner || r.Try != 1 || string(r.HolderID) != "job" || r.Take != 2 {
@@ -183,7 +183,7 @@ func TestARetryKeepsItsHolderIDAndCountsFromItsOwnSending(t *testing.T) {
 			s.send(receiptFor(r, 8, "a c", time.Minute))
 			s.wantEnd()
 		})
-		if got, err := env.client.AcquireAs(t.Context(), "job", abc, time.Minute, WithTake(2)); err != nil || got.Remaining != guaranteedPart(time.Minute) {
+		if got, err := env.client.AcquireAs(t.Context(), "job", abc, time.Minute, WithTake(2), WithWait(time.Minute)); err != nil || got.Remaining != guaranteedPart(time.Minute) {
 			t.Errorf("got %+v, %v", got, err)
 		}
 	})
@@ -203,7 +203,9 @@ func TestSupersededAndHolderConflictAreFinal(t *testing.T) {
 				s.send(refusedFor(r, why))
 				s.wantEnd()
 			})
-			_, err := env.client.AcquireAs(t.Context(), "job", abc, time.Minute, WithWait(100*day))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // in case the client does queue again
+			defer cancel()
+			_, err := env.client.AcquireAs(ctx, "job", abc, time.Minute, WithWait(100*day))
 			if !errors.Is(err, want) || errors.Is(err, ErrTimeout) {
 				t.Errorf("got %v, want only %v", err, want)
 			}

@@ -16,34 +16,80 @@ import (
 
 // grant is the JSON result of acquire and renew.
 type grant struct {
-	Key    string  `json:"key"`
-	Token  uint64  `json:"token,string"`
-	LeaseS float64 `json:"lease_s"`
-	Place  *int    `json:"place,omitempty"`
+	Key    string   `json:"key"`            // as renew and release take it
+	Keys   []string `json:"keys,omitempty"` // with --take or --holder-id
+	Token  uint64   `json:"token,string"`
+	LeaseS float64  `json:"lease_s"`
+	Place  *int     `json:"place,omitempty"`
+
+	EnteredAgain *bool `json:"entered_again,omitempty"` // of acquire with --holder-id
 }
+
+func (g grant) printWithKeys(out *output) error { return out.result(g, "%d %s\n", g.Token, g.Key) }
 
 // Run prints the token of a lock that outlives this program.
 func (f *acquireFlags) Run(g *globals, out *output) error {
+	if f.HolderID != nil {
+		return f.acquireAs(g, out)
+	}
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getppid(), ""))) // the calling script is the holder
-	c, lock, err := f.lock(context.Background(), g, out, f.Key, catchSignals())
+	c, set, err := f.lock(context.Background(), g, out, f.Key, catchSignals())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	err = out.result(grant{string(f.Key), lock.Token(), time.Duration(f.Lease).Seconds(), f.placeOf(lock)}, "%d\n", lock.Token())
-	if err != nil { // nobody has the token
-		return errors.Join(exitError{exitNotAcquired, fmt.Errorf("%s not acquired: %w", printable(lock.Key()), err)}, release(lock))
+	result := grant{Key: string(f.Key), Token: set.Token(), LeaseS: time.Duration(f.Lease).Seconds(), Place: f.placeOf(set.Lock)}
+	if f.Take != nil {
+		result.Keys = set.Keys()
+		result.Key = strings.Join(result.Keys, " ")
+	}
+	if err := f.print(out, result); err != nil {
+		return errors.Join(undelivered(set.Key(), err), release(set.Lock))
 	}
 	return nil
 }
 
-// lock connects and waits for the key, or for a signal. Without an error the
-// caller closes the Client.
+// print adds the keys only with --take, because scripts take the whole output for the token.
+func (f *acquireFlags) print(out *output, result grant) error {
+	if f.Take != nil {
+		return result.printWithKeys(out)
+	}
+	return out.result(result, "%d\n", result.Token)
+}
+
+// undelivered is the error of an acquire that could not print its token, which nobody then has.
+func undelivered(key string, err error) error {
+	return exitError{exitNotAcquired, fmt.Errorf("%s not acquired: %w", printable(key), err)}
+}
+
+// acquirer gets a lock of one kind, and keeps the result.
+type acquirer struct {
+	acquire func(ctx context.Context, c *client.Client, wait time.Duration) error // it tries once unless wait is positive
+	undo    func() error                                                          // for an acquire that has succeeded just when a signal came
+}
+
+// lock is await for a lock that belongs to this process.
 func (f *lockFlags) lock(
 	ctx context.Context, g *globals, out *output, keys keyList, signals <-chan os.Signal,
-) (*client.Client, *client.Lock, error) {
+) (*client.Client, *client.Set, error) {
+	var set *client.Set
+	c, err := f.await(ctx, g, out, keys, signals, acquirer{
+		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
+			set, err = f.acquireSet(ctx, c, keys, wait)
+			return err
+		},
+		undo: func() error { return release(set.Lock) },
+	})
+	return c, set, err
+}
+
+// await connects and waits for the keys, or for a signal. Without an error the
+// caller closes the Client.
+func (f *lockFlags) await(
+	ctx context.Context, g *globals, out *output, keys keyList, signals <-chan os.Signal, a acquirer,
+) (*client.Client, error) {
 	watched := out.hasAudience()
-	if watched {
+	if watched && f.mayMeanOneName() {
 		out.showSplit(keys)
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -57,28 +103,31 @@ func (f *lockFlags) lock(
 		case <-ctx.Done():
 		}
 	}()
-	c, lock, err := f.connectAndAcquire(ctx, g, out, keys)
+	c, err := f.connectAndAcquire(ctx, g, out, keys, a)
 	cancel()
 	s := <-came
 	switch {
 	case s == nil && err == nil:
-		return c, lock, nil
+		return c, nil
 	case s == nil:
 		// Nobody reads along in a job, but its refusal may come from a key that it never meant to lock.
-		if !watched && (diagnose(err) == reasonHeld || errors.Is(err, client.ErrDenied)) {
+		if !watched && f.mayMeanOneName() && (diagnose(err) == reasonHeld || errors.Is(err, client.ErrDenied)) {
 			out.showSplit(keys)
 		}
-		return nil, nil, g.notDone(keys, "acquired", err)
+		return nil, g.notDone(keys, "acquired", err)
 	case err == nil:
-		err = release(lock)
+		err = a.undo()
 		c.Close()
-		return nil, nil, errors.Join(endedBy(s), err)
+		return nil, errors.Join(endedBy(s), err)
 	}
-	return nil, nil, endedBy(s)
+	return nil, endedBy(s)
 }
 
+// mayMeanOneName reports whether the user may have taken several keys for one name with spaces in it.
+func (f *lockFlags) mayMeanOneName() bool { return f.Take == nil }
+
 // connectAndAcquire gives both steps one deadline.
-func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *output, keys keyList) (*client.Client, *client.Lock, error) {
+func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *output, keys keyList, a acquirer) (*client.Client, error) {
 	log := clientLog{out: out, began: time.Now()}
 	waiting, cancel := context.WithTimeout(ctx, f.wait()+leaderAllowance)
 	defer cancel()
@@ -88,16 +137,23 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	}
 	c, err := f.connect(waiting, g, log)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	out.warnIfHeldAsName(waiting, c, keys)
+	if f.mayMeanOneName() {
+		out.warnIfHeldAsName(waiting, c, keys)
+	}
 	rest := f.wait()
 	if rest != forever {
 		rest -= time.Since(log.began)
 	}
-	set, err := f.acquire(waiting, c, out, keys, rest)
+	stopShowing := func() bool { return false }
+	if rest > 0 {
+		stopShowing = out.showWaiting("the lock "+printable(string(keys)), f.wait())
+	}
+	err = a.acquire(waiting, c, rest)
+	stopShowing()
 	if err == nil {
-		return c, set.Lock, nil
+		return c, nil
 	}
 	cancel()
 	c.Close()
@@ -106,7 +162,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 		r := refusal{err: err, keys: keys, quiet: out.quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
 		err = r.explain(ctx, g, realNetwork)
 	}
-	return nil, nil, err
+	return nil, err
 }
 
 // placeOf is nil unless lock is a place in a semaphore.
@@ -133,27 +189,33 @@ func (f *lockFlags) connect(ctx context.Context, g *globals, log clientLog) (*cl
 	return g.dial(ctx, log)
 }
 
-// acquire queues for rest, which is what connecting has left of the wait.
-func (f *lockFlags) acquire(ctx context.Context, c *client.Client, out *output, keys keyList, rest time.Duration) (*client.Set, error) {
+// options are those that all kinds of lock share. They try once unless wait is positive.
+func (f *lockFlags) options(wait time.Duration) []client.AcquireOption {
 	options := []client.AcquireOption{client.WithNote(*f.Note)}
-	if f.followsLimit {
-		options = append(options, client.AutoRenew())
-	} else {
-		options = append(options, client.WithLease(time.Duration(f.Lease)))
-	}
 	if f.Shared {
 		options = append(options, client.Shared())
 	} else if f.Limit != nil {
 		options = append(options, client.WithLimit(*f.Limit))
 	}
-	if rest <= 0 {
-		return c.TryAcquireSet(ctx, keys.sorted(), options...)
+	if f.Take != nil {
+		options = append(options, client.WithTake(*f.Take))
 	}
-	defer out.showWaiting("the lock "+printable(string(keys)), f.wait())()
-	set, err := c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait(rest))...)
-	if errors.Is(err, client.ErrUnsupported) && f.wait()%time.Second == 0 {
+	if wait <= 0 {
+		return append(options, client.TryOnce())
+	}
+	return append(options, client.WithWait(wait))
+}
+
+// acquireSet queues for rest, which is what connecting has left of the wait.
+func (f *lockFlags) acquireSet(ctx context.Context, c *client.Client, keys keyList, rest time.Duration) (*client.Set, error) {
+	lease := client.WithLease(time.Duration(f.Lease))
+	if f.followsLimit {
+		lease = client.AutoRenew()
+	}
+	set, err := c.AcquireSet(ctx, keys.sorted(), append(f.options(rest), lease)...)
+	if errors.Is(err, client.ErrUnsupported) && rest > 0 && f.wait()%time.Second == 0 {
 		// Release 1.0.0 takes only whole seconds, and the fraction is ours, not the user's.
-		return c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait((rest+time.Second-1).Truncate(time.Second)))...)
+		return c.AcquireSet(ctx, keys.sorted(), append(f.options((rest+time.Second-1).Truncate(time.Second)), lease)...)
 	}
 	return set, err
 }
@@ -164,21 +226,27 @@ func endedBy(s os.Signal) error {
 
 // Run renews a lease.
 func (f *renewFlags) Run(g *globals, out *output) error {
+	if f.HolderID != nil {
+		return f.renewAs(g, out)
+	}
 	lease := time.Duration(f.Lease)
-	err := g.request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), f.Token, lease) })
+	err := g.request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), *f.Token, lease) })
 	if err != nil {
 		return g.notDone(f.Key, "renewed", err)
 	}
-	return out.result(grant{string(f.Key), f.Token, lease.Seconds(), nil}, "")
+	return out.result(grant{Key: string(f.Key), Token: *f.Token, LeaseS: lease.Seconds()}, "")
 }
 
 // Run releases a lock.
 func (f *releaseFlags) Run(g *globals, out *output) error {
+	if f.HolderID != nil {
+		return f.releaseAs(g, out)
+	}
 	err := g.request(func(ctx context.Context, c *client.Client) error {
 		if f.After == 0 {
-			return c.Release(ctx, f.Key.first(), f.Token)
+			return c.Release(ctx, f.Key.first(), *f.Token)
 		}
-		return c.ReleaseAfter(ctx, f.Key.first(), f.Token, time.Duration(f.After))
+		return c.ReleaseAfter(ctx, f.Key.first(), *f.Token, time.Duration(f.After))
 	})
 	if err != nil {
 		return g.notDone(f.Key, "released", err)
@@ -188,7 +256,7 @@ func (f *releaseFlags) Run(g *globals, out *output) error {
 		Token    uint64  `json:"token,string"`
 		Released bool    `json:"released"`
 		AfterS   float64 `json:"after_s,omitempty"`
-	}{string(f.Key), f.Token, true, time.Duration(f.After).Seconds()}, "")
+	}{string(f.Key), *f.Token, true, time.Duration(f.After).Seconds()}, "")
 }
 
 // notDone gives a failed request its message, reason and exit code.
@@ -199,6 +267,10 @@ func (g *globals) notDone(keys keyList, verb string, err error) error {
 		return err
 	case errors.Is(err, client.ErrNotHeld):
 		code = exitNo
+	case errors.Is(err, client.ErrSuperseded):
+		code = exitSuperseded
+	case errors.Is(err, client.ErrHolderConflict):
+		code = exitHolderConflict
 	case errors.Is(err, client.ErrLeaseTooLong) && verb != "acquired": // a server has answered, and the lock is unchanged
 		code = exitUsage
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):

@@ -17,9 +17,12 @@ const (
 	exitFound       = 3
 	exitNotAcquired = 75
 	exitLost        = 76
-	exitCannotRun   = 126
-	exitNoCommand   = 127
-	exitSignal      = 128
+	// Scripts repeat an acquire after 75, which would be wrong after these two.
+	exitSuperseded     = 77
+	exitHolderConflict = 78
+	exitCannotRun      = 126
+	exitNoCommand      = 127
+	exitSignal         = 128
 )
 
 // exits explains the codes in the man page.
@@ -28,11 +31,13 @@ var exits = []struct {
 	means string
 }{
 	{0, "Success; for run, the command exited with 0"},
-	{exitNo, "renew, release: the lock is not held with that token. Other commands: the server refused the request or could not be reached"},
+	{exitNo, "renew, release: the lock is not held with that token (renew: or holder ID). Other commands: the server refused the request or could not be reached"},
 	{exitUsage, "Invalid usage. renew, release: also a time above the server's --max-lease"},
 	{exitFound, "doctor: it has found a problem"},
-	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason (but see run -E). renew, release: no server answered"},
+	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason without a code of its own (but see run -E). renew, release: no server answered"},
 	{exitLost, "run: the lock was lost or about to expire while the command ran"},
+	{exitSuperseded, "acquire with --holder-id: a later acquire or a release with that ID has ended the wait. Do not repeat the command"},
+	{exitHolderConflict, "With --holder-id: that ID has one of the keys in another way, or has several locks there. Nothing has changed"},
 	{exitCannotRun, "run: the command cannot be executed"},
 	{exitNoCommand, "run: the command was not found"},
 	{exitSignal, "Added to the number of the signal that killed the command (run) or interrupted the wait for the lock (run, acquire) or a bulk release (force-release)"},

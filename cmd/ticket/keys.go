@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"ticketing/client"
 	"ticketing/proto"
 )
@@ -43,13 +45,25 @@ func (k lockKey) check() error {
 type keyList string
 
 // Validate is called by the parser.
-func (l keyList) Validate() error { return withAdviceForNames(l.check(), string(l)) }
+func (l keyList) Validate(parsed *kong.Context) error {
+	if !mayNameAPool(parsed) {
+		return withAdviceForNames(l.check(proto.SetMaxKeys, "can be locked together"), string(l))
+	}
+	return l.check(proto.PoolMaxKeys, "can be in a pool")
+}
+
+// mayNameAPool reports whether the command is about only some of its keys.
+func mayNameAPool(parsed *kong.Context) bool {
+	command := parsed.Selected().Name
+	findsByID := timesGiven(parsed, "holder-id") > 0 && (command == "renew" || command == "release")
+	return findsByID || timesGiven(parsed, "take") > 0
+}
 
 // check refuses surplus spaces, so that "$a $b" with an empty variable does not silently lock less.
-func (l keyList) check() error {
+func (l keyList) check(most int, whatFor string) error {
 	keys := l.sorted()
-	if len(keys) > proto.SetMaxKeys {
-		return fmt.Errorf("%d keys: at most %d can be locked together", len(keys), proto.SetMaxKeys)
+	if len(keys) > most {
+		return fmt.Errorf("%d keys: at most %d %s", len(keys), most, whatFor)
 	}
 	for i, key := range keys {
 		if key == "" && len(keys) > 1 {

@@ -40,6 +40,11 @@ func timesGiven(parsed *kong.Context, flag string) (n int) {
 	return n
 }
 
+// hasChosenLease reports whether the lease is not the default. Call it during parse, while blank variables are unset.
+func hasChosenLease(parsed *kong.Context) bool {
+	return timesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
+}
+
 // printHelp corrects the usage line of run: flags after the command would be the
 // command's own.
 func printHelp(options kong.HelpOptions, k *kong.Context) error {

@@ -15,6 +15,9 @@ const (
 	reasonHeld        = "held"        // another client has the lock
 	reasonUnreachable = "unreachable" // no server decided the request, or the servers grant nothing yet
 	reasonRefused     = "refused"     // a server rejected the client, or cannot be trusted
+
+	reasonSuperseded     = "superseded"      // another call with the holder ID has ended the wait
+	reasonHolderConflict = "holder_conflict" // the holder ID has the keys in another way
 )
 
 // requestError is a failed request to a server.
@@ -41,6 +44,10 @@ func diagnose(err error) (reason string) {
 		return reasonUnreachable
 	case errors.Is(err, client.ErrTimeout) && !errors.Is(err, client.ErrUnknownOutcome):
 		return reasonHeld // otherwise the holder may be our own unanswered attempt
+	case errors.Is(err, client.ErrSuperseded):
+		return reasonSuperseded
+	case errors.Is(err, client.ErrHolderConflict):
+		return reasonHolderConflict
 	case errors.As(err, new(x509.HostnameError)), errors.As(err, new(x509.CertificateInvalidError)), errors.As(err, new(*tls.CertificateVerificationError)),
 		errors.Is(err, client.ErrAuth), errors.Is(err, client.ErrDenied), errors.Is(err, client.ErrLeaseTooLong), errors.Is(err, client.ErrProtocol),
 		errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported),

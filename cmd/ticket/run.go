@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -29,12 +30,12 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	if f.NoLinger { // otherwise ticket renews the lease for that long, and the server's limit does not apply
 		ctx = caller.AtLeast(ctx, time.Duration(f.AtLeast))
 	}
-	c, lock, err := f.lock(ctx, g, out, f.Key, signals)
+	c, set, err := f.lock(ctx, g, out, f.Key, signals)
 	if err != nil {
 		restoreSignals(signals)
 		return f.onConflict(err)
 	}
-	h := &holder{flags: f, lock: lock, signals: signals, notices: newNotices(out, f.Quiet)}
+	h := &holder{flags: f, lock: set.Lock, keys: set.Keys(), signals: signals, notices: newNotices(out, f.Quiet)}
 	err = h.run()
 	c.Close()
 	interrupted := restoreSignals(signals) || h.result.MissedSIGINT
@@ -63,6 +64,7 @@ func (f *runFlags) onConflict(err error) error {
 type holder struct {
 	flags   *runFlags
 	lock    *client.Lock
+	keys    []string // that were granted
 	signals chan os.Signal
 	notices notices
 
@@ -146,7 +148,15 @@ func (h *holder) exportGrant() (err error) {
 	} else if h.flags.Limit != nil {
 		err = os.Unsetenv("TICKET_PLACE")
 	}
-	return cmp.Or(err, os.Setenv("TICKET_TOKEN", strconv.FormatUint(h.lock.Token(), 10)))
+	return cmp.Or(err, h.exportKeys(), os.Setenv("TICKET_TOKEN", strconv.FormatUint(h.lock.Token(), 10)))
+}
+
+// exportKeys does not pass on the keys of an enclosing ticket run, which do not belong to the new TICKET_TOKEN.
+func (h *holder) exportKeys() error {
+	if h.flags.Take == nil {
+		return os.Unsetenv("TICKET_KEYS")
+	}
+	return os.Setenv("TICKET_KEYS", strings.Join(h.keys, " "))
 }
 
 // isForgotten records it if the server has said, before the deadline, that the lock is gone.

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -19,7 +18,7 @@ const runLeaseMin = 250 * time.Millisecond
 const noLingerMax = 49 * 24 * time.Hour
 
 type runFlags struct {
-	Key     keyList  `arg:"" help:"Key to lock, or up to 16 in one argument, separated by spaces."`
+	Key     keyList  `arg:"" help:"Key to lock, or up to 16 in one argument, separated by spaces. With --take, up to 64."`
 	Command []string `arg:"" passthrough:"" help:"Command and its arguments."`
 	lockFlags
 	NoKeep           bool      `help:"Do not renew the lease while the command runs."`
@@ -28,6 +27,8 @@ type runFlags struct {
 	NoLinger         bool      `help:"Do not wait for the rest of --at-least: tell the server to keep the key for that long, and exit. --at-least must then be within the server's --max-lease. With a server before release 1.2.0, ticket waits anyway."`
 	ConflictExitCode uint8     `short:"E" default:"75" placeholder:"N" help:"Exit code if another client holds the lock; other failures to acquire it still give 75 (default ${default})."`
 	Quiet            bool      `short:"q" help:"Print only errors. A lock that another client holds is not an error."`
+
+	HolderID *holderID `name:"holder-id" hidden:"" env:"-" help:"Not for this command."` // so that Validate can say why
 }
 
 // Help is printed below the flags.
@@ -36,6 +37,7 @@ func (*runFlags) Help() string {
 
     ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
     ticket run nightly --wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet -- true
+    ticket run 'board/a board/b board/c' --take 2 -- sh -c 'echo "testing on $TICKET_KEYS"'
 
 The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers or the servers are in a waiting period. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
 
@@ -45,7 +47,7 @@ If the lease cannot be renewed, COMMAND and all processes that it started receiv
 
 Nothing stops COMMAND in time if lock-guard is killed too, if the machine freezes, or if the server runs with --release-on-disconnect and the connection breaks. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should refuse a holder once a later one has claimed it, as docs/FENCING.md shows. ` + guard.Limits + `
 
-With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. The shortest lease for this command is 250ms.
+With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. With --take, TICKET_KEYS has the keys that were granted, separated by spaces; without it, that variable is unset. The shortest lease for this command is 250ms.
 
 The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired (see -E), or 76 if the lock was lost or about to expire while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.`
 }
@@ -55,6 +57,9 @@ func (f *runFlags) Validate() error {
 	switch lease := time.Duration(f.Lease); {
 	case slices.Equal(f.Command, []string{"--"}):
 		return errors.New("no command after --")
+	case f.HolderID != nil:
+		return errors.New("--holder-id is not for this command, which promises that COMMAND runs alone: two live processes with one ID are both let in. " +
+			"Leave it out, or use ticket acquire and ticket release for a lock that is to outlast the command")
 	case lease < runLeaseMin:
 		return fmt.Errorf("--lease must be at least %v, so that the command can be stopped in time", runLeaseMin)
 	case f.NoKeep && f.stopBefore(lease) >= lease:
@@ -64,13 +69,12 @@ func (f *runFlags) Validate() error {
 	case f.NoLinger && time.Duration(f.AtLeast) > noLingerMax:
 		return errors.New("with --no-linger, --at-least must be at most 49 days")
 	}
-	return f.lockFlags.Validate()
+	return f.check(f.Key)
 }
 
 // AfterApply is called by the parser, while blank variables are still unset.
 func (f *runFlags) AfterApply(parsed *kong.Context) error {
-	choseLease := timesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
-	f.followsLimit = !choseLease && !f.NoKeep
+	f.followsLimit = !hasChosenLease(parsed) && !f.NoKeep
 	return nil
 }
 

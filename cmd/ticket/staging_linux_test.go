@@ -112,6 +112,13 @@ func (s *stage) awaitFormed() {
 	})
 }
 
+func (s *stage) lockAddrs() (addrs []string) {
+	for _, member := range s.servers {
+		addrs = append(addrs, member.Addresses().Listen)
+	}
+	return addrs
+}
+
 func (s *stage) ticket(args ...string) (code int, stdout, stderr string) {
 	var out, errs strings.Builder
 	return run(slices.Concat(args, s.flags), &out, &errs), out.String(), errs.String()
@@ -163,12 +170,8 @@ func hasPieces(text, pieces string) (found bool) {
 
 // keepBusy has clients contend for a key until the test ends.
 func (s *stage) keepBusy(clients int) {
-	var addrs []string
-	for _, member := range s.servers {
-		addrs = append(addrs, member.Addresses().Listen)
-	}
 	ctx, cancel := context.WithCancel(context.Background())
-	c := require.Value(client.Dial(ctx, addrs))
+	c := require.Value(client.Dial(ctx, s.lockAddrs()))
 	var all sync.WaitGroup
 	for range clients {
 		all.Go(func() {

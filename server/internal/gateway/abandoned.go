@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"encoding/hex"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,22 +49,49 @@ func parseCallIDs(text string) (ids []CallID, ok bool) {
 	return ids, true
 }
 
-// abandonedTokens returns the tokens with which the caller's abandoned calls hold the key, as far
-// as this node knows. It is nil if the caller has not asked.
-func (c *call) abandonedTokens(ctx context.Context) []string {
+// abandonedReport says what the caller's abandoned calls hold. It is empty if the caller has not asked.
+type abandonedReport struct {
+	Tokens []string `json:"abandoned_tokens,omitzero"`
+	// Grants is for a call with keys or names. The token alone is of no use for a pool, because a release must name the keys that were granted.
+	Grants []abandonedGrant `json:"abandoned_grants,omitzero"`
+}
+
+type abandonedGrant struct {
+	Token string   `json:"token"`
+	Keys  []string `json:"keys"`
+}
+
+// findAbandoned returns what the caller's abandoned calls hold of the keys, as far as this node knows.
+func (c *call) findAbandoned(ctx context.Context) abandonedReport {
 	if c.abandoned == nil {
-		return nil
+		return abandonedReport{}
 	}
-	texts := []string{}
+	keysByToken := c.lookUpAbandoned(ctx)
+	report := abandonedReport{Tokens: []string{}, Grants: []abandonedGrant{}}
+	for _, token := range slices.Sorted(maps.Keys(keysByToken)) {
+		text := strconv.FormatUint(token, 10)
+		report.Tokens = append(report.Tokens, text)
+		report.Grants = append(report.Grants, abandonedGrant{text, slices.Compact(keysByToken[token])})
+	}
+	if c.keys == nil {
+		report.Grants = nil
+	}
+	return report
+}
+
+// lookUpAbandoned asks for one key at a time, so that no single question keeps the node from its requests for long.
+func (c *call) lookUpAbandoned(ctx context.Context) (keysByToken map[uint64][]string) {
 	if len(c.abandoned) == 0 {
-		return texts
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, abandonedLookupTimeout)
 	defer cancel()
-	tokens, _ := c.g.cfg.Node.TokensOf(ctx, c.key, c.abandoned) // what is not found ends with its lease
-	slices.Sort(tokens)
-	for _, token := range slices.Compact(tokens) {
-		texts = append(texts, strconv.FormatUint(token, 10))
+	keysByToken = map[uint64][]string{}
+	for _, key := range c.allKeys() {
+		tokens, _ := c.g.cfg.Node.TokensOf(ctx, key, c.abandoned) // what is not found ends with its lease
+		for _, token := range tokens {
+			keysByToken[token] = append(keysByToken[token], key)
+		}
 	}
-	return texts
+	return keysByToken
 }

@@ -37,10 +37,12 @@ func (c *call) authenticate() error {
 	return unauthorized.errorf("wrong client secret")
 }
 
-// checkRight follows reloads of the secrets and rights.
+// checkRight checks the right to every key of the call. It follows reloads of the secrets and rights.
 func (c *call) checkRight() error {
-	if err := c.session.Check(credentials.Write, c.key); err != nil {
-		return forbidden.errorf("%v", err)
+	for _, key := range c.allKeys() {
+		if err := c.session.Check(credentials.Write, key); err != nil {
+			return forbidden.errorf("%v", err)
+		}
 	}
 	return nil
 }

@@ -72,10 +72,14 @@ func parseJSON(body []byte) (url.Values, error) {
 	}
 	values := url.Values{}
 	for name, raw := range fields {
-		if name == listParameter && raw[0] == '[' {
+		// A note is only shown, and JavaScript leaves half a pair when it shortens one.
+		if name != "note" && hasLoneSurrogate(raw) {
+			return nil, fmt.Errorf("%.40q contains half of a surrogate pair, which is not a character", name)
+		}
+		if items, isList := listParameters[name]; isList && raw[0] == '[' {
 			var list []string
 			if json.Unmarshal(raw, &list) != nil || slices.Contains(list, "") { // null is decoded as ""
-				return nil, fmt.Errorf("%q must be an array of call IDs", name)
+				return nil, fmt.Errorf("%q must be an array of %s", name, items)
 			}
 			values[name] = list
 			continue
@@ -85,12 +89,11 @@ func parseJSON(body []byte) (url.Values, error) {
 		case '{', '[':
 			return nil, fmt.Errorf("%.40q must be a string, a number or a boolean", name)
 		case 'n': // null
+			if name == "holder_id" || name == "take" { // without them, the caller would get another kind of lock
+				return nil, fmt.Errorf("%q must not be null: give it a value, or leave it out", name)
+			}
 			continue
 		case '"':
-			// A note is only shown, and JavaScript leaves half a pair when it shortens one.
-			if name != "note" && hasLoneSurrogate(raw) {
-				return nil, fmt.Errorf("%.40q contains half of a surrogate pair, which is not a character", name)
-			}
 			_ = json.Unmarshal(raw, &text) // validated by objectFields
 		}
 		values.Set(name, text)
@@ -123,7 +126,7 @@ func objectFields(object []byte) (map[string]json.RawMessage, error) {
 // which it captures, or else any other.
 var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
 
-// hasLoneSurrogate reports whether a JSON string has an escape such as \udc80 without its
+// hasLoneSurrogate reports whether JSON has an escape such as \udc80 without its
 // other half. The decoder turns each into U+FFFD, and so different keys into the same.
 func hasLoneSurrogate(quoted []byte) bool {
 	return bytes.IndexByte(quoted, '\\') >= 0 && slices.ContainsFunc(jsonEscape.FindAllSubmatch(quoted, -1), func(match [][]byte) bool { return match[1] != nil })

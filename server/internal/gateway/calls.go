@@ -15,48 +15,73 @@ import (
 var errLeaseOver = unavailable.errorf("the lease ran out before it could be reported: repeat the call, or use a longer lease")
 
 func (c *call) acquire(ctx context.Context) error {
-	lock, err := c.queue(ctx)
-	switch {
-	case errors.Is(err, client.ErrTimeout):
-		return c.heldError(ctx)
-	case err != nil:
+	var set *client.Set
+	err := c.queue(func(options []client.AcquireOption) (err error) {
+		set, err = c.client.AcquireSet(ctx, c.lockNames(), append(options, client.WithLease(c.lease))...)
 		return err
+	})
+	if err != nil {
+		return c.explainRefusal(ctx, err)
 	}
-	body := grant{Key: c.key, Token: lock.Token(), Warning: c.warning(), AbandonedTokens: c.abandonedTokens(ctx)}
-	body.LeaseS = seconds(lock.Remaining()) // only now, because the lookup takes time
-	if c.limit > 1 {
-		body.Place = new(lock.Place())
+	body := &grant{Token: set.Token(), Warning: c.warning(), abandonedReport: c.findAbandoned(ctx)}
+	c.describeKeys(body, set.Keys(), set.Names())
+	body.LeaseS = seconds(set.Remaining()) // only now, because the lookup takes time
+	if c.limit > 1 && set.Place() >= 0 {
+		body.Place = new(set.Place())
 	}
-	// The caller may have left, or lost its right, during the wait.
-	if err = cmp.Or(c.r.Context().Err(), c.checkRight()); err == nil && body.LeaseS <= 0 {
-		err = errLeaseOver
-	}
-	if err != nil || !c.respond(http.StatusOK, body) {
-		_ = lock.Release(context.WithoutCancel(ctx)) // if this fails, the lease expires
+	delivered, err := c.deliver(body)
+	if !delivered {
+		_ = set.Release(context.WithoutCancel(ctx)) // if this fails, the lease expires
 	}
 	return err
 }
 
-// queue asks for the lock.
-func (c *call) queue(ctx context.Context) (*client.Lock, error) {
-	options := []client.AcquireOption{client.WithLease(c.lease), client.WithNote(c.note), client.WithLimit(max(c.limit, 1))}
+// queue calls acquire with all options but the lease, unless too many calls wait already.
+func (c *call) queue(acquire func([]client.AcquireOption) error) error {
+	options := []client.AcquireOption{client.WithNote(c.note), client.WithLimit(max(c.limit, 1))}
 	if c.shared {
 		options = append(options, client.Shared())
 	}
+	if c.take != 0 {
+		options = append(options, client.WithTake(c.take))
+	}
 	if c.wait == 0 {
-		return c.client.TryAcquire(ctx, c.key, options...)
+		return acquire(append(options, client.TryOnce()))
 	}
 	cfg := &c.g.cfg
 	defer c.g.waiting.Add(-1)
 	if c.g.waiting.Add(1) > int64(cfg.MaxWaiting) {
-		return nil, c.refuse(busy.errorf("%d calls are already waiting on this node (--max-http-waiters)", cfg.MaxWaiting))
+		return c.refuse(busy.errorf("%d calls are already waiting on this node (--max-http-waiters)", cfg.MaxWaiting))
 	}
 	c.afterResponse = append(c.afterResponse, admin.LongLived(c.r))
 	if !cfg.Node.BorrowDescriptor() {
-		return nil, c.refuse(busy.errorf("this node's limit on open files allows no more waiting calls (ulimit -n)"))
+		return c.refuse(busy.errorf("this node's limit on open files allows no more waiting calls (ulimit -n)"))
 	}
 	c.afterResponse = append(c.afterResponse, cfg.Node.ReturnDescriptor)
-	return c.client.Acquire(ctx, c.key, append(options, client.WithWait(c.wait))...)
+	return acquire(append(options, client.WithWait(c.wait)))
+}
+
+// describeKeys adds the keys of a grant to its answer, and the caller's names for them.
+func (c *call) describeKeys(body *grant, keys, names []string) {
+	body.Key = keys[0]
+	if c.keys != nil || c.isForJob() {
+		body.Keys = keys
+	}
+	if c.names != nil {
+		body.Names = names
+	}
+}
+
+// deliver answers an acquire that was granted. If that fails, nobody has the token, and the acquire must be undone.
+func (c *call) deliver(body *grant) (delivered bool, err error) {
+	// The caller may have left, or lost its right, during the wait.
+	if err := cmp.Or(c.r.Context().Err(), c.checkRight()); err != nil {
+		return false, err
+	}
+	if body.LeaseS <= 0 {
+		return false, errLeaseOver
+	}
+	return c.respond(http.StatusOK, body), nil
 }
 
 // warning appears in answers that come in time, because a proxy's timeout leaves no
@@ -68,27 +93,38 @@ func (c *call) warning() string {
 	return "many proxies and HTTP clients end a call after 60 s: raise their timeouts, or use wait=50s and repeat after 409"
 }
 
-func (c *call) heldError(ctx context.Context) error {
+// explainRefusal completes the error of an acquire, if that says that the keys stayed held.
+func (c *call) explainRefusal(ctx context.Context, refusal error) error {
+	if !errors.Is(refusal, client.ErrTimeout) {
+		return refusal
+	}
 	if state, _ := c.g.cfg.Node.State(ctx); state.WaitingPeriod > 0 {
 		err := held.errorf("%v", &client.WaitingPeriodError{Remaining: state.WaitingPeriod.Round(time.Second)})
 		err.WaitingPeriodS = state.WaitingPeriod.Seconds()
 		return err
 	}
 	err := held.errorf("the key is held, or others are waiting for it")
-	err.holder, err.Warning = c.findHolder(ctx), c.warning()
-	err.AbandonedTokens = c.abandonedTokens(ctx) // after findHolder, which waits for a lagging node
+	suspects := c.allKeys()
+	if named, ok := errors.AsType[*client.HeldError](refusal); ok {
+		suspects = []string{named.Key}
+	}
+	err.Key, err.holder = c.findHolder(ctx, suspects)
+	err.Warning = c.warning()
+	err.abandonedReport = c.findAbandoned(ctx) // after findHolder, which waits for a lagging node
 	return cmp.Or(c.checkRight(), error(err))
 }
 
-// findHolder returns nil if this node knows of none.
-func (c *call) findHolder(ctx context.Context) *holder {
+// findHolder returns the first of keys that has a holder, and that holder. If this node knows of none, it returns the first key and nil.
+func (c *call) findHolder(ctx context.Context, keys []string) (string, *holder) {
 	for lookups := 1; ; lookups++ {
-		if locks, _ := c.g.cfg.Node.Locks(ctx, admin.Query{Key: c.key, Limit: 1}); len(locks) > 0 {
-			l := &locks[0]
-			return &holder{l.Client, l.HeldS, l.RemainingS, l.Holders, l.Waiters, l.Done}
+		for _, key := range keys {
+			if locks, _ := c.g.cfg.Node.Locks(ctx, admin.Query{Key: key, Limit: 1}); len(locks) > 0 {
+				l := &locks[0]
+				return key, &holder{l.Client, l.HeldS, l.RemainingS, l.Holders, l.Waiters, l.Done}
+			}
 		}
 		if lookups == holderLookups || !sleep.For(ctx, holderPause) {
-			return nil
+			return keys[0], nil
 		}
 	}
 }
@@ -104,7 +140,7 @@ func (c *call) renew(ctx context.Context) error {
 	if left <= 0 {
 		return errLeaseOver
 	}
-	c.respond(http.StatusOK, grant{Key: c.key, Token: c.token, LeaseS: left})
+	c.respond(http.StatusOK, grant{Key: c.key, Keys: c.keys, Token: c.token, LeaseS: left})
 	return nil
 }
 
@@ -123,7 +159,7 @@ func (c *call) release(ctx context.Context) error {
 	if err != nil && !unconfirmed {
 		return err
 	}
-	c.respond(http.StatusOK, released{c.key, unconfirmed})
+	c.respond(http.StatusOK, released{Key: c.key, Keys: c.keys, Unconfirmed: unconfirmed})
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -36,6 +37,9 @@ func parseChecked(t *testing.T, rt *route, query, contentType string, body io.Re
 		p.limit < 0 || p.limit > proto.HoldersMax || p.shared && p.limit != 0 || len(p.abandoned) > abandonedMax {
 		t.Errorf("%s accepts %+v", rt.name, p)
 	}
+	if keys := p.allKeys(); keys[0] != p.key || !slices.IsSorted(keys) || len(keys) > client.PoolKeysMax || p.take < 0 || p.take > min(len(keys), client.SetKeysMax) {
+		t.Errorf("%s accepts the keys of %+v", rt.name, p)
+	}
 	return p, true
 }
 
@@ -46,6 +50,7 @@ func FuzzParameters(f *testing.F) {
 	}
 	f.Add("key=%C3%A9&limit=1e1&wait=1d&call_id=" + strings.Repeat("a1", 16) + "&abandoned=" + strings.Repeat("0B", 16))
 	f.Add("key=k&token=7&after=1.5")
+	f.Add("keys=b&keys=a,c&keys=b&take=2&holder_id=pr+12&lease=1h")
 	f.Fuzz(func(t *testing.T, query string) {
 		values, err := url.ParseQuery(query)
 		if err != nil || len(values) == 0 {
@@ -96,6 +101,7 @@ func FuzzBody(f *testing.F) {
 		f.Add(uint8(i), bodiesOf(url.Values{"key": {"a"}, "lease": {"1h"}, "note": {"first"}})[contentType])
 	}
 	f.Add(uint8(0), []byte(`{"key": "\ud83d\udd12", "wait": 1e-05, "shared": true, "limit": null, "note": "\ud83d", "abandoned": []}`))
+	f.Add(uint8(1), []byte(`{"names":["my board","b"],"take":1,"holder_id":"pr-12","lease":60}`))
 	f.Add(uint8(1), []byte(`{"key":"k","token":4611686018427387905,"key":"k"}`))
 	f.Fuzz(func(t *testing.T, kind uint8, body []byte) {
 		contentType := bodyTypes[int(kind)%len(bodyTypes)]

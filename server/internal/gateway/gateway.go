@@ -94,18 +94,20 @@ func (g *Gateway) Waiting() int { return int(g.waiting.Load()) }
 // the node still serves, so that the waiters leave their queues. It takes at most a second.
 func (g *Gateway) Stop() { g.upstream.stop() }
 
-// route is one of the three calls. run sends the response unless it returns an error. Each also
-// takes one of keyParameters.
+// route is one of the three calls.
 type route struct {
-	name               string
-	required, optional []string
-	run                func(*call, context.Context) error
+	name       string
+	parameters []string // besides keyParameters
+	// One of these serves the call, and sends the response unless it returns an error.
+	run, runWithHolderID func(*call, context.Context) error
 }
 
+func (rt *route) acquires() bool { return rt.name == "acquire" }
+
 var routes = []route{
-	{"acquire", nil, []string{"wait", "lease", "limit", "shared", "note", "call_id", "abandoned"}, (*call).acquire},
-	{"renew", []string{"token"}, []string{"lease"}, (*call).renew},
-	{"release", []string{"token"}, []string{"after"}, (*call).release},
+	{"acquire", []string{"wait", "lease", "limit", "shared", "take", "note", "holder_id", "call_id", "abandoned"}, (*call).acquire, (*call).acquireAs},
+	{"renew", []string{"token", "holder_id", "lease"}, (*call).renew, (*call).renewAs},
+	{"release", []string{"token", "holder_id", "after"}, (*call).release, (*call).releaseAs},
 }
 
 // Register adds the calls to mux. Their server must be an admin.Server.
@@ -160,12 +162,19 @@ func (c *call) serve() error {
 	_ = conn.SetReadDeadline(time.Time{})
 	return c.g.upstream.do(c.r.Context(), c.wait > 0, func(ctx context.Context, lockClient *client.Client) error {
 		c.client = lockClient
+		if c.isForJob() && !c.g.upstream.jobs(ctx) {
+			return errNoJobs
+		}
 		from := proto.Caller{Address: c.r.RemoteAddr, SecretName: c.session.Name()}
 		// Before rules 4 the leader may run a release that would close the connection on an ID.
 		if c.id != (CallID{}) && c.g.upstream.detailed(ctx) {
 			from.CallID = c.id
 		}
-		return c.route.run(c, caller.With(ctx, &from))
+		ctx = caller.With(ctx, &from)
+		if c.holderID != "" {
+			return c.route.runWithHolderID(c, ctx)
+		}
+		return c.route.run(c, ctx)
 	})
 }
 
@@ -180,7 +189,7 @@ func (c *call) admit() (err error) {
 	if c.params, err = c.route.parse(c.r); err != nil {
 		return err
 	}
-	if err = c.checkRight(); err != nil && c.route.name == "acquire" {
+	if err = c.checkRight(); err != nil && c.route.acquires() {
 		return c.refuse(err)
 	}
 	return err

@@ -25,6 +25,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/proto"
 	"ticketing/server/internal/admin"
+	"ticketing/test/require"
 )
 
 const leaderTimeout = 3 * time.Second
@@ -102,11 +103,10 @@ func (r *rig) Dial(_ context.Context, member consensus.NodeID) (net.Conn, error)
 	near, far := net.Pipe()
 	go func() {
 		defer far.Close()
-		challenge, codec := proto.AppendExtendedChallenge, edge.Gateway{V2: edge.V2{Detailed: r.state.Load().Detailed}}
-		if codec.Detailed {
-			challenge = proto.AppendDetailedChallenge
-		}
-		_, _ = far.Write(challenge(nil, make([]byte, proto.NonceBytes)))
+		state := r.state.Load()
+		codec := edge.Gateway{V2: edge.V2{Detailed: state.Detailed, Jobs: state.Jobs}}
+		offered := proto.Capabilities{Extended: true, Detailed: state.Detailed, Jobs: state.Jobs}
+		_, _ = far.Write(proto.AppendNonceChallenge(nil, offered.Nonce(new([proto.NonceBytes]byte))))
 		in, q := bufio.NewReader(far), request{conn: far, member: member}
 		_, _ = in.ReadString('\n')
 		var frame []byte
@@ -117,6 +117,7 @@ func (r *rig) Dial(_ context.Context, member consensus.NodeID) (net.Conn, error)
 			}
 			if frame = nil; q.Op != edge.NoOp && q.Op != edge.SetCaller {
 				r.requests <- q
+				q.Keys = nil // or Parse would reuse the list
 			}
 		}
 	}()
@@ -136,15 +137,14 @@ func (r *rig) next(op edge.Op) (q request) {
 	return q
 }
 
+func (r *rig) privateFile(text string) string {
+	path := filepath.Join(r.t.TempDir(), "file")
+	require.NoError(r.t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
 func (r *rig) requireSecret(secret string) {
-	path := filepath.Join(r.t.TempDir(), "secrets")
-	err := os.WriteFile(path, []byte(secret), 0o600)
-	if err == nil {
-		r.cfg.Clients.Unnamed, err = credentials.Secrets("--auth-token-file", path)
-	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	r.cfg.Clients.Unnamed = require.Value(credentials.Secrets("--auth-token-file", r.privateFile(secret)))
 }
 
 // post builds a request from loopback. A header is "Name: value".

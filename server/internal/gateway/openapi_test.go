@@ -66,10 +66,9 @@ func TestOpenAPIDescribesTheParameters(t *testing.T) {
 	}
 	for _, rt := range routes {
 		schema := document().at("paths", "/"+rt.name, "post", "requestBody", "content", "application/json", "schema")
-		got, want := slices.Sorted(maps.Keys(schema.at("properties"))), slices.Concat(keyParameters, rt.required, rt.optional)
-		required, _ := schema["required"].([]any)
-		if slices.Sort(want); !slices.Equal(got, want) || fmt.Sprint(required) != fmt.Sprint(rt.required) {
-			t.Errorf("%s takes %v and requires %v, but is documented as %v", rt.name, want, rt.required, schema)
+		got, want := slices.Sorted(maps.Keys(schema.at("properties"))), slices.Concat(keyParameters, rt.parameters)
+		if slices.Sort(want); !slices.Equal(got, want) || schema["required"] != nil { // each has an alternative
+			t.Errorf("%s takes %v, but is documented as %v", rt.name, want, schema)
 		}
 		defaults, _ := rt.parse(post("/", ""))
 		for _, name := range got {
@@ -102,8 +101,9 @@ func TestOpenAPIPatternsAgreeWithTheParser(t *testing.T) {
 	id := strings.Repeat("aB3", 10) + "0f"
 	ids := []string{id, id[1:], id + "0", "g" + id[1:]}
 	durations := []string{"90", "+1.5", ".5", "1e2", "500ms", "1h30m", "1d12h", "90000µs", "", "-1", "5 m", "1h30", "ms", "soon"}
+	keys := []string{"a", "ü/\t", "", "a b", "a\nb", "a\r"}
 	samples := map[string][]string{
-		"key": {"a", "ü/\t", "", "a b", "a\nb", "a\r"}, "token": {"7", "", "1e3", "-1"},
+		"key": keys, "keys": keys, "token": {"7", "", "1e3", "-1"},
 		"wait": durations, "lease": durations, "after": durations, "call_id": ids, "abandoned": ids,
 	}
 	for _, rt := range routes {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,18 +15,23 @@ import (
 
 // grant answers an acquire or a renewal.
 type grant struct {
-	Key     string  `json:"key"`
-	Token   uint64  `json:"token,string"`
-	LeaseS  float64 `json:"lease_s"`
-	Place   *int    `json:"place,omitempty"`
-	Warning string  `json:"warning,omitempty"`
+	Key     string   `json:"key"` // the first of the grant's keys
+	Keys    []string `json:"keys,omitempty"`
+	Names   []string `json:"names,omitempty"`
+	Token   uint64   `json:"token,string"`
+	LeaseS  float64  `json:"lease_s"`
+	Place   *int     `json:"place,omitempty"`
+	Warning string   `json:"warning,omitempty"`
 
-	AbandonedTokens []string `json:"abandoned_tokens,omitzero"`
+	EnteredAgain *bool `json:"entered_again,omitempty"` // after an acquire with a holder ID
+	abandonedReport
 }
 
 type released struct {
-	Key         string `json:"key"`
-	Unconfirmed bool   `json:"unconfirmed,omitempty"`
+	Key         string   `json:"key"`
+	Keys        []string `json:"keys,omitempty"`
+	Released    *bool    `json:"released,omitempty"` // with a holder ID
+	Unconfirmed bool     `json:"unconfirmed,omitempty"`
 }
 
 // holder has no token, with which a refused caller could release the lock.
@@ -56,6 +62,10 @@ var (
 	busy             = errorKind{http.StatusTooManyRequests, "busy"}
 	unavailable      = errorKind{http.StatusServiceUnavailable, "unavailable"}
 	upgradeRequired  = errorKind{http.StatusServiceUnavailable, "upgrade_required"}
+
+	// Callers repeat an acquire after 409, and take that status for success after a repeated release. Neither would be right for these.
+	superseded     = errorKind{http.StatusGone, "superseded"}
+	holderConflict = errorKind{http.StatusUnprocessableEntity, "holder_conflict"}
 )
 
 // callError is the body of every response but 200.
@@ -69,7 +79,7 @@ type callError struct {
 	// WaitingPeriodS is what is left of the waiting period, if that is why the error is held.
 	WaitingPeriodS float64 `json:"waiting_period_s,omitempty"`
 
-	AbandonedTokens []string `json:"abandoned_tokens,omitzero"`
+	abandonedReport
 }
 
 func (e *callError) Error() string { return e.Message }
@@ -87,6 +97,10 @@ func asCallError(err error) *callError {
 		return e
 	case errors.Is(err, client.ErrNotHeld):
 		return notHeld.errorf("the key is not held with this token: the lease has expired, or the lock was released")
+	case errors.Is(err, client.ErrSuperseded):
+		return superseded.errorf("%v: do not repeat the call", err)
+	case errors.Is(err, client.ErrHolderConflict):
+		return holderConflict.errorf("%v", err)
 	case errors.Is(err, client.ErrBusy):
 		return busy.errorf("the server is overloaded, or at --max-keys, --max-waiters, --max-waiters-per-key or a quota of this secret's name")
 	case errors.Is(err, client.ErrLost):
@@ -101,7 +115,7 @@ func (c *call) fail(err error) {
 	e := asCallError(err)
 	switch header := c.w.Header(); e.status {
 	case http.StatusConflict:
-		e.Key = c.key
+		e.Key = cmp.Or(e.Key, c.key)
 	case http.StatusUnauthorized:
 		header.Set("WWW-Authenticate", "Bearer")
 	case http.StatusMethodNotAllowed:

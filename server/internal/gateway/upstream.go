@@ -22,6 +22,7 @@ var (
 	errNoLeader    = unavailable.errorf("this node knows of no leader: repeat the call, on another node if there is one")
 	errNotExtended = upgradeRequired.errorf("HTTP calls require rules 3: install the current ticketd on every node, then run `ticket upgrade`")
 	errNotDetailed = upgradeRequired.errorf("the lock was not released, because `after` requires rules 4: install the current ticketd on every node, then run `ticket upgrade`")
+	errNoJobs      = upgradeRequired.errorf("`take` and `holder_id` require rules 5: install the current ticketd on every node, then run `ticket upgrade`")
 )
 
 // upstream owns the Client, and ends calls when the node stops or has no leader.
@@ -30,6 +31,7 @@ type upstream struct {
 	calls sync.WaitGroup
 
 	knownDetailed atomic.Bool // the node has said State.Detailed, which never changes back
+	knownJobs     atomic.Bool // the same for State.Jobs
 
 	running    context.Context // ended under mu, which orders that with calls.Add
 	endRunning context.CancelFunc
@@ -105,6 +107,9 @@ func (u *upstream) refresh(ctx context.Context) error {
 	if err == nil && state.Detailed {
 		u.knownDetailed.Store(true)
 	}
+	if err == nil && state.Jobs {
+		u.knownJobs.Store(true)
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch {
@@ -143,13 +148,19 @@ func (u *upstream) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return u.cfg.Node.Dial(ctx, member)
 }
 
-// detailed reports whether rules 4 are active. Until they are, it asks the node each time, so
+// detailed reports whether rules 4 or later are active.
+func (u *upstream) detailed(ctx context.Context) bool { return u.knows(ctx, &u.knownDetailed) }
+
+// jobs reports whether rules 5 or later are active.
+func (u *upstream) jobs(ctx context.Context) bool { return u.knows(ctx, &u.knownJobs) }
+
+// knows reports whether refresh has set known. Until it has, knows asks the node each time, so
 // that a call right after `ticket upgrade` is served.
-func (u *upstream) detailed(ctx context.Context) bool {
-	if !u.knownDetailed.Load() {
+func (u *upstream) knows(ctx context.Context, known *atomic.Bool) bool {
+	if !known.Load() {
 		_ = u.refresh(ctx) // a node that does not answer has not said so
 	}
-	return u.knownDetailed.Load()
+	return known.Load()
 }
 
 // start creates a Client that tries the leader first. The caller holds mu.

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/client"
+	"ticketing/test/cluster"
+	"ticketing/test/need"
+	"ticketing/test/require"
+)
+
+// useDevices is the command of a job. It claims its devices as directories, which fails if another job has one of
+// them. It keeps them until it has read a line from the descriptor 3.
+const useDevices = `mkdir $TICKET_KEYS || exit 99
+echo "$JOB $TICKET_TOKEN $TICKET_KEYS" >>log
+read permit <&3
+rmdir $TICKET_KEYS`
+
+// deviceQueue is a queue of jobs that each want 1 to 8 of 8 devices.
+type deviceQueue struct {
+	*scene
+	jobs    []*exec.Cmd // in the order of their arrival
+	takes   []int
+	permits *os.File // each line lets one job finish
+}
+
+// queueForDevices returns once all jobs have arrived, and the first may start.
+func queueForDevices(t *testing.T, addrs []string) *deviceQueue {
+	q := &deviceQueue{scene: sceneAround(t, &cluster.Server{Addr: strings.Join(addrs, ",")})}
+	random := rand.New(rand.NewPCG(need.Seed(t), 0))
+	pool := devices(8)
+	c := require.Value(client.Dial(t.Context(), addrs))
+	defer c.Close()
+	gate := require.Value(c.AcquireSet(t.Context(), pool, client.WithLease(time.Hour)))
+
+	forJobs, permits, err := os.Pipe()
+	q.must(err)
+	defer forJobs.Close()
+	t.Cleanup(func() { permits.Close() })
+	q.permits = permits
+	for i := range need.Size(12, 120) {
+		take := 1 + random.IntN(len(pool))
+		job := q.command(fmt.Sprintf(`ticket run '%s' --take %d --lease 60s -- sh -c "$SCRIPT" 2>>errors`, strings.Join(pool, " "), take))
+		job.Env = append(job.Env, "SCRIPT="+useDevices, fmt.Sprint("JOB=", i))
+		job.ExtraFiles = []*os.File{forJobs}
+		q.jobs = append(q.jobs, q.launch(job))
+		q.takes = append(q.takes, take)
+		require.Eventually(t, "the job has arrived", func() bool { return require.Value(c.Inspect(t.Context(), pool[0])).Waiters == i+1 })
+	}
+	q.must(gate.Release(t.Context()))
+	return q
+}
+
+func (q *deviceQueue) letFinish(jobs int) {
+	_, err := q.permits.WriteString(strings.Repeat("\n", jobs))
+	q.must(err)
+}
+
+// wantAllToFinish checks that each job has run once, alone on as many devices as it wanted. It returns their tokens.
+func (q *deviceQueue) wantAllToFinish() (tokens []uint64) {
+	q.letFinish(len(q.jobs))
+	for i, job := range q.jobs {
+		q.awaitExit(job.Process.Pid)
+		if err := job.Wait(); err != nil {
+			q.Fatalf("job %d: %v; all jobs have printed:\n%s", i, err, q.read("errors"))
+		}
+	}
+	tokens = make([]uint64, len(q.jobs))
+	for line := range strings.Lines(q.read("log")) {
+		var job int
+		var token uint64
+		_, err := fmt.Sscan(line, &job, &token)
+		q.must(err)
+		if got := len(strings.Fields(line)) - 2; got != q.takes[job] || tokens[job] != 0 {
+			q.Errorf("job %d wanted %d devices once, but the log has %q", job, q.takes[job], line)
+		}
+		tokens[job] = token
+	}
+	if started := strings.Count(q.read("log"), "\n"); started != len(q.jobs) {
+		q.Errorf("%d of %d jobs have run", started, len(q.jobs))
+	}
+	return tokens
+}
+
+func TestNoJobPassesAnEarlierOneToTheDevices(t *testing.T) {
+	t.Parallel()
+	tokens := queueForDevices(t, []string{serve(t).Addr}).wantAllToFinish()
+	for job := 1; job < len(tokens); job++ {
+		if tokens[job] < tokens[job-1] {
+			t.Errorf("job %d got its devices before job %d: the tokens are %v", job, job-1, tokens)
+		}
+	}
+}
+
+func TestJobsShareDevicesWhileLeadersAreKilled(t *testing.T) {
+	t.Parallel()
+	members := cluster.ForTest(t, cluster.Options{Nodes: 3})
+	require.NoError(t, members.StartAll())
+	require.NoError(t, members.AwaitSettled(t.Context()))
+	q := queueForDevices(t, members.Addrs())
+	kills := need.Size(1, 5)
+	batch := len(q.jobs) / (kills + 1)
+	for kill := range kills {
+		leader := require.Value(members.Leader(t.Context()))
+		// The leader dies in the midst of a batch, while some jobs release, some work and some wait.
+		q.letFinish(batch)
+		require.Eventually(t, "half of the batch has started", func() bool { return strings.Count(q.read("log"), "\n") > kill*batch+batch/2 })
+		require.NoError(t, members.Kill(leader))
+		require.NoError(t, members.Start(leader))
+		require.NoError(t, members.AwaitSettled(t.Context()))
+	}
+	q.wantAllToFinish()
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+func devices(n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, fmt.Sprintf("gpu%02d", i))
+	}
+	return keys
+}
+
+func TestACommandSeesOnlyTheKeysOfItsOwnPool(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	take(t, s, "a", patience, time.Hour)
+	const show = ` -- sh -c 'echo "${TICKET_KEYS-unset}"'`
+	for line, want := range map[string]string{
+		"ticket run 'd c b a' --take 2" + show:                            "b c\n",
+		"ticket run 'b c' --take 2" + show:                                "b c\n",
+		"ticket run 'b c' --take 1 -- ticket run 'b c d' --take 2" + show: "c d\n",
+		"ticket run 'b c' --take 1 -- ticket run 'x y'" + show:            "unset\n",
+	} {
+		if stdout, stderr := wantCode(t, shell(t, s, s.HTTP, line), 0); stdout != want || stderr != "" {
+			t.Errorf("%s printed %q and %q, want %q", line, stdout, stderr, want)
+		}
+	}
+}
+
+func TestAcquirePrintsTheKeysThatItTook(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	take(t, s, "a", patience, time.Hour)
+	stdout, _ := wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "--lease=1h"), 0)
+	token, keys, _ := strings.Cut(strings.TrimSuffix(stdout, "\n"), " ")
+	if keys != "b c" {
+		t.Errorf("it printed %q", stdout)
+	}
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "-n"), exitNotAcquired); strings.Contains(stderr, "separates") {
+		t.Errorf("the user of a pool means several keys, but ticket printed %q", stderr)
+	}
+	wantCode(t, ticket(t, s, "renew", keys, token, "--lease=1h"), 0)
+	wantCode(t, ticket(t, s, "release", keys, token), 0)
+	stdout, _ = wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=3", "-n", "--json"), 0)
+	if !regexp.MustCompile(`^{"key":"b c d","keys":\["b","c","d"\],"token":"\d+","lease_s":30}\n$`).MatchString(stdout) {
+		t.Errorf("it printed %q", stdout)
+	}
+}

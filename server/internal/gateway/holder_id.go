@@ -1,0 +1,66 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"ticketing/client"
+	"ticketing/internal/caller"
+)
+
+// This file has the three calls with holder_id.
+
+func (c *call) acquireAs(ctx context.Context) error {
+	ctx, withdraw := caller.Withdrawable(ctx)
+	var receipt client.Receipt
+	err := c.queue(func(options []client.AcquireOption) (err error) {
+		receipt, err = c.client.AcquireAs(ctx, c.holderID, c.lockNames(), c.lease, options...)
+		return err
+	})
+	if err != nil {
+		return c.explainRefusal(ctx, err)
+	}
+	body := c.grantOf(&receipt)
+	body.EnteredAgain = &receipt.EnteredAgain
+	body.Warning = c.warning()
+	delivered, err := c.deliver(body)
+	if !delivered {
+		withdraw()
+	}
+	return err
+}
+
+func (c *call) renewAs(ctx context.Context) error {
+	receipt, err := c.client.KeepAs(ctx, c.holderID, c.lockNames(), c.lease)
+	if errors.Is(err, client.ErrNotHeld) {
+		return notHeld.errorf("this holder ID holds none of the keys: the lease has expired, or the lock was released")
+	}
+	if err != nil {
+		return err
+	}
+	body := c.grantOf(&receipt)
+	if body.LeaseS <= 0 {
+		return errLeaseOver
+	}
+	c.respond(http.StatusOK, body)
+	return nil
+}
+
+func (c *call) releaseAs(ctx context.Context) error {
+	wasHeld, err := c.client.ReleaseAs(ctx, c.holderID, c.lockNames())
+	if err != nil {
+		return err
+	}
+	c.respond(http.StatusOK, released{Key: c.key, Keys: c.keys, Released: &wasHeld})
+	return nil
+}
+
+func (c *call) grantOf(receipt *client.Receipt) *grant {
+	body := &grant{Token: receipt.Token, LeaseS: seconds(receipt.Remaining)}
+	c.describeKeys(body, receipt.Keys, receipt.Names)
+	if receipt.Place >= 0 {
+		body.Place = &receipt.Place
+	}
+	return body
+}

@@ -1,0 +1,253 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"ticketing/internal/credentials"
+	"ticketing/internal/tomltext"
+	"ticketing/node/edge"
+	"ticketing/proto"
+	"ticketing/test/require"
+)
+
+// withJobsRig is withRig under rules 5.
+func withJobsRig(t *testing.T, test func(*rig)) {
+	withRig(t, func(r *rig) {
+		r.state.Store(&State{Extended: true, Detailed: true, Jobs: true, Ready: true})
+		test(r)
+	})
+}
+
+// receipt answers a job request with these keys for a minute.
+func (q request) receipt(keys string, pinned bool) {
+	q.answer(proto.AppendReceipt(nil, 7, q.ID, &proto.Receipt{Keys: []byte(keys), RemainingMillis: 60_000, Pinned: pinned}))
+}
+
+func (q request) refuse(why proto.Obstacle, key string) {
+	q.answer(proto.AppendRefused(nil, q.ID, []byte(key), &proto.Refusal{Obstacle: why, Holders: 1}))
+}
+
+func (r *rig) wantKeys(q request, want string) request {
+	r.t.Helper()
+	if got := fmt.Sprintf("%s", q.Keys); got != want {
+		r.t.Errorf("the request names %s, want %s", got, want)
+	}
+	return q
+}
+
+func repeatedKeys(n int) (form string) {
+	for i := range n {
+		form += fmt.Sprintf("keys=k%d&", i)
+	}
+	return form
+}
+
+func TestAKeySetNeedsNoNewRules(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for _, body := range []string{"keys=z&keys=k&keys=l,m&keys=k&limit=2", `{"keys":["z","k","l,m"]}`} {
+			want := r.start(post("/acquire", body))
+			r.wantKeys(r.next(edge.AcquireExtended), "[k l,m z]").grant()
+			want(200, `{"key":"k","keys":["k","l,m","z"],"token":"7","lease_s":29.94}`)
+		}
+		want := r.start(post("/renew", "keys=z&keys=k&token=7"))
+		r.wantKeys(r.next(edge.Renew), "[k]").answer(proto.AppendKept(nil, 7, key))
+		want(200, `"keys":["k","z"]`)
+		want = r.start(post("/release", "names=z&names=k&token=7"))
+		r.wantKeys(r.next(edge.Release), "[k]").answer(proto.AppendReleased(nil, 7, key))
+		want(200, `{"key":"k","keys":["k","z"]}`)
+	})
+}
+
+func TestAPoolAnswersWithWhatWasGranted(t *testing.T) {
+	withJobsRig(t, func(r *rig) {
+		board := require.Value(proto.KeyFor("my board"))
+		want := r.start(post("/acquire", `{"names":["a","my board","z"],"take":2}`))
+		r.next(edge.AcquireJob).receipt(board+" z", false)
+		want(200, fmt.Sprintf(`{"key":%q,"keys":[%[1]q,"z"],"names":["my board","z"],"token":"7"`, board))
+
+		want = r.start(post("/acquire", repeatedKeys(64)+"take=16"))
+		r.next(edge.AcquireJob).refuse(proto.ObstacleHeld, "k7")
+		want(409, `"key":"k7","`)
+	})
+}
+
+func TestAbandonedCallsAreListedWithTheirKeys(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "keys=k&keys=z&abandoned="+callID(9)+","+callID(9)))
+		r.next(edge.AcquireExtended).grant()
+		want(200, `"abandoned_tokens":["9"],"abandoned_grants":[{"token":"9","keys":["k","z"]}]`)
+	})
+}
+
+func TestTheCallsWithAHolderID(t *testing.T) {
+	withJobsRig(t, func(r *rig) {
+		for form, note := range map[string]string{"": "pr 12", "&note=deploy": "deploy", "&note=": ""} {
+			want := r.start(post("/acquire", "key=k&holder_id=pr+12&lease=30"+form))
+			q := r.next(edge.AcquireJob)
+			if string(q.Note) != note {
+				r.t.Errorf("with %q, the note is %q", form, q.Note)
+			}
+			q.receipt("k", true)
+			want(200, `{"key":"k","keys":["k"],"token":"7","lease_s":59.88,"entered_again":true}`)
+		}
+
+		want := r.start(post("/renew", repeatedKeys(64)+"holder_id=job&lease=30"))
+		r.next(edge.RenewHolder).receipt("k1 k2", true)
+		want(200, `{"key":"k1","keys":["k1","k2"],"token":"7","lease_s":59.88}`)
+		want = r.start(post("/renew", "key=k&holder_id=job&lease=30"))
+		r.next(edge.RenewHolder).refuse(proto.ObstacleNothingHeld, "k")
+		want(409, `"error":"not_held","message":"this holder ID`)
+
+		want = r.start(post("/release", "key=z&holder_id=job"))
+		r.next(edge.FindHolder).receipt("k z", false)
+		r.next(edge.Release).answer(proto.AppendReleased(nil, 7, key))
+		want(200, `{"key":"z","released":true}`)
+		want = r.start(post("/release", "key=k&holder_id=job"))
+		r.next(edge.FindHolder).refuse(proto.ObstacleNothingHeld, "k")
+		want(200, `{"key":"k","released":false}`)
+	})
+}
+
+func TestSupersededAndHolderConflictHaveStatusesOfTheirOwn(t *testing.T) {
+	withJobsRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&holder_id=job&lease=30&wait=9"))
+		r.next(edge.AcquireJob).refuse(proto.ObstacleSuperseded, "k")
+		want(410, `"error":"superseded"`)
+		for target, op := range map[string]edge.Op{"/acquire?lease=30": edge.AcquireJob, "/renew?lease=30": edge.RenewHolder, "/release": edge.FindHolder} {
+			want = r.start(post(target, "key=k&holder_id=job"))
+			r.next(op).refuse(proto.ObstacleHolderConflict, "k")
+			want(422, `"error":"holder_conflict"`)
+		}
+	})
+}
+
+func (r *rig) requireTeams() {
+	rights := r.privateFile("[a]\nsecrets = ['alpha']\nwrite = ['k']\n[b]\nsecrets = ['beta']\nwrite = ['k', 'z']")
+	r.cfg.Clients.Rights = require.Value(credentials.LoadRights("--rights-file", rights, tomltext.Decode))
+}
+
+const asTeamA, asTeamB = "Authorization: Bearer alpha", "Authorization: Bearer beta"
+
+func TestEveryKeyNeedsTheRight(t *testing.T) {
+	withJobsRig(t, func(r *rig) {
+		r.requireTeams()
+		for _, target := range []string{
+			"/acquire", "/acquire?take=1", "/acquire?holder_id=job&lease=30", "/renew?token=7", "/renew?holder_id=job&lease=30", "/release?token=7", "/release?holder_id=job",
+		} {
+			r.start(post(target, "keys=k&keys=z", asTeamA))(403, `key \"z\"`)
+		}
+	})
+}
+
+// All callers share one connection, on which the server remembers only the latest.
+func TestAnUndeliveredReceiptIsWithdrawnInItsCallersName(t *testing.T) {
+	withJobsRig(t, func(r *rig) {
+		r.requireTeams()
+		const form = "keys=k1&keys=k2&take=1&holder_id=job&lease=30&wait=1h"
+		serveOtherTeam := func() {
+			want := r.start(post("/release", "key=k&token=7", asTeamB))
+			r.next(edge.Release).answer(proto.AppendReleased(nil, 7, key))
+			want(200, "")
+		}
+		// The first withdrawal is lost with its connection, so that the second comes from the backlog.
+		wantWithdrawal := func(acquire request) {
+			r.t.Helper()
+			for _, isLost := range []bool{true, false} {
+				w := r.next(edge.Withdraw)
+				if w.ID != acquire.ID || w.Caller.SecretName != "a" {
+					r.t.Errorf("%+v does not withdraw %+v", w.Request, acquire.Request)
+				}
+				if isLost {
+					w.conn.Close()
+				} else {
+					w.answer(proto.AppendWithdrawn(nil, w.ID, []byte("k1")))
+				}
+			}
+		}
+
+		go r.mux.ServeHTTP(brokenWriter{httptest.NewRecorder()}, post("/acquire", form, asTeamA))
+		q := r.next(edge.AcquireJob)
+		serveOtherTeam()
+		q.receipt("k2", false)
+		wantWithdrawal(q)
+
+		ctx, leave := context.WithCancel(r.t.Context())
+		go r.mux.ServeHTTP(httptest.NewRecorder(), post("/acquire", form, asTeamA).WithContext(ctx))
+		q = r.next(edge.AcquireJob)
+		serveOtherTeam()
+		leave()
+		wantWithdrawal(q)
+
+		if synctest.Wait(); len(r.requests) > 0 {
+			r.t.Errorf("it has also sent %+v", <-r.requests)
+		}
+	})
+}
+
+func TestBadInputForJobsIsExplained(t *testing.T) {
+	withJobsRig(t, func(r *rig) {
+		for call, message := range map[string]string{
+			"/acquire key=k&holder_id=&lease=30":                           "not empty",
+			"/release key=k&holder_id=":                                    "not empty",
+			`/acquire {"key":"k","holder_id":null,"lease":30}`:             "must not be null",
+			`/release {"key":"k","holder_id":null,"token":"7"}`:            "must not be null",
+			`/acquire {"keys":["a","b"],"take":null}`:                      "must not be null",
+			"/acquire key=k&holder_id=job":                                 "missing required parameter: lease",
+			`/renew {"key":"k","holder_id":"job","lease":null}`:            "missing required parameter: lease",
+			"/acquire key=k&holder_id=a&holder_id=b&lease=30":              "more than once",
+			"/acquire key=k&holder_id=job&lease=30&call_id=" + callID(1):   "holder_id and call_id",
+			"/acquire key=k&holder_id=job&lease=30&abandoned=" + callID(1): "holder_id and abandoned",
+			"/release key=k&holder_id=job&token=7":                         "holder_id and token",
+			"/release key=k&holder_id=job&after=1":                         "no delay",
+			"/release keys=k&take=1&token=7":                               "unknown parameter",
+			"/acquire keys=a&keys=b&take=0":                                "from 1 to 16",
+			"/acquire keys=a&keys=b&take=1.5":                              "from 1 to 16",
+			"/acquire " + repeatedKeys(20) + "take=17":                     "from 1 to 16",
+			"/acquire keys=a&keys=b&keys=a&take=3":                         "more than the 2",
+			"/acquire keys=a&keys=b&take=1&limit=2":                        "cannot be combined",
+			"/acquire keys=a&keys=b&take=1&shared=true":                    "cannot be combined",
+			"/acquire " + repeatedKeys(65) + "take=1":                      "at most 64",
+			"/release " + repeatedKeys(65) + "holder_id=job":               "at most 64",
+			"/acquire " + repeatedKeys(17):                                 "at most 16",
+			"/acquire " + repeatedKeys(17) + "holder_id=job&lease=30":      "at most 16",
+			"/release " + repeatedKeys(17) + "token=7":                     "at most 16",
+			"/acquire keys=a+b":                                            "without spaces",
+			"/acquire keys=a&keys=":                                        "without spaces",
+			"/acquire names=a&names=":                                      "not empty",
+			"/acquire key=a&keys=b":                                        "key and keys are mutually exclusive",
+			`/acquire {"key":"a","names":[]}`:                              "key and names are mutually exclusive",
+			`/acquire {"keys":[]}`:                                         "is empty",
+			`/acquire {"keys":["a",null]}`:                                 "array of keys",
+			`/acquire {"names":[1]}`:                                       "array of names",
+			`/acquire {"names":["a","\ud800"]}`:                            "surrogate",
+		} {
+			path, body, _ := strings.Cut(call, " ")
+			r.start(post(path, body))(400, message)
+		}
+		if len(r.requests) > 0 {
+			r.t.Errorf("%+v reached the node", <-r.requests)
+		}
+	})
+}
+
+func TestJobsAreServedFromTheSwitchToRules5On(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k")) // so the gateway has a connection from before the switch
+		r.next(edge.AcquireExtended).grant()
+		want(200, "")
+		for _, target := range []string{"/acquire?take=1", "/acquire?holder_id=job&lease=30", "/renew?holder_id=job&lease=30", "/release?holder_id=job"} {
+			r.start(post(target, "key=k"))(503, `"upgrade_required"`)
+		}
+		r.state.Store(&State{Extended: true, Detailed: true, Jobs: true, Ready: true})
+		want = r.start(post("/acquire", "key=k&take=1"))
+		probe := r.next(edge.Release)
+		probe.answer(proto.AppendNotHeld(nil, probe.Token, key))
+		r.next(edge.AcquireJob).receipt("k", false)
+		want(200, `"keys":["k"]`)
+	})
+}

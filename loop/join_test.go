@@ -17,6 +17,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/logqueue"
+	"ticketing/lock"
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/proto/peer"
@@ -33,7 +34,7 @@ func (ms *memberServer) joinConfig() transport.JoinConfig {
 func answering(t *testing.T, answers ...node.Progress) func(*Config) {
 	return func(cfg *Config) {
 		cfg.Sequencer.(*fakeMember).request = func(r node.MemberRequest) (node.Progress, error) {
-			if *r.Join != (node.JoinRequest{Store: joiner.Store, Addresses: joiner.Addresses, Replaces: joiner.Replaces}) {
+			if *r.Join != (node.JoinRequest{Store: joiner.Store, Addresses: joiner.Addresses, Replaces: joiner.Replaces, Rules: lock.Version}) {
 				t.Errorf("the replica was asked for %+v", r.Join)
 			}
 			next := answers[0]

@@ -155,7 +155,9 @@ func TestAMemberThatIsReachedButNeverConnectsIsSilent(t *testing.T) {
 		id.Program.Rules = 4
 		return id
 	}
-	ms := startMember(t, func(cfg *Config) { cfg.Transport.Self = self(current(1)) })
+	newer := current(1)
+	newer.Program.Rules++ // as in a rolling upgrade
+	ms := startMember(t, func(cfg *Config) { cfg.Transport.Self = self(newer) })
 	silent := func() (addresses []string) {
 		if err := ms.Do(t.Context(), func() { addresses = ms.SilentMembers() }); err != nil {
 			t.Fatal(err)

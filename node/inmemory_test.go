@@ -10,7 +10,7 @@ import (
 func inMemory(c *Config) { c.Consensus.InMemory = true }
 
 // foundInMemory starts the first few of the founders. The others' stores never exist.
-func foundInMemory(t *testing.T, places, present int) *fleet {
+func foundInMemory(t *testing.T, places, present int, change ...func(*Config)) *fleet {
 	f, list := &fleet{t: t, now: second}, founders(places)
 	list.Cluster = consensus.ClusterID{1}
 	for i := range list.Members {
@@ -20,7 +20,7 @@ func foundInMemory(t *testing.T, places, present int) *fleet {
 		}
 	}
 	for _, m := range list.Members[:present] {
-		f.start(m.Node, m.Addresses, list, inMemory)
+		f.start(m.Node, m.Addresses, list, append(change, inMemory)...)
 	}
 	f.leader()
 	return f

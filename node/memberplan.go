@@ -36,6 +36,8 @@ type JoinRequest struct {
 	// InPlace requires that member to have the joiner's peer address. A joiner that has taken the number
 	// from an old list would otherwise evict whichever machine has it now.
 	InPlace bool
+	// Rules is the newest version that the joiner's program knows; 0: not known.
+	Rules uint32
 
 	force bool // drop that store even if it answers
 }
@@ -91,7 +93,7 @@ func (n *Node) plan(list consensus.MemberList, r MemberRequest) (wanted []consen
 	case slices.Equal(wanted, list.Members):
 		return wanted, nil
 	case !n.membersMayChange():
-		return nil, errors.New("the members can change only under the newest rules: run the newest release on all of them, and then: ticket upgrade")
+		return nil, errors.New("the members can change only under rules 4 or later: run the newest release on all of them, and then: ticket upgrade")
 	}
 	return wanted, n.checkQuorum(list, wanted)
 }
@@ -110,6 +112,11 @@ func (n *Node) planJoin(list consensus.MemberList, r *JoinRequest) ([]consensus.
 			return nil, fmt.Errorf("store %x already belongs to node %d", r.Store, m.Node)
 		}
 		return list.Members, nil
+	}
+	// It would exit at the first entry that it can't read, and be left in the list.
+	if active := n.table.Version(); r.Rules != 0 && r.Rules < active {
+		return nil, fmt.Errorf("the cluster uses rules %d, and the new member's ticketd knows only rules up to %d: "+
+			"install the release that the other members run", active, r.Rules)
 	}
 	if _, ok := list.Member(r.Replaces); r.Replaces != 0 && !ok {
 		return nil, noSuchMember(r.Replaces)

@@ -98,6 +98,7 @@ func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
 			n.upgrade.due = 0 // a member that keeps restarting has not proved its program
 		}
 		m.process, m.program, m.stale = h.Self.Process, program, false
+		n.upgrade.heldBack = n.upgrade.heldBack || program.Accepts() < n.newestRules()
 	}
 	return err
 }

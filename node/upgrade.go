@@ -12,6 +12,10 @@ import (
 // A program exits when its log activates rules that it does not know. So a newer program
 // goes on with the active rules until all members have run it for a while, and no rollback is
 // expected. Every member keeps that countdown, so that a change of leader does not restart it.
+//
+// A new log begins with the newest rules that all members know. But a cluster in memory may be
+// founded while a machine is absent, and nobody knows which program that one will run. Such a
+// cluster begins with older rules, and its founders switch as soon as the last machine has come.
 
 // UpgradeConfig says when the newest rules, those of Config.Settings, are activated.
 type UpgradeConfig struct {
@@ -54,6 +58,7 @@ type upgrade struct {
 	requested bool                    // an operator has asked this leader to switch now
 	proposed  bool                    // this leader has proposed the switch, and must not again
 	applied   bool                    // the switch was applied in this round
+	heldBack  bool                    // this node has met a member that runs an older program, or objects
 }
 
 // obstacle is what prevents a switch, as a format for the node that causes it.
@@ -64,6 +69,9 @@ const (
 	memberSilent obstacle = "node %d to answer"
 	memberOlder  obstacle = "node %d to run the new program"
 	memberStays  obstacle = "ticket upgrade (node %d runs with --stay-on-version)"
+	// memberAbsent is a machine of a cluster in memory that this node has never met. It has no
+	// store that a switch could make useless, so an operator need not wait for it.
+	memberAbsent obstacle = "node %d to answer, or ticket upgrade"
 )
 
 func (o obstacle) describe(id consensus.NodeID) string { return fmt.Sprintf(string(o), id) }
@@ -86,6 +94,8 @@ func (n *Node) upgradeObstacle() (o obstacle, id consensus.NodeID) {
 	for i := range n.others {
 		switch m := &n.others[i]; {
 		case !m.listed:
+		case m.process == 0 && n.cfg.Consensus.InMemory:
+			o, id = memberAbsent, m.id
 		case !m.watchdog.up:
 			return memberSilent, m.id
 		case m.program.Rules < n.newestRules():
@@ -110,7 +120,7 @@ func (n *Node) leaderStart(slot consensus.Slot) []byte {
 	if slot != 1 {
 		s.GrantAfter = 0
 	}
-	// A sole voter of a cluster runs under rules 4, though its table may not have got that far in the
+	// A sole voter of a cluster runs under rules 4 or later, though its table may not have got that far in the
 	// log yet. And it is better that an older program exits than that it skips the waiting period.
 	if s.RaiseTokens || s.GrantAfter != 0 {
 		s.Version = max(s.Version, lock.ReleaseLaterVersion)
@@ -125,6 +135,16 @@ func (n *Node) foundingRules() uint32 {
 		version = min(version, n.others[i].program.Accepts())
 	}
 	return version
+}
+
+// upgradeDelay returns how long nothing must have prevented the automatic switch. A founder in memory
+// has seen the whole life of its cluster, so it knows whether there is an upgrade to roll back.
+func (n *Node) upgradeDelay() consensus.MonotonicTime {
+	isFounderInMemory := n.cfg.Consensus.InMemory && n.cfg.Consensus.List.Slot == 0
+	if isFounderInMemory && !n.upgrade.heldBack {
+		return 0
+	}
+	return n.cfg.Upgrade.Delay
 }
 
 // RaiseSafeguards gives this node's first entries at least that waiting period and token seed.
@@ -157,7 +177,7 @@ func (n *Node) tickUpgrade() {
 	case o != noObstacle:
 		u.due, u.requested = 0, u.requested && !o.unsafe()
 	case u.due == 0:
-		u.due = n.now + n.cfg.Upgrade.Delay
+		u.due = n.now + n.upgradeDelay()
 	}
 	u.applied = false
 	if at := n.upgradeWake(); at != 0 && at <= n.now {

@@ -10,7 +10,7 @@ import (
 	"ticketing/node/edge"
 )
 
-// These tests upgrade from rules 1 to rules 2.
+// Most of these tests upgrade from rules 1 to rules 2.
 const testDelay = 10 * second
 
 func oldProgram(c *Config) { c.Settings.Version = 1 }
@@ -174,4 +174,72 @@ func TestAnUpgradeToUnknownRulesEndsTheNode(t *testing.T) {
 	if r.out.Err == nil || !strings.Contains(r.out.Err.Error(), "run a newer ticketd") {
 		t.Errorf("error %v", r.out.Err)
 	}
+}
+
+func previousRelease(c *Config) { c.Settings.Version = previousReleaseRules }
+
+func thisRelease(c *Config) { c.Upgrade = UpgradeConfig{From: previousReleaseRules, Delay: testDelay} }
+
+func staying(c *Config) {
+	thisRelease(c)
+	c.Upgrade.Stay = true
+}
+
+func TestOnlyAProgramThatKnowsTheActiveRulesCanJoin(t *testing.T) {
+	f := newFleet(t, 1, staying)
+	older := f.joinRequest(0)
+	older.Join.Rules = previousReleaseRules
+	if _, err := f.leader().node.PlanMembers(older); err != nil {
+		t.Errorf("before the switch: %v", err)
+	}
+	if err := f.leader().node.Upgrade(); err != nil {
+		t.Fatal(err)
+	}
+	f.wait(testHeartbeat)
+	if _, err := f.request(older); err == nil || !strings.Contains(err.Error(), "knows only rules up to 4") {
+		t.Errorf("after the switch: %v", err)
+	}
+	f.expect(ids(1), nil)
+}
+
+// admitThird starts a program in the third place of a cluster in memory, and waits until the leader hears it.
+func (f *fleet) admitThird(program func(*Config)) {
+	f.must(inPlaceOf(3, f.nextStore()))
+	f.start(3, addressesAt(3), f.leader().node.List(), inMemory, program)
+	f.pass(func() bool { return f.machines[0].node.Up(3) && f.machines[1].node.Up(3) })
+	f.wait(testDelay / 2)
+}
+
+func TestFoundersInMemorySwitchAsSoonAsTheLastMachineHasCome(t *testing.T) {
+	f := foundInMemory(t, 3, 2, thisRelease)
+	f.wait(2 * testDelay)
+	f.leader().expectRules(previousReleaseRules, "node 3 to answer")
+	f.admitThird(thisRelease)
+	f.leader().expectRules(lock.Version, "")
+}
+
+func TestFoundersInMemoryLeaveTimeForARollbackOnceAMachineHasHeldThemBack(t *testing.T) {
+	for waitingFor, program := range map[string]func(*Config){"to run the new program": previousRelease, "--stay-on-version": staying} {
+		f := foundInMemory(t, 3, 2, thisRelease)
+		f.admitThird(program)
+		f.leader().expectRules(previousReleaseRules, waitingFor)
+		f.stop(3)
+		if err := f.leader().node.Upgrade(); err == nil {
+			t.Error("an operator can switch without a member that may only be cut off")
+		}
+		f.admitThird(thisRelease)
+		f.leader().expectRules(previousReleaseRules, "another")
+		f.wait(testDelay)
+		f.leader().expectRules(lock.Version, "")
+	}
+}
+
+func TestAnOperatorNeedNotWaitForAMachineThatHasNeverComeInMemory(t *testing.T) {
+	f := foundInMemory(t, 3, 2, thisRelease)
+	f.wait(testElection)
+	if err := f.leader().node.Upgrade(); err != nil {
+		t.Fatal(err)
+	}
+	f.wait(testHeartbeat)
+	f.leader().expectRules(lock.Version, "")
 }

@@ -57,12 +57,13 @@ func (p *Process) takeList(now instant, theirs *peer.Presence) {
 
 // givePlace takes the next step in replacing the store of another machine, and returns what that waits for.
 // Only the leader does anything, and the applicant asks everybody.
-func givePlace(n *node.Node, to *other, store consensus.StoreID) (waitsFor string) {
+func givePlace(n *node.Node, to *other, applicant *peer.Presence) (waitsFor string) {
+	store := applicant.Store
 	if listed, _ := n.List().Member(to.node()); listed.Store != store && n.Up(to.node()) {
 		return "the earlier process at this address to fall silent (if this lasts, stop the earlier machine of this name)"
 	}
 	progress, err := n.RequestMembers(node.MemberRequest{
-		Join: &node.JoinRequest{Store: store, Addresses: to.Addresses, Replaces: to.node(), InPlace: true},
+		Join: &node.JoinRequest{Store: store, Addresses: to.Addresses, Replaces: to.node(), InPlace: true, Rules: applicant.Rules},
 	})
 	switch {
 	case errors.Is(err, node.ErrNotLeader):

@@ -25,6 +25,7 @@ func (m *Membership) Configure(cfg *node.Config) {
 	c, s := &cfg.Consensus, &cfg.Settings
 	c.InMemory, c.Node, c.Store, c.List = true, m.Node, m.Store, m.List
 	s.GrantAfter, s.TokenSeed, s.RaiseTokens = lock.Time(m.Founding.WaitingPeriod), m.Founding.TokenFloor, false
+	cfg.Upgrade.From = max(cfg.Upgrade.From, m.Founding.Rules)
 }
 
 // member is a process's time in one cluster.

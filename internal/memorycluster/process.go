@@ -13,6 +13,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/bootstrap"
+	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/proto/peer"
 )
@@ -126,7 +127,7 @@ func (p *Process) Meet(now instant, n *node.Node, theirs *peer.Presence) peer.Pr
 		answer.Unreached = p.unreached(n)
 	}
 	if theirs.WantsPlace && n != nil {
-		answer.PlaceWaitsFor = givePlace(n, from, theirs.Store)
+		answer.PlaceWaitsFor = givePlace(n, from, theirs)
 	}
 	return answer
 }
@@ -146,7 +147,9 @@ func (p *Process) notePresence(now instant, theirs *peer.Presence) {
 }
 
 func (p *Process) presence(now instant) peer.Presence {
-	own := peer.Presence{Entry: p.cfg.Plan.Own.Peer, Settings: p.settings, Store: p.store, Safeguards: p.safeguards(now), Stop: p.stop.phase}
+	own := peer.Presence{
+		Entry: p.cfg.Plan.Own.Peer, Settings: p.settings, Store: p.store, Rules: lock.Version, Safeguards: p.safeguards(now), Stop: p.stop.phase,
+	}
 	if m := p.member; m != nil {
 		own.List, own.Founding, own.HasLeader, own.Votes = m.list, m.Founding, m.hasLeader, m.votes
 		return own

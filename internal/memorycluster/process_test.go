@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/lock"
 	"ticketing/test/need"
 )
 
@@ -202,5 +203,22 @@ func TestAMemberThatTheQuorumNeedsStopsAfterThirtySeconds(t *testing.T) {
 	}
 	if !w.await(2*time.Second, drains) {
 		t.Errorf("it still holds its stop back: %q", w.trace)
+	}
+}
+
+// The survivor may be any machine, and need be neither the one that makes the list nor the next leader.
+func TestARepairWithoutOneMachineKeepsTheTablesRulesIfAMemberHasSurvived(t *testing.T) {
+	for restarted, want := range map[[2]int]uint32{{0, 1}: lock.Version, {1, 2}: lock.Version, {0, 2}: lock.ReleaseLaterVersion} {
+		w := newWorld(need.Seed(t), 3)
+		w.addClients()
+		w.begin(longLease)
+		w.kill(w.hosts[2])
+		w.restart(w.hosts[restarted[0]:restarted[1]])
+		if w.expectService(2*longLease + grace); w.err != nil {
+			t.Fatalf("%v: %q", w.err, w.trace)
+		}
+		if got := w.hosts[0].process.replica.Rules().Active; got != want {
+			t.Errorf("after the restart of machines [%d:%d], rules %d are active, want %d", restarted[0], restarted[1], got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package memorycluster
 
 import (
+	"cmp"
 	"time"
 
 	"ticketing/lock"
@@ -16,6 +17,8 @@ type pastClusters struct {
 	// counter is the highest token counter that this process has seen, first at countedAt (rule 9).
 	counter   uint64
 	countedAt instant
+	// rules are those of the table in the latest cluster that has had a leader, or 0.
+	rules uint32
 }
 
 // observe reads a replica.
@@ -23,6 +26,7 @@ func (l *pastClusters) observe(now instant, n *node.Node) {
 	if counter := lock.TokenMax - n.TokensLeft(); counter > l.counter {
 		l.counter, l.countedAt = counter, now
 	}
+	l.rules = cmp.Or(n.Rules().Active, l.rules)
 	if n.Rules().Active != 0 && n.WaitingPeriod() == 0 {
 		l.longestLease, l.askedBy = 0, "" // the leases from before this cluster are over
 	}
@@ -32,6 +36,7 @@ func (l *pastClusters) observe(now instant, n *node.Node) {
 func (p *Process) safeguards(now instant) peer.Safeguards {
 	c, l := &p.cfg, &p.past
 	s := peer.Safeguards{WaitingPeriod: max(c.MaxLease, l.longestLease), TokenFloor: max(c.ClockSeed(), c.TokenFloor)}
+	s.Rules = l.rules
 	if l.counter != 0 {
 		s.TokenFloor = max(s.TokenFloor, l.counter+p.tokensIn(now-l.countedAt))
 	}
@@ -52,5 +57,18 @@ func (p *Process) foundingSafeguards(now instant) peer.Safeguards {
 		s.TokenFloor = max(s.TokenFloor, o.answer.Safeguards.TokenFloor+p.tokensIn(now-o.arrived))
 	}
 	s.WaitingPeriod += s.WaitingPeriod / marginParts
+	s.Rules = p.inheritedRules(now)
 	return s
+}
+
+// inheritedRules returns the table's rules in the cluster before, as far as all machines that answer know them.
+// Without those, a repair would take features away from the clients for as long as one machine stays down.
+func (p *Process) inheritedRules(now instant) uint32 {
+	earlier := p.past.rules
+	var known uint32 = lock.Version
+	for o := range p.survey.answering(now) {
+		earlier = max(earlier, o.answer.Safeguards.Rules)
+		known = min(known, o.answer.Rules)
+	}
+	return min(earlier, known)
 }

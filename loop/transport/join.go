@@ -15,6 +15,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
+	"ticketing/lock"
 	"ticketing/loop/internal/socket"
 	"ticketing/proto/peer"
 )
@@ -121,8 +122,9 @@ func needsOperator(err error) bool { return isRejection(err) || errors.Is(err, p
 
 // Join asks the cluster to add a store as a learner, and returns when that is done. It fails at
 // once if cfg.Address does not answer or the leader refuses. Otherwise it follows the leader
-// until ctx ends, and calls progress whenever it waits for something else than before.
+// until ctx ends, and calls progress whenever it waits for something else than before. It sets r.Rules itself.
 func Join(ctx context.Context, cfg JoinConfig, r peer.JoinRequest, progress func(waitingFor string)) (Joined, error) {
+	r.Rules = lock.Version
 	v, err := visit(ctx, &cfg, cfg.Address, "")
 	if err != nil {
 		return Joined{}, err

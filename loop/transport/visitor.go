@@ -99,7 +99,8 @@ func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, a
 		a.Refusal = err.Error()
 		return a, false
 	}
-	progress, err := step(node.MemberRequest{Join: &node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces, InPlace: r.InPlace}})
+	join := node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces, InPlace: r.InPlace, Rules: r.Rules}
+	progress, err := step(node.MemberRequest{Join: &join})
 	switch noRoom, mustWait := errors.AsType[node.NoRoomYetError](err); {
 	case mustWait:
 		a.WaitingFor = fmt.Sprintf("%s to be started and promoted, or one to be removed (a cluster has at most %d learners)",

@@ -13,6 +13,7 @@ type Presence struct {
 	Entry    string   // its own peer address in --members
 	Settings [32]byte // a hash of all that must be equal in a cluster
 	Store    consensus.StoreID
+	Rules    uint32 // the newest version that its program knows
 	// Safeguards are what it would ask of a cluster that was founded now.
 	Safeguards Safeguards
 
@@ -55,6 +56,7 @@ type (
 		Entry         string             `json:"entry"`
 		Settings      [32]byte           `json:"settings"`
 		Store         consensus.StoreID  `json:"store"`
+		Rules         uint32             `json:"rules"`
 		Safeguards    wireSafeguards     `json:"safeguards"`
 		MayFound      bool               `json:"may_found"`
 		WantsPlace    bool               `json:"wants_place"`
@@ -69,12 +71,13 @@ type (
 	wireSafeguards struct {
 		WaitingPeriod time.Duration `json:"waiting_period_ns"`
 		TokenFloor    uint64        `json:"token_floor"`
+		Rules         uint32        `json:"rules"`
 	}
 )
 
 func (p *Presence) encode() *wirePresence {
 	return &wirePresence{
-		Entry: p.Entry, Settings: p.Settings, Store: p.Store, Safeguards: wireSafeguards(p.Safeguards),
+		Entry: p.Entry, Settings: p.Settings, Store: p.Store, Rules: p.Rules, Safeguards: wireSafeguards(p.Safeguards),
 		MayFound: p.MayFound, WantsPlace: p.WantsPlace, List: []byte(p.List.Pack()), Founding: wireSafeguards(p.Founding),
 		HasLeader: p.HasLeader, Votes: p.Votes, Stop: p.Stop, Unreached: p.Unreached, PlaceWaitsFor: p.PlaceWaitsFor,
 	}
@@ -82,7 +85,7 @@ func (p *Presence) encode() *wirePresence {
 
 func (w *wirePresence) decode() (p *Presence, err error) {
 	p = &Presence{
-		Entry: w.Entry, Settings: w.Settings, Store: w.Store, Safeguards: Safeguards(w.Safeguards),
+		Entry: w.Entry, Settings: w.Settings, Store: w.Store, Rules: rulesOfVisitor(w.Rules), Safeguards: Safeguards(w.Safeguards),
 		MayFound: w.MayFound, WantsPlace: w.WantsPlace, Founding: Safeguards(w.Founding),
 		HasLeader: w.HasLeader, Votes: w.Votes, Stop: w.Stop, Unreached: w.Unreached, PlaceWaitsFor: w.PlaceWaitsFor,
 	}
@@ -107,8 +110,7 @@ func Meet(c io.ReadWriter, host Host, own *Presence) (*Presence, error) {
 	}
 	list, err := consensus.DecodeMemberList(a.List)
 	self, _ := list.Member(host.Node)
-	safeguards := Safeguards{time.Duration(a.WaitingPeriodNanos), a.TokenFloor}
-	return &Presence{Entry: self.Peer, Settings: host.Config, Store: host.Store, List: list, Safeguards: safeguards}, err
+	return &Presence{Entry: self.Peer, Settings: host.Config, Store: host.Store, List: list, Safeguards: a.safeguards()}, err
 }
 
 // WritePresence answers a question that has a Presence.

@@ -27,11 +27,11 @@ func meetWith(t *testing.T, host Host, own *Presence, answer func(io.Writer) err
 
 func TestPresencesArriveWhole(t *testing.T) {
 	applicant := &Presence{
-		Entry: "a:2", Settings: [32]byte{1}, Store: consensus.StoreID{2}, Safeguards: Safeguards{time.Minute, 1<<63 + 1},
+		Entry: "a:2", Settings: [32]byte{1}, Store: consensus.StoreID{2}, Rules: 5, Safeguards: Safeguards{time.Minute, 1<<63 + 1, 4},
 		MayFound: true, WantsPlace: true,
 	}
 	member := &Presence{
-		Entry: "b:2", List: consensus.Founders(3), Founding: Safeguards{time.Hour, 7},
+		Entry: "b:2", Rules: 6, List: consensus.Founders(3), Founding: Safeguards{time.Hour, 7, 5},
 		HasLeader: true, Votes: true, Stop: StopBegun, Unreached: []consensus.NodeID{1, 3}, PlaceWaitsFor: "w",
 	}
 	asked, answered := meetWith(t, Host{}, applicant, func(w io.Writer) error { return WritePresence(w, member) })
@@ -43,9 +43,19 @@ func TestPresencesArriveWhole(t *testing.T) {
 func TestAMemberOnDiskAnswersAsOneWithOtherSettings(t *testing.T) {
 	list, host := consensus.Founders(3), Host{Config: [32]byte{1}, Node: 2, Store: consensus.StoreID{2}}
 	list.Members[1].Peer = "b:2"
-	want := &Presence{Entry: "b:2", Settings: host.Config, Store: host.Store, List: list, Safeguards: Safeguards{time.Hour, 7}}
+	want := &Presence{Entry: "b:2", Settings: host.Config, Store: host.Store, List: list, Safeguards: Safeguards{WaitingPeriod: time.Hour, TokenFloor: 7}}
 	answer := func(w io.Writer) error { return WriteAnswer(w, Answer{List: list, Safeguards: want.Safeguards}) }
 	if _, got := meetWith(t, host, new(Presence), answer); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAVisitorThatNamesNoRulesKnowsRules4(t *testing.T) {
+	var question bytes.Buffer
+	require.NoError(t, writeJSON(&question, map[string]struct{}{"join": {}, "presence": {}}))
+	q, err := ReadQuestion(&question)
+	require.NoError(t, err)
+	if q.Join.Rules != 4 || q.Presence.Rules != 4 {
+		t.Errorf("got %+v and %+v", q.Join, q.Presence)
 	}
 }

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 )
 
@@ -16,6 +17,10 @@ type Program struct {
 	Rules uint32 // the newest version of the rules that it knows; 0: it does not say
 	Stay  bool   // it objects to the automatic switch to newer rules
 }
+
+// rulesOfVisitor returns the newest rules of a program that has said these in a question or a Presence.
+// Releases 1.2.0 to 1.5.0 say none there, and all know rules 4. Earlier ones make no visits.
+func rulesOfVisitor(said uint32) uint32 { return cmp.Or(said, 4) }
 
 const programMagic = "rules"
 

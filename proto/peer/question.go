@@ -23,6 +23,7 @@ type JoinRequest struct {
 	Addresses consensus.Addresses
 	Replaces  consensus.NodeID // the member whose place it takes; 0: none
 	InPlace   bool             // only if that member has the same peer address; release 1.2.0 ignores it
+	Rules     uint32           // the newest version that the joiner's program knows
 }
 
 // Answer is what a member tells a visitor. All fields but the first four answer a JoinRequest.
@@ -60,6 +61,7 @@ type (
 		Wire3    string            `json:"wire3"`
 		Replaces consensus.NodeID  `json:"replaces"`
 		InPlace  bool              `json:"in_place,omitempty"`
+		Rules    uint32            `json:"rules"`
 	}
 	wireAnswer struct {
 		List       []byte           `json:"list"`
@@ -78,12 +80,16 @@ type (
 	}
 )
 
+func (a *wireAnswer) safeguards() Safeguards {
+	return Safeguards{WaitingPeriod: time.Duration(a.WaitingPeriodNanos), TokenFloor: a.TokenFloor}
+}
+
 // Ask sends a question and returns the answer. If r is nil, it asks only for the list.
 func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 	var question wireQuestion
 	if r != nil {
 		at := r.Addresses
-		question.Join = &wireJoin{r.Store, at.Client, at.Peer, at.HTTP, at.TLS, at.Wire3, r.Replaces, r.InPlace}
+		question.Join = &wireJoin{r.Store, at.Client, at.Peer, at.HTTP, at.TLS, at.Wire3, r.Replaces, r.InPlace, r.Rules}
 	}
 	if err := writeJSON(c, question); err != nil {
 		return Answer{}, err
@@ -94,7 +100,7 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 	}
 	list, err := consensus.DecodeMemberList(a.List)
 	return Answer{
-		List: list, Forming: a.Forming, Safeguards: Safeguards{time.Duration(a.WaitingPeriodNanos), a.TokenFloor},
+		List: list, Forming: a.Forming, Safeguards: a.safeguards(),
 		Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal, RedirectedHosts: a.RedirectedHosts,
 	}, err
 }
@@ -113,7 +119,7 @@ func ReadQuestion(c io.Reader) (q Question, err error) {
 	}
 	if j := question.Join; j != nil {
 		at := consensus.Addresses{Client: j.Client, Peer: j.Peer, HTTP: j.HTTP, TLS: j.TLS, Wire3: j.Wire3}
-		q.Join = &JoinRequest{Store: j.Store, Addresses: at, Replaces: j.Replaces, InPlace: j.InPlace}
+		q.Join = &JoinRequest{Store: j.Store, Addresses: at, Replaces: j.Replaces, InPlace: j.InPlace, Rules: rulesOfVisitor(j.Rules)}
 	}
 	if question.Presence != nil {
 		q.Presence, err = question.Presence.decode()

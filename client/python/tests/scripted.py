@@ -22,7 +22,10 @@ class ScriptedCase(Case):
         self.listener.settimeout(PATIENCE)
         self.address = f"127.0.0.1:{port}"
         self.time = 0  # is added to the clock, as a suspend would be
-        for module in "_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses", "_backlog", "_calls":
+        for module in (
+            *("_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses", "_backlog", "_calls"),
+            *("_holder_calls", "_withdrawal"),
+        ):
             self.patch(f"{module}.now", lambda: _system.now() + self.time)
         for name in (
             *("_connection.DIAL_LIMIT", "_connection.SILENCE_LIMIT", "_router.SILENCE_LIMIT", "_lanes.SILENCE_LIMIT"),
@@ -52,9 +55,9 @@ class ScriptedCase(Case):
 
     def expect(self, op):
         self.assertEqual(self.input.read(1), op)
-        header = self.input.read({b"Q": 21, b"X": 21, b"P": 12, b"D": 12}.get(op, 8))
-        self.input.readline()
-        return Acquire(*struct.unpack(">II8sHHB", header)) if op in b"QX" else header[:8]
+        header = self.input.read({b"Q": 21, b"X": 21, b"S": 23, b"P": 12, b"D": 12, b"U": 13, b"O": 9}.get(op, 8))
+        self.text = self.input.readline()
+        return Acquire(*struct.unpack_from(">II8sHHB", header)) if op in b"QXS" else header[:8]
 
     def send(self, head):
         self.peer.sendall(head + b"k\n")

@@ -1,6 +1,7 @@
 """Every parser of the package, with generated input. `make fuzz` sets FUZZ_RUNS, and then the inputs are random."""
 
 import codecs
+import itertools
 import os
 import pathlib
 import re
@@ -14,16 +15,37 @@ from hypothesis import strategies as st
 from ticketlock import _connection, _settings, _wire
 
 RUNS = os.environ.get("FUZZ_RUNS")
-FRAMES = pathlib.Path(__file__).parents[3] / "proto/testdata/frames.txt"
-VECTORS = [bytes.fromhex(line.split("|")[1]) for line in FRAMES.read_text().splitlines() if line.startswith("s ")]
+TESTDATA = pathlib.Path(__file__).parents[3] / "proto/testdata"
+LINES = [line for name in ("frames.txt", "jobs.txt") for line in (TESTDATA / name).read_text().splitlines()]
+VECTORS = [bytes.fromhex(line.split("|")[1]) for line in LINES if line.startswith("s ")]
 CERTIFICATE = ssl.DER_cert_to_PEM_cert(ssl.create_default_context().get_ca_certs(binary_form=True)[0]).encode()
 
 # The responses of docs/PROTOCOL.md, stated once more.
 RESPONSE = re.compile(
     rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|(I)(.{29})([^\n]*)"
-    rb"|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*))\n",
+    rb"|(G)(.{23})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*))\n",
     re.S,
 )
+
+
+def receipt(keys: bytes) -> bytes:
+    return b"G" + bytes(23) + keys + b"\n"
+
+
+LARGEST_RECEIPT = receipt(b" ".join(bytes([letter]) * 128 for letter in b"abcdefghijklmnop"))
+
+
+def is_valid(response: bytes) -> bool:
+    """Check what RESPONSE cannot state."""
+    if not response.startswith(b"G"):
+        return len(response) <= _wire.MAX_RESPONSE_BYTES
+    text = response[24:-1]
+    try:
+        text.decode()
+    except UnicodeDecodeError:
+        return False
+    are_ascending = all(first < second for first, second in itertools.pairwise(text.split(b" ")))
+    return are_ascending and bool(re.fullmatch(rb"[^ \r]{1,128}( [^ \r]{1,128}){0,15}", text))
 
 
 def fuzz(*strategies):
@@ -74,6 +96,7 @@ class Fuzz(unittest.TestCase):
         for response in responses:
             match = RESPONSE.match(data)
             self.assertTrue(match, response)
+            self.assertTrue(is_valid(match[0].lstrip(b"\n")), response)
             parts = [part for part in match.groups() if part is not None]
             self.assertEqual([bytes([response.op]), response.header, response.text], parts)
             if response.op == _wire.ACQUIRED:
@@ -82,7 +105,7 @@ class Fuzz(unittest.TestCase):
                 self.assertNotIn(" ", response.holder.address)
             data = data[match.end() :]
         if match := RESPONSE.match(data):
-            self.assertGreater(len(match[0].lstrip(b"\n")), _wire.MAX_RESPONSE_BYTES, "a valid response was left")
+            self.assertFalse(is_valid(match[0].lstrip(b"\n")), "a valid response was left")
 
     def test_recorded_responses(self):
         for vector in VECTORS:
@@ -90,7 +113,13 @@ class Fuzz(unittest.TestCase):
         for place in b"x", b"-1", b"1 2":
             self.assertEqual(read(b"A" + bytes(16) + b"k " + place + b"\n", 1), ([], True))
 
-    @fuzz(damaged(VECTORS), st.integers(1, 40))
+    def test_the_keys_of_a_receipt(self):
+        self.check_responses(LARGEST_RECEIPT, 1)
+        for keys in b"", b"a ", b"b a", b"a a", b"a\r", b"\xff", b"k" * 129, b"a b c d e f g h i j k l m n o p q":
+            self.assertEqual(read(receipt(keys), 1), ([], True), keys)
+        self.assertEqual(read(b"G" * _wire.MAX_RECEIPT_BYTES, 1), ([], True))
+
+    @fuzz(damaged([*VECTORS, LARGEST_RECEIPT, receipt("z ä 주".encode())]), st.integers(1, 40))
     def test_responses(self, data, piece):
         self.check_responses(data, piece)
 

@@ -59,6 +59,31 @@ class Green(ServerCase):
         self.expect(code, "200 True\n")
         self.expect(code, "200 True\n", before_patching="import ticketlock\nwith ticketlock.lock('early'): pass")
 
+    def test_a_pool_and_a_holder_id_block_only_their_greenlet(self):
+        code = """
+            pool = key, key + "2"
+            with lock(*pool, take=1):
+                job = spawn(lambda: acquire_as("job", *pool, take=2, lease=600))
+                sleep(0)
+            receipt = (getattr(job, "get", None) or job.wait)()
+            print(receipt.names == pool, renew_as("job", key, lease=600).token == receipt.token, release_as("job", key))
+        """
+        self.expect(code, "True True True\n")
+
+    def test_a_timeout_at_any_moment_undoes_an_acquire_with_a_holder_id(self):
+        code = """
+            for step in range(100):
+                try:
+                    with Timeout(step / 50_000) as timeout:
+                        acquire_as(str(step), key, lease=600)
+                        timeout.cancel()
+                        release_as(str(step), key)
+                except Timeout:
+                    pass
+                with lock(key, wait=30): pass
+        """
+        self.expect(code, "")
+
     def test_a_timeout_at_any_moment_frees_the_key(self):
         code = """
             for step in range(100):

@@ -159,6 +159,9 @@ class Protocol(ScriptedCase):
             (b"x.z.d.q", _wire.RULES_RELEASE_LATER, False),
             (b"x.i.d.q", _wire.RULES_AND_INSPECT, False),
             (b"x.zfi.d.q", _wire.RULES_AND_INSPECT, True),
+            (b"x.ij.d.q", _wire.RULES_JOBS, False),
+            (b"x.j.d.q", _wire.RULES_RELEASE_LATER, False),
+            (b"j.i.d.q", _wire.RULES_AND_INSPECT, False),
         ):
             self.assertEqual((_wire.rules_of(nonce), _wire.is_full(nonce)), (rules, full), nonce)
 

@@ -433,6 +433,8 @@ class NotBehindItself(SimulatedCase):
             ("a semaphore that it has filled", [two, two], two, True),
             ("sets that overlap", [{"names": ("a", "k", "z")}], {"names": ("b", "k", "z")}, True),
             ("another key", [{"names": ("a",)}], {}, False),
+            ("a pool with enough other keys", [{}], {"names": ("a", "b", "k"), "take": 2}, False),
+            ("a pool without", [{"names": ("b", "k")}], {"names": ("a", "b", "k"), "take": 2}, True),
         ):
             with self.subTest(about):
                 self.assertEqual(self.is_warned(holders, waiter), expected)

@@ -55,8 +55,8 @@ func inPython(name, driver, file, claim string, newStore func(*testing.T, files)
 		fenceOff: functionOff, constantToken: functionConst,
 		noClaim:    edit{file, claim + "  #", "#"},
 		noRetry:    noRetry,
-		noOrder:    edit{shared, "in claim.keys", "in claim.keys[::-1]"},
-		onlyOneKey: edit{shared, "in claim.keys", "in claim.keys[:1]"},
+		noOrder:    edit{shared, "in held.keys", "in held.keys[::-1]"},
+		onlyOneKey: edit{shared, "in held.keys", "in held.keys[:1]"},
 		keyAsText:  edit{shared, "(key, held.token", "(key.decode(), held.token"},
 	}
 }

@@ -37,25 +37,33 @@ from ._errors import (
     Denied,
     FencedOff,
     Holder,
+    HolderConflict,
     Inspection,
     LeaseTooLong,
     LockError,
     LockLost,
     LockTimeout,
+    Superseded,
     Unavailable,
     Unsupported,
 )
 from ._event import LockEvent
 from ._functions import (
     acquire,
+    acquire_as,
+    acquire_as_async,
     acquire_async,
     inspect_async,
     lock,
     ping,
     ping_async,
     release,
+    release_as,
+    release_as_async,
     release_async,
     renew,
+    renew_as,
+    renew_as_async,
     renew_async,
     try_acquire,
     try_acquire_async,
@@ -63,6 +71,7 @@ from ._functions import (
 from ._functions import inspect as inspect
 from ._lock import Lock, current_lock
 from ._names import key_for
+from ._receipt import Receipt
 
 __version__ = "1.6.0"  # deploy/packaging/wheel puts the version of its build here
 
@@ -74,6 +83,7 @@ __all__ = [
     "Denied",
     "FencedOff",
     "Holder",
+    "HolderConflict",
     "Inspection",
     "LeaseTooLong",
     "Lock",
@@ -81,9 +91,13 @@ __all__ = [
     "LockEvent",
     "LockLost",
     "LockTimeout",
+    "Receipt",
+    "Superseded",
     "Unavailable",
     "Unsupported",
     "acquire",
+    "acquire_as",
+    "acquire_as_async",
     "acquire_async",
     "current_lock",
     "inspect_async",
@@ -92,8 +106,12 @@ __all__ = [
     "ping",
     "ping_async",
     "release",
+    "release_as",
+    "release_as_async",
     "release_async",
     "renew",
+    "renew_as",
+    "renew_as_async",
     "renew_async",
     "reset_default_client",
     "set_default_client",

@@ -1,5 +1,6 @@
 """Calls that are one request and its answer: inspect, ping, and renewing or releasing by token."""
 
+import abc
 import math
 from collections.abc import Callable, Iterable
 from typing import Generic, TypeVar
@@ -21,35 +22,33 @@ T = TypeVar("T")
 PING_KEY = b"ticketlock/ping"
 
 
-class Call(Generic[T]):
-    """The caller calls run or run_async, once. The other methods run on the keeper, and so does `interpret`.
+class BaseCall(abc.ABC, Generic[T]):
+    """The caller calls run or run_async, once. A subclass says what to send, and ends the call with _succeed or _fail.
 
-    That turns the answer into the call's result, or raises a LockError.
+    All that runs on the keeper.
     """
 
     _result: T
     _error: LockError | None = None
     _request: Request | None = None
+    _rank = -math.inf  # see Request.rank
 
-    def __init__(
-        self,
-        router: Router,
-        key: bytes,
-        frame: wire.Frame,
-        rules: int,
-        interpret: Callable[[Request, wire.Response], T],
-        latest: float = math.inf,
-        frame_for: Callable[[Carrier], wire.Frame] | None = None,  # replaces frame, if that depends on the connection
-    ) -> None:
-        self._router, self._key, self._frame, self._rules, self._interpret = router, key, frame, rules, interpret
-        self._frame_for = frame_for
-        self._deadline = min(now() + router.settings.leader_timeout, latest)
+    def __init__(self, router: Router, key: bytes, rules: int, deadline: float) -> None:
+        self._router = router
+        self._key = key
+        self._rules = rules
+        self._deadline = deadline
         self._done = Flag()
 
     @property
-    def is_for_held_lock(self) -> bool:
-        (kind, _), _ = self._frame
-        return kind == "token" and self._frame != wire.probe(self._key)
+    @abc.abstractmethod
+    def is_for_held_lock(self) -> bool: ...
+
+    @abc.abstractmethod
+    def _next_try(self, connection: Carrier) -> tuple[wire.Frame, float]: ...
+
+    @abc.abstractmethod
+    def _on_answer(self, request: Request, response: wire.Response) -> None: ...
 
     def run(self) -> T:
         try:
@@ -90,14 +89,52 @@ class Call(Generic[T]):
         self.resume()
 
     def resume(self) -> None:
-        """Send the request: for the first time, or because the router has forgotten all requests."""
+        """Send the request: for the first time, for the next step, or because the router has forgotten all requests."""
         repeated = self._request is not None
         if self._request:
             self._router.drop(self._request)
         self._request = Request(
-            self._next_try, self._on_answer, self._on_failure, self._deadline, self._rules, repeated=repeated
+            self._next_try, self._on_answer, self._fail, self._deadline, self._rules, repeated=repeated, rank=self._rank
         )
         self._router.submit(self._request)
+
+    def _succeed(self, result: T) -> None:
+        self._result = result
+        self._finish()
+
+    def _fail(self, error: LockError) -> None:
+        self._error = error
+        self._finish()
+
+    def _finish(self) -> None:
+        if self._request:
+            self._router.drop(self._request)
+        self._done.set()
+        self._router.end_call(self)
+
+
+class Call(BaseCall[T]):
+    """One request. `interpret` runs on the keeper, and turns the answer into the result, or raises a LockError."""
+
+    def __init__(
+        self,
+        router: Router,
+        key: bytes,
+        frame: wire.Frame,
+        rules: int,
+        interpret: Callable[[Request, wire.Response], T],
+        latest: float = math.inf,
+        frame_for: Callable[[Carrier], wire.Frame] | None = None,  # replaces frame, if that depends on the connection
+    ) -> None:
+        super().__init__(router, key, rules, min(now() + router.settings.leader_timeout, latest))
+        self._frame = frame
+        self._interpret = interpret
+        self._frame_for = frame_for
+
+    @property
+    def is_for_held_lock(self) -> bool:
+        (kind, _), _ = self._frame
+        return kind == "token" and self._frame != wire.probe(self._key)
 
     def _next_try(self, connection: Carrier) -> tuple[wire.Frame, float]:
         frame = self._frame_for(connection) if self._frame_for else self._frame
@@ -105,23 +142,11 @@ class Call(Generic[T]):
 
     def _on_answer(self, request: Request, response: wire.Response) -> None:
         try:
-            self._result = self._interpret(request, response)
+            result = self._interpret(request, response)
         except LockError as error:
-            self._error = error.with_traceback(None)  # the keeper's frames mean nothing to the caller
-        self._finish()
-
-    def _on_failure(self, error: LockError) -> None:
-        self._error = error
-        self._finish()
-
-    def _finish(self) -> None:
-        router = self._router
-        if self._request:
-            router.drop(self._request)
-        self._done.set()
-        router.calls.discard(self)
-        if not router.lingers:
-            router.tick_by(-math.inf)
+            self._fail(error.with_traceback(None))  # the keeper's frames mean nothing to the caller
+        else:
+            self._succeed(result)
 
 
 def probe_call(router: Router, key: bytes, rules: int) -> Call[None]:

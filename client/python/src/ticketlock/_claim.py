@@ -10,7 +10,7 @@ import sys
 from typing import NamedTuple, TypedDict
 
 from . import _wire as wire
-from ._names import describe, sorted_keys
+from ._names import describe, encode_holder_id, sorted_keys
 
 
 class _DefaultLease(int):
@@ -32,10 +32,20 @@ class Options(TypedDict, total=False):
     at_least: Duration
     stop_before: Duration
     renew: bool
+    take: int | None
+
+
+class HolderOptions(TypedDict, total=False):
+    """The optional keyword arguments of an acquire with a holder ID."""
+
+    limit: int
+    shared: bool
+    note: str | None
+    take: int | None
 
 
 class Claim(NamedTuple):
-    keys: list[bytes]  # sorted; the first names the lock in later requests
+    keys: list[bytes]  # sorted; the first names the lock in later requests. A pool's grant gets a claim of its own
     wait: float
     lease: float
     limit: int
@@ -44,9 +54,21 @@ class Claim(NamedTuple):
     stop_before: float
     renews: bool  # otherwise the lease is fixed
     follows_limit: bool  # it is a default lease that renews itself, so no caller counts on its length
+    names: tuple[str, ...]  # as the caller has given them
+    take: int  # 0 if the caller has given none
+    holder_id: bytes = b""
 
     def __str__(self) -> str:
-        return describe(self.keys)
+        pool = f" (any {self.take} of them)" if 0 < self.take < len(self.keys) else ""
+        return describe(self.keys) + pool
+
+    @property
+    def keys_to_take(self) -> int:
+        return self.take or len(self.keys)
+
+    def could_get(self, grant: wire.Response) -> bool:
+        """Report whether a server that keeps the rules could answer the job request for this claim so."""
+        return grant.op == wire.RECEIPT and len(grant.keys) == self.keys_to_take and set(grant.keys) <= set(self.keys)
 
     def lease_under(self, max_lease: float) -> float:
         """Return what a try asks of a server with this limit. If that leaves no time to stop, the leader refuses it."""
@@ -69,6 +91,7 @@ def make_claim(
     at_least: Duration = 0,
     stop_before: Duration = 0,
     renew: bool = True,
+    take: int | None = None,
 ) -> Claim:
     wait = math.inf if wait is None else to_seconds("wait", wait)
     if not (0 <= wait <= wire.MAX_SECONDS or wait == math.inf):
@@ -78,7 +101,8 @@ def make_claim(
     if shared and limit != 1:
         raise ValueError("limit and shared cannot be combined: a shared lock has no limit")
     follows_limit = renew and isinstance(lease, _DefaultLease)
-    keys, lease = sorted_keys(names), bounded_seconds("lease", lease, wire.MIN_LEASE)
+    keys = sorted_keys(names, wire.MAX_KEYS if take is None else wire.MAX_POOL_KEYS)
+    lease = bounded_seconds("lease", lease, wire.MIN_LEASE)
     return Claim(
         keys,
         wait,
@@ -89,7 +113,24 @@ def make_claim(
         0 if stop_before == 0 else _time_to_stop(stop_before, lease, renew),
         renew,
         follows_limit,
+        names,
+        0 if take is None else _checked_take(take, len(keys), is_exclusive=limit == 1 and not shared),
     )
+
+
+def make_holder_claim(
+    holder_id: str,
+    names: tuple[str, ...],
+    wait: Duration | None,
+    lease: Duration,
+    limit: int = 1,
+    shared: bool = False,
+    note: str | None = None,
+    take: int | None = None,
+) -> Claim:
+    encoded = encode_holder_id(holder_id)
+    claim = make_claim(names, wait, lease, limit, shared, holder_id if note is None else note, renew=False, take=take)
+    return claim._replace(holder_id=encoded)
 
 
 def to_seconds(name: str, duration: Duration) -> float:
@@ -113,6 +154,16 @@ def default_note(pid: int) -> bytes:
 @functools.lru_cache(1)
 def _describe_process(program: str, pid: int) -> bytes:
     return _clean_note(f"{os.path.basename(program) or 'python'}@{_socket.gethostname()} pid {pid}")
+
+
+def _checked_take(take: int, keys: int, is_exclusive: bool) -> int:
+    if not isinstance(take, int) or isinstance(take, bool) or not 1 <= take <= wire.MAX_KEYS:
+        raise ValueError(f"take must be an integer from 1 to {wire.MAX_KEYS}, not {take!r}")
+    if take > keys:
+        raise ValueError(f"take must be at most the number of different keys, which is {keys}, not {take}")
+    if not is_exclusive:
+        raise ValueError("take cannot be combined with limit or shared: each key of a pool has one holder")
+    return take
 
 
 def _time_to_stop(stop_before: Duration, lease: float, renews: bool) -> float:

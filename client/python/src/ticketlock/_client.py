@@ -7,12 +7,14 @@ from typing import Unpack
 from . import _wire as wire
 from ._atomic import warn_if_in_atomic_block
 from ._calls import inspect_call, ping_call, release_call, renew_call
-from ._claim import Duration, Options, make_claim, to_seconds
+from ._claim import Duration, HolderOptions, Options, make_claim, make_holder_claim, to_seconds
 from ._errors import Inspection, LockTimeout
 from ._event import Observer
 from ._folder import load_folder
+from ._holder_calls import AcquireAs, ReleaseAs, RenewAs
 from ._keeper import current_keeper
 from ._lock import Lock, is_coroutine_function
+from ._receipt import Receipt
 from ._router import Router
 from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
 from ._timers import RETRY_TIME
@@ -114,6 +116,71 @@ class Client:
     async def release_async(self, names: str | Iterable[str], token: int) -> None:
         """Like release, for asyncio."""
         await release_call(self._router(), names, token).run_async()
+
+    def acquire_as(
+        self,
+        holder_id: str,
+        *names: str,
+        lease: Duration,
+        wait: Duration | None = None,
+        **options: Unpack[HolderOptions],
+    ) -> Receipt:
+        """Acquire a lock for the job that holder_id names, such as "pr-12", or raise LockTimeout.
+
+        The lock lasts until its lease ends or somebody releases it, whatever becomes of this process. Nothing renews
+        it. Any process with the same secret's name can call renew_as and release_as with the ID, which is any text
+        that is not empty.
+
+        If the ID holds these keys already, the call succeeds at once, with the same keys and place, a new token and
+        the later of the two deadlines. So two live processes with one ID are both let in. If the ID is waiting for
+        these keys, the call takes over that position, and the other raises Superseded. If the ID holds or waits for
+        any of them with other keys, another limit or another take, the call raises HolderConflict.
+
+        A call that fails or is interrupted is withdrawn. That ends no lock on which another call with the ID relies.
+
+        The further arguments are wait, limit, shared, take and note, as for lock(). The default note is the ID.
+        """
+        return AcquireAs(self._router(), make_holder_claim(holder_id, names, wait, lease, **options)).receipt()
+
+    async def acquire_as_async(
+        self,
+        holder_id: str,
+        *names: str,
+        lease: Duration,
+        wait: Duration | None = None,
+        **options: Unpack[HolderOptions],
+    ) -> Receipt:
+        """Like acquire_as, for asyncio."""
+        claim = make_holder_claim(holder_id, names, wait, lease, **options)
+        return await AcquireAs(self._router(), claim).receipt_async()
+
+    def renew_as(self, holder_id: str, *names: str, lease: Duration) -> Receipt:
+        """Make the lock that the holder ID has at any of these names last at least lease seconds from now.
+
+        It may be given up to 64 names, such as the whole pool of the acquire. The token stays the same.
+        Raises LockLost if the ID holds none of them, and HolderConflict if it has several locks there.
+        """
+        return RenewAs(self._router(), holder_id, names, lease).receipt()
+
+    async def renew_as_async(self, holder_id: str, *names: str, lease: Duration) -> Receipt:
+        """Like renew_as, for asyncio."""
+        return await RenewAs(self._router(), holder_id, names, lease).receipt_async()
+
+    def release_as(self, holder_id: str, *names: str) -> bool:
+        """Release the lock that the holder ID has at any of these names, and return whether there was one.
+
+        That ends the lock for everybody who uses the ID, so stop a job before its clean-up. Calls that wait there with
+        the ID raise Superseded. If the ID has several locks there, this raises HolderConflict and changes nothing.
+        If no leader answers, it raises Unavailable, and is not repeated in the background.
+        """
+        released = ReleaseAs(self._router(), holder_id, names).run()
+        if released:
+            warn_if_in_atomic_block("a lock that was released by its holder ID")
+        return released
+
+    async def release_as_async(self, holder_id: str, *names: str) -> bool:
+        """Like release_as, for asyncio."""
+        return await ReleaseAs(self._router(), holder_id, names).run_async()
 
     def inspect(self, name: str) -> Inspection:
         """Ask who holds a key, without taking it.

@@ -56,6 +56,20 @@ class LockLost(LockError):
     """
 
 
+class Superseded(LockError):
+    """A later acquire_as with the same holder ID has taken over this call's position, or release_as has ended its wait.
+
+    Do not repeat the call, which would undo that.
+    """
+
+
+class HolderConflict(LockError):
+    """The holder ID holds or waits for one of the keys, but with other keys, another limit or another take.
+
+    From renew_as and release_as, it means that the ID has several locks at the keys. Nothing has changed.
+    """
+
+
 class FencedOff(LockError):
     """The database has refused the token, because a newer holder has claimed the key. The transaction has no effect."""
 

@@ -11,9 +11,11 @@ Outcome: TypeAlias = Literal["acquired", "held", "cancelled", "failed", "release
 class LockEvent:
     """What the observer of a Client gets: once for each acquiring call, and once more when its lock ends.
 
+    A lock with a holder ID has no event for its end.
+
     Attributes:
         kind: "acquire" or "end".
-        keys: The lock's keys.
+        keys: The lock's keys. Of a pool, they are those that were granted, if any.
         outcome: For "acquire": "acquired", "held" (by others, for the whole wait), "cancelled" or "failed".
             For "end": "released", "lost", "expired" (a fixed lease ran out) or "detached".
         waited: Seconds that the acquiring call took.

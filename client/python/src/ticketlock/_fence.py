@@ -5,6 +5,8 @@ import inspect
 from . import _wire as wire
 from ._errors import FencedOff
 from ._lock import Lock
+from ._names import describe
+from ._receipt import Receipt
 
 FENCE = "SELECT ticket_fence(%s, %s, %s, %s)"
 # This fails if the transaction is aborted. A commit would then roll back without an error.
@@ -16,14 +18,15 @@ SERIALIZATION_FAILURE = "40001"
 WORK_ENDED_TRANSACTION = "the work has ended the fenced transaction"
 
 
-def fence_arguments(held: Lock) -> list[tuple[bytes, int, int, bool]]:
+def fence_arguments(held: Lock | Receipt) -> list[tuple[bytes, int, int, bool]]:
     """Return the arguments of FENCE for each key. The keys are in byte order, so two sets cannot deadlock."""
-    if not isinstance(held, Lock):
+    if not isinstance(held, Lock | Receipt):
         raise TypeError(f"the fence needs the held lock, not {type(held).__name__}")
-    claim = held._claim
-    if claim.limit > 1 and len(claim.keys) > 1:
-        raise ValueError(f"the fence does not cover several names with a limit, as in {claim}")
-    return [(key, held.token, held.place or 0, claim.limit == wire.SHARED) for key in claim.keys]
+    limit = held._claim.limit if isinstance(held, Lock) else held._limit
+    keys = [key.encode() for key in held.keys]
+    if limit > 1 and len(keys) > 1:
+        raise ValueError(f"the fence does not cover several names with a limit, as in {describe(keys)}")
+    return [(key, held.token, held.place or 0, limit == wire.SHARED) for key in keys]
 
 
 def fenced_off(key: bytes, token: int) -> FencedOff:

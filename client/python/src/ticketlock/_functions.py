@@ -4,10 +4,11 @@ import functools
 from collections.abc import Iterable
 from typing import Unpack
 
-from ._claim import DEFAULT_LEASE, Duration, Options, make_claim
+from ._claim import DEFAULT_LEASE, Duration, HolderOptions, Options, make_claim
 from ._client import Client, default_client
 from ._errors import Inspection
 from ._lock import Lock
+from ._receipt import Receipt
 from ._router import Router
 
 
@@ -20,6 +21,7 @@ def lock(
     note: str | None = None,
     at_least: Duration = 0,
     stop_before: Duration = 0,
+    take: int | None = None,
     client: Client | None = None,
 ) -> Lock:
     """Hold a lock for one `with` or `async with` block, or for each call of a decorated function.
@@ -45,9 +47,11 @@ def lock(
         stop_before: Tell the work to stop when only this many seconds are left of a lease that could not be renewed:
             an `async with` block is cancelled, Lock.sleep raises LockLost, and the callbacks of Lock.on_lost run.
             The lock stays valid, and work that still ends normally is a success. At most half of the lease.
+        take: Make the names a pool of up to 64, and lock any so many of them, from 1 to 16. Lock.names says which.
+            A call that waits reserves the free keys that it could have. It cannot be combined with limit or shared.
         client: The servers to use. Default: those in TICKET_ADDR, or 127.0.0.1:5225.
     """
-    claim = make_claim(keys, wait, lease, limit, shared, note, at_least, stop_before)
+    claim = make_claim(keys, wait, lease, limit, shared, note, at_least, stop_before, take=take)
     return Lock(claim, functools.partial(_router_of, client))
 
 
@@ -97,6 +101,50 @@ def release(names: str | Iterable[str], token: int, *, client: Client | None = N
 async def release_async(names: str | Iterable[str], token: int, *, client: Client | None = None) -> None:
     """Like release, for asyncio."""
     await (client or default_client()).release_async(names, token)
+
+
+def acquire_as(
+    holder_id: str,
+    *names: str,
+    lease: Duration,
+    wait: Duration | None = None,
+    client: Client | None = None,
+    **options: Unpack[HolderOptions],
+) -> Receipt:
+    """Acquire a lock that belongs to a job, and outlasts this process. See Client.acquire_as."""
+    return (client or default_client()).acquire_as(holder_id, *names, lease=lease, wait=wait, **options)
+
+
+async def acquire_as_async(
+    holder_id: str,
+    *names: str,
+    lease: Duration,
+    wait: Duration | None = None,
+    client: Client | None = None,
+    **options: Unpack[HolderOptions],
+) -> Receipt:
+    """Like acquire_as, for asyncio."""
+    return await (client or default_client()).acquire_as_async(holder_id, *names, lease=lease, wait=wait, **options)
+
+
+def renew_as(holder_id: str, *names: str, lease: Duration, client: Client | None = None) -> Receipt:
+    """Make the lock of this holder ID last at least lease seconds from now. See Client.renew_as."""
+    return (client or default_client()).renew_as(holder_id, *names, lease=lease)
+
+
+async def renew_as_async(holder_id: str, *names: str, lease: Duration, client: Client | None = None) -> Receipt:
+    """Like renew_as, for asyncio."""
+    return await (client or default_client()).renew_as_async(holder_id, *names, lease=lease)
+
+
+def release_as(holder_id: str, *names: str, client: Client | None = None) -> bool:
+    """Release the lock of this holder ID, and return whether there was one. See Client.release_as."""
+    return (client or default_client()).release_as(holder_id, *names)
+
+
+async def release_as_async(holder_id: str, *names: str, client: Client | None = None) -> bool:
+    """Like release_as, for asyncio."""
+    return await (client or default_client()).release_as_async(holder_id, *names)
 
 
 def inspect(name: str, *, client: Client | None = None) -> Inspection:

@@ -8,18 +8,17 @@ from . import _wire as wire
 from ._calls import Call
 from ._claim import Claim, default_note
 from ._confirmation import Confirmation, long_wait
-from ._errors import AuthFailed, Busy, Denied, LockError, LockLost, LockTimeout, Unavailable, waiting_period
+from ._errors import AuthFailed, LockError, LockLost, LockTimeout, Unavailable
 from ._flag import Flag
 from ._lanes import Lane
 from ._max_lease import too_long
+from ._refusals import busy, refusal, wrong_grant
 from ._request import Carrier, Origin, Request
 from ._router import Router
-from ._system import now, thread_id
+from ._system import GUARANTEED, now, thread_id
 from ._timers import ANSWER_TIME, ANSWER_TIME_MIN
+from ._withdrawal import new_withdrawal
 
-DRIFT = 0.001  # the most that the client's and the server's clock may each be off
-GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
-MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
 MAX_SLACK = 0.1  # by how much a renewal may come early, to share a wake-up and a write with others
 
 NOT_HELD = (
@@ -83,6 +82,8 @@ class Hold:
         self.began_at = now()
         self._wait_ends = self.began_at + claim.wait
         self._needs = wire.RULES_RELEASE_LATER if claim.at_least else wire.RULES_EXTENDED
+        if claim.take:
+            self._needs = wire.RULES_JOBS
 
     # The caller's part.
 
@@ -92,6 +93,8 @@ class Hold:
         router.active.add(self)
         router.used, router.probe_key = True, self._key
         sent_at = self.began_at
+        if self.claim.take:  # only the keeper handles the grant of a pool
+            may_block = False
         if not (may_block and (lane := router.lanes.borrow(self, self._needs, sent_at))):
             router.keeper.post(self._acquire, may_block)
             return
@@ -110,7 +113,7 @@ class Hold:
                 router.keeper.post(router.tick_by, self.due_at)
             self.decided.set()
         elif response.op in (wire.TIMED_OUT, wire.HELD):
-            self._stopped, self._tries, self.error = True, 0, self._refusal(response)
+            self._stopped, self._tries, self.error = True, 0, refusal(self.claim, response, self._wait_left())
             self._finish()
             self.decided.set()
         else:
@@ -274,13 +277,16 @@ class Hold:
             self._number, self._tries = wire.new_number(self._seed, connection.salt, self.began_at), 0
         if self._carrier:  # this try replaces any earlier grant
             self._carrier.grants.discard(self)
-        keys, wait, _, limit, note, _, _, _, _ = self.claim
+        keys, wait, _, limit, note, _, _, _, _, _, take, _ = self.claim
         lease = self.lease = self.claim.lease_under(connection.max_lease)
         if self.claim.at_least > connection.max_lease:  # the leader must refuse this now, and not after the work
             lease = max(lease, self.claim.at_least)
         wait = max(self._wait_left(), 0.001) if wait else 0
         note = default_note(self.router.keeper.pid) if note is None else note
-        frame = wire.acquire(connection.rules, self._number, self._tries, wait, lease, limit, keys, note)
+        if take:
+            frame = wire.acquire_job(self._number, self._tries, wait, lease, limit, keys, note, take)
+        else:
+            frame = wire.acquire(connection.rules, self._number, self._tries, wait, lease, limit, keys, note)
         self._tries += 1
         self.rules, self._carrier = connection.rules, connection
         return frame, wait
@@ -292,24 +298,31 @@ class Hold:
         return max(self._wait_ends - now(), 0)
 
     def _on_answer(self, request: Request, response: wire.Response) -> None:
-        if response.op == wire.ACQUIRED and self._carrier:
+        if response.op in (wire.ACQUIRED, wire.RECEIPT) and self._carrier:
             self._carrier.grants.add(self)
         self._on_decision(response, request.sent_at)
 
     def _on_decision(self, response: wire.Response, sent_at: float) -> None:
         self._request = None
         if response.op == wire.BUSY:
-            why = "a quota or the server's limit on keys, waiters or requests is reached"
             limit = self._carrier.max_lease if self._carrier else math.inf
-            error = too_long(limit, self.lease, at_least=self.claim.at_least)
-            self._fail(error or Busy(f"{self.claim} was refused: {why}"))
-        elif response.op != wire.ACQUIRED:
+            self._fail(busy(self.claim, limit, self.lease, self.claim.at_least))
+        elif response.op in (wire.TIMED_OUT, wire.HELD):
             self._tries = 0  # nothing is left to withdraw
-            self._fail(self._refusal(response))
-        elif self._is_fresh(sent_at):
-            self._grant(response, sent_at, now())
+            self._fail(refusal(self.claim, response, self._wait_left()))
+        elif response.op == wire.ACQUIRED and not self.claim.take:
+            self._on_grant(response, sent_at)
+        elif self.claim.take and self.claim.could_get(response):
+            self._key = response.keys[0]
+            self._on_grant(response, sent_at)
         else:
-            self._refresh(response, now())
+            self._fail(wrong_grant(self.claim))
+
+    def _on_grant(self, grant: wire.Response, sent_at: float) -> None:
+        if self._is_fresh(sent_at):
+            self._grant(grant, sent_at, now())
+        else:
+            self._refresh(grant, now())
 
     def _is_fresh(self, sent_at: float) -> bool:
         """The lease may have begun as early as the request was sent, so a long wait leaves little of it."""
@@ -347,6 +360,8 @@ class Hold:
         self.router.submit(self._request)
 
     def _accept(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
+        if self.claim.take:  # only now, because a grant that has expired on its way queues again for the whole pool
+            self.claim = self.claim._replace(keys=grant.keys)
         self.granted_at, self.place = granted_at, grant.place if self.claim.limit > 1 else 0
         self._confirmation = Confirmation.plan(self.claim, sent_at, granted_at)
         self._extend(sent_at, self.lease)
@@ -356,22 +371,6 @@ class Hold:
         self._accept(grant, sent_at, granted_at)
         self._schedule(sent_at)
         self.decided.set()
-
-    def _refusal(self, response: wire.Response) -> LockError:
-        claim, reason = self.claim, response.reason
-        early = claim.wait >= MIN_DENIED_WAIT and self._wait_left() >= claim.wait / 2
-        if reason == wire.REASON_DENIED or (early and not reason):
-            return Denied(f"{claim} was refused: the secret has no right to it")
-        message = f"{claim} was not granted within {claim.wait:g} s"
-        if reason == wire.REASON_RESERVED:
-            return LockTimeout(f"{message}: {response.holder.key!r} is reserved for earlier waiters")
-        if reason == wire.REASON_WAITING_PERIOD:
-            return waiting_period(message, response.holder.remaining)
-        if reason not in (wire.REASON_HELD, wire.REASON_DONE):
-            return LockTimeout(message)
-        error = LockTimeout(f"{message}: {response.holder}")
-        error.holder = response.holder
-        return error
 
     def _fail(self, error: LockError) -> None:
         self.error = error
@@ -616,7 +615,7 @@ class Hold:
         if self.token:
             self.router.submit(self._new_release(), None if connection and connection.in_doubt else connection)
         elif self._number and (self._tries or request) and not refused:
-            self.router.submit(self._new_withdrawal(), connection)
+            self.router.submit(new_withdrawal(self.router, self.claim, self._number, self._finish), connection)
         else:
             self._finish()
         self._ending = True
@@ -629,23 +628,6 @@ class Hold:
             self._carrier.grants.discard(self)
             if self._left:
                 self._carrier.grants.discard((self._key, self.token))
-
-    def _new_withdrawal(self) -> Request:
-        """Leave the queue, or release a grant that the caller never saw."""
-        try_, asked_at = (wire.withdraw(self._key, self._number), 0), now()
-        deadline = asked_at + self.router.settings.leader_timeout
-
-        def on_failure(error: LockError) -> None:
-            until = asked_at + self.claim.lease
-            if not self._add_to_backlog(request, until) and now() < until:
-                message = (
-                    f"{self.claim} could not be withdrawn, and the backlog is full, so it may be left to its lease"
-                )
-                self.router.keeper.log.warn(f"{message}: {error}")
-            self._finish(keep_grant=not request.over)
-
-        request = Request(lambda _: try_, lambda *_: self._finish(), on_failure, deadline)
-        return request
 
     def _take_over_release(self, lane: Lane, sent_at: float, tag: wire.Tag) -> None:
         request = self._new_release()
@@ -675,7 +657,8 @@ class Hold:
 
         def on_failure(error: LockError) -> None:
             end = "ends with its lease, which may be sooner than was asked for" if later else "ends with its lease"
-            if self._add_to_backlog(request, max(asked_at + self.claim.lease, self._valid_until, self._free_at)):
+            until = max(asked_at + self.claim.lease, self._valid_until, self._free_at)
+            if self.router.add_to_backlog(request, until, self._finish):
                 end += ", unless a later try gets through"
             self.reported = Flag()
             self.router.keeper.log.warn(f"{self.claim} could not be released, and {end}: {error}", self.reported.set)
@@ -690,15 +673,6 @@ class Hold:
             repeated=self._release_sent,
         )
         return request
-
-    def _add_to_backlog(self, request: Request, until: float) -> bool:
-        if not self.router.backlog.adopt(request, until, self._finish):
-            return False
-        if request.connection:
-            self.router.watch(request)
-        else:
-            self.router.submit(request)
-        return True
 
     def _on_released(self, response: wire.Response, repeated: bool) -> None:
         # After the deadline the lease may simply have run out, when the work was already done.

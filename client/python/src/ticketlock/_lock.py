@@ -20,6 +20,7 @@ from ._green import current_greenlet, current_hub, hub_for_callbacks
 from ._hold import Hold
 from ._keeper import current_keeper
 from ._log import logger, warn_of_waiting_period
+from ._names import names_for
 from ._observer import Observation
 from ._router import Router
 
@@ -88,8 +89,16 @@ class Lock:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """The keys that the names stand for, sorted. The fence needs these, and not the names."""
-        return self._claim.decoded_keys
+        """The keys that the names stand for, sorted. The fence needs these, and not the names.
+
+        With take, they are those that were granted.
+        """
+        return self._granted_claim.decoded_keys
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The name that the caller has given for each of the keys, in the same order."""
+        return names_for(self._granted_claim.keys, self._claim.names)
 
     @property
     def token(self) -> int:
@@ -99,7 +108,7 @@ class Lock:
     @property
     def place(self) -> int | None:
         """A number below the limit that no other holder has. None for a shared lock or several keys."""
-        return self._hold.place if self._claim.limit and len(self._claim.keys) == 1 else None
+        return self._hold.place if self._claim.limit and len(self._granted_claim.keys) == 1 else None
 
     @property
     def remaining(self) -> float:
@@ -310,6 +319,11 @@ class Lock:
             raise RuntimeError(f"{self._claim} is not acquired: use it in a `with` statement, or call acquire()")
         return self._entered["hold"]
 
+    @property
+    def _granted_claim(self) -> Claim:
+        """Once a pool has granted some of its keys, this has only those."""
+        return self._hold.claim if self._entered else self._claim
+
     # Acquiring. A lock becomes a handle last, so that it is still released if its caller is interrupted before.
 
     def _acquire_handle(self) -> Self:
@@ -350,8 +364,8 @@ class Lock:
         if entered.setdefault("hold", hold) is not hold:
             raise RuntimeError(f"{self._claim} has been used: call lock() for each `with` statement")
         entered["unended"] = hold
-        if (observer := hold.router.settings.observer) is not None:
-            entered.observation = Observation(observer, hold)
+        if hold.router.settings.observer is not None:
+            entered.observation = Observation(hold)
         return hold
 
     def _enter_handle(self) -> None:
@@ -420,7 +434,7 @@ class Lock:
         finally:
             self._observe_end(may_wait)
         if is_first:  # Django has no atomic blocks in asynchronous code, so _end_async need not look
-            warn_if_in_atomic_block(self._claim, self._decorated)
+            warn_if_in_atomic_block(hold.claim, self._decorated)
         return is_first
 
     async def _end_async(self, delay: float, error: BaseException | None, may_wait: bool = True) -> bool:

@@ -34,16 +34,34 @@ def encode_key(name: str) -> bytes:
     return f"{kept}#{hashlib.sha256(encoded).digest()[:HASH_BYTES].hex()}".encode()
 
 
-def sorted_keys(names: Iterable[str]) -> list[bytes]:
+def encode_holder_id(holder_id: str) -> bytes:
+    """A holder ID is mapped like a name."""
+    if not isinstance(holder_id, str):
+        raise TypeError(f"the holder ID must be a str, not {type(holder_id).__name__}")
+    if not holder_id:
+        raise ValueError("the holder ID is empty")
+    if (size := len(holder_id.encode())) > MAX_NAME_BYTES:
+        raise ValueError(f"the holder ID must have at most {MAX_NAME_BYTES} bytes, not {size}")
+    return encode_key(holder_id)
+
+
+def sorted_keys(names: Iterable[str], most: int = wire.MAX_KEYS) -> list[bytes]:
     distinct = set()
     for name in names:
         if not isinstance(name, str):
             advice = 'to decorate, write @lock("name")' if callable(name) else "for several, write lock(*names)"
             raise TypeError(f"a name must be a str, not {type(name).__name__}; {advice}")
         distinct.add(encode_key(name))
-    if not 1 <= len(distinct) <= wire.MAX_KEYS:
-        raise ValueError(f"a lock must have 1 to {wire.MAX_KEYS} keys, not {len(distinct)}")
+    if not 1 <= len(distinct) <= most:
+        what = "a lock" if most == wire.MAX_KEYS else "a pool"
+        raise ValueError(f"{what} must have 1 to {most} keys, not {len(distinct)}")
     return sorted(distinct)
+
+
+def names_for(keys: list[bytes], names: Iterable[str]) -> tuple[str, ...]:
+    """Return the caller's name for each key. A key that none of the names stands for is its own name."""
+    by_key = {encode_key(name): name for name in names}
+    return tuple(by_key.get(key) or key.decode() for key in keys)
 
 
 def describe(keys: list[bytes]) -> str:

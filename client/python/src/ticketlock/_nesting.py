@@ -22,8 +22,11 @@ def warn_of_nesting(holds: Iterable[ActiveHold], time: float, warn: Callable[[st
         return due_at
     holders = _index(holds)
     for waiter in waiters:
-        for key in waiter.claim.keys:
-            grants = _in_the_way(waiter, holders.get((key, waiter.thread), {}))
+        claim = waiter.claim
+        in_the_way = {key: _in_the_way(waiter, holders.get((key, waiter.thread), {})) for key in claim.keys}
+        if sum(not grants for grants in in_the_way.values()) >= claim.keys_to_take:
+            continue  # it can do without the keys that its own thread or task holds
+        for key, grants in in_the_way.items():
             if all(grant.blamed for grant in grants):
                 continue
             warn_at = max(waiter.began_at, *(grant.granted_at for grant in grants)) + WARN_AFTER

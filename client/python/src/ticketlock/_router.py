@@ -6,6 +6,7 @@ docs/internals/RECOVERY.md has the design, and the reasons for its times.
 import itertools
 import math
 import operator
+from collections.abc import Callable
 
 from . import _wire as wire
 from ._addresses import Directory, Endpoint
@@ -127,6 +128,21 @@ class Router:
     def replace(self, request: Request) -> None:
         request.replaced = True
         self._unsent.pop(request, None)
+
+    def add_to_backlog(self, request: Request, until: float, on_end: Callable[[], object]) -> bool:
+        """Go on with a request that has failed, if there is room and time for that."""
+        if not self.backlog.adopt(request, until, on_end):
+            return False
+        if request.connection:
+            self.watch(request)
+        else:
+            self.submit(request)
+        return True
+
+    def end_call(self, call: Resumable) -> None:
+        self.calls.discard(call)
+        if not self.lingers:
+            self.tick_by(-math.inf)
 
     def leave_grant(self, connection: Carrier, key: bytes, token: bytes) -> None:
         """Keep the connection open for a grant that no hold looks after: another process may renew it by its token."""
@@ -448,5 +464,8 @@ class Router:
 
 
 def _too_old(address: str, rules: int) -> Unsupported:
-    lack = "is too old for inspect" if rules == wire.RULES_AND_INSPECT else f"lacks rules {rules}"
+    if rules == wire.RULES_JOBS:
+        lack = "lacks rules 5, which pools and holder IDs need"
+    else:
+        lack = "is too old for inspect" if rules == wire.RULES_AND_INSPECT else f"lacks rules {rules}"
     return Unsupported(f"{address} {lack}: upgrade ticketd, then run `ticket upgrade`")

@@ -51,6 +51,9 @@ elif sys.platform == "darwin":
 else:
     now = _time.monotonic
 
+DRIFT = 0.001  # the most that the client's and the server's clock may each be off
+GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
+
 jitter = random.Random()  # leaves the application's seeded generator alone
 
 READABLE: int = getattr(_select, "POLLIN", 1)

@@ -13,9 +13,11 @@ FOREVER_MS = 2**32 - 1
 MAX_SECONDS = FOREVER_MS // 1000
 MIN_LEASE = 0.05
 MAX_KEYS = 16
+MAX_POOL_KEYS = 64
 MAX_KEY_BYTES = 128
 MAX_NOTE_BYTES = 120
 MAX_RESPONSE_BYTES = 512
+MAX_RECEIPT_BYTES = 2100
 MAX_LIMIT = MAX_TRY = 65535
 MAX_TOKEN = 2**64 - 1
 SHARED = 0  # as a limit
@@ -24,15 +26,22 @@ SHARED = 0  # as a limit
 RULES_EXTENDED = 3  # Q, P and W
 RULES_RELEASE_LATER = 4  # D and X
 RULES_AND_INSPECT = RULES_RELEASE_LATER + 1  # I needs no rules of its own, but is offered only together with those
+RULES_JOBS = RULES_AND_INSPECT + 1  # S, U and O, which come with the rules that servers call 5
 
 # The opcodes of responses.
 ACQUIRED, TIMED_OUT, HELD, BUSY, RELEASED, RENEWED, NOT_HELD, WITHDRAWN, MOVED, LEADER, ERROR = b"ATHBRKNWMLE"
 INSPECTED = ord("I")
+RECEIPT = ord("G")
 _KEEP_ALIVE = ord("\n")
 _MAX_PLACE_DIGITS = 5
+_NO_PLACE = 65535  # in a receipt
 
 # The reasons in a response HELD, which are also the states in a response INSPECTED.
 REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED, REASON_WAITING_PERIOD = 1, 2, 3, 4, 5
+# Only requests with a holder ID meet these.
+REASON_SUPERSEDED = 6
+REASON_HOLDER_CONFLICT = 7
+REASON_NOTHING_HELD = 8
 
 # A response belongs to the oldest unanswered request with the same tag: a kind, and a request number or token.
 Tag = tuple[str, bytes]
@@ -43,6 +52,7 @@ PROBE_TAG: Tag = ("token", _PROBE_TOKEN)
 # For each response: the size of its header, the kind of its tag, and where in the header the tag's number begins.
 _LAYOUTS = {
     ACQUIRED: (16, "acquire", 8),
+    RECEIPT: (23, "acquire", 8),
     HELD: (25, "acquire", 0),
     INSPECTED: (29, "inspect", 0),
     WITHDRAWN: (8, "withdraw", 0),
@@ -71,6 +81,24 @@ class Response(NamedTuple):
         return int(self.text.partition(b" ")[2] or 0)
 
     @property
+    def keys(self) -> list[bytes]:
+        """Those of a RECEIPT, as are the next three."""
+        return self.text.split(b" ")
+
+    @property
+    def remaining(self) -> float:
+        return int.from_bytes(self.header[16:20]) / 1000
+
+    @property
+    def receipt_place(self) -> int | None:
+        place = int.from_bytes(self.header[20:22])
+        return None if place == _NO_PLACE else place
+
+    @property
+    def is_pinned(self) -> bool:
+        return self.header[22] != 0
+
+    @property
     def reason(self) -> int:
         """Why an acquire was refused, or 0 if the server does not say. For inspect, the state of the key."""
         return self.header[8] if self.op in (HELD, INSPECTED) else 0
@@ -94,7 +122,10 @@ def digest(secret: bytes, nonce: bytes) -> bytes:
 
 def rules_of(nonce: bytes) -> int:
     if nonce.endswith(b".d.q"):
-        return RULES_AND_INSPECT if b"i" in _capabilities(nonce) else RULES_RELEASE_LATER
+        letters = _capabilities(nonce)
+        if b"i" not in letters:
+            return RULES_RELEASE_LATER
+        return RULES_JOBS if b"j" in letters else RULES_AND_INSPECT
     return RULES_EXTENDED if nonce.endswith(b".q") else 0
 
 
@@ -143,6 +174,35 @@ def acquire(
     return ("acquire", number), header + b" ".join([*keys, note] if note else keys) + b"\n"
 
 
+def acquire_job(
+    number: bytes,
+    try_: int,
+    wait: float,
+    lease: float,
+    limit: int,
+    keys: list[bytes],
+    note: bytes,
+    take: int,
+    holder_id: bytes = b"",
+) -> Frame:
+    header = _ACQUIRE.pack(b"S", _millis(wait), _millis(lease), number, limit, try_, len(keys))
+    words = [word for word in (holder_id, *keys, note) if word]
+    return ("acquire", number), header + bytes([take, bool(holder_id)]) + b" ".join(words) + b"\n"
+
+
+# The responses to the next two look like those to an acquire.
+
+
+def renew_holder(number: bytes, lease: float, holder_id: bytes, keys: list[bytes]) -> Frame:
+    text = b" ".join([holder_id, *keys])
+    return ("acquire", number), b"U%b%b%c%b\n" % (number, _millis(lease).to_bytes(4), len(keys), text)
+
+
+def find_holder(number: bytes, holder_id: bytes, keys: list[bytes]) -> Frame:
+    text = b" ".join([holder_id, *keys])
+    return ("acquire", number), b"O%b%c%b\n" % (number, len(keys), text)
+
+
 def renew(key: bytes, token: bytes, lease: float) -> Frame:
     return ("token", token), b"P%b%b%b\n" % (token, _millis(lease).to_bytes(4), key)
 
@@ -180,16 +240,27 @@ def parse(data: bytes, start: int) -> tuple[Response | None, int]:
         raise ValueError(f"the server sent an unknown response {chr(op)!r}")
     header_size, kind, at = _LAYOUTS[op]
     text = start + 1 + header_size
-    end = data.find(b"\n", text, start + MAX_RESPONSE_BYTES)
+    most = MAX_RECEIPT_BYTES if op == RECEIPT else MAX_RESPONSE_BYTES
+    end = data.find(b"\n", text, start + most)
     if end < 0:
-        if size - start >= MAX_RESPONSE_BYTES:
+        if size - start >= most:
             raise ValueError("the server sent a response that is too long")
         return None, start
     place = data.find(b" ", text, end) + 1 if op == ACQUIRED else 0
     if place and (end - place > _MAX_PLACE_DIGITS or not data[place:end].isdigit()):
         raise ValueError("the server sent a grant with a malformed place")
+    if op == RECEIPT and not _is_key_set(data[text:end]):
+        raise ValueError("the server sent a receipt with malformed keys")
     header = data[start + 1 : text]
     return Response(op, (kind, header[at : at + 8]), header, data[text:end]), end + 1
+
+
+def _is_key_set(text: bytes) -> bool:
+    """Report whether text has the keys of a grant. They go back into frames, and to the caller as text."""
+    keys = text.split(b" ")
+    is_utf8 = text.decode(errors="ignore").encode() == text
+    are_keys = is_utf8 and b"\r" not in text and all(1 <= len(key) <= MAX_KEY_BYTES for key in keys)
+    return are_keys and len(keys) <= MAX_KEYS and keys == sorted(set(keys))
 
 
 def _millis(seconds: float) -> int:

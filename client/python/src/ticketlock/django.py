@@ -6,6 +6,9 @@
 The database needs the function ticket_fence, and docs/FENCING.md has the rules. The fence does not ask whether the
 lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
 
+The calls also take the Receipt of a holder ID. That of renew_as does not say whether its lock is shared, and is fenced
+as a writer's. So fence a read lock with the receipt of acquire_as.
+
 A lock that ends inside an atomic block is released before the commit. The logger "ticketlock" warns of that, once for
 each place in your code, whether or not you use the fence. The atomic blocks of a TestCase do not count. Inside any
 other, fenced raises Django's "A durable atomic block cannot be nested".
@@ -28,13 +31,14 @@ from ._fence import (
 )
 from ._lock import Lock
 from ._log import logger
+from ._receipt import Receipt
 
 __all__ = ["fence", "fenced"]
 
 Result = TypeVar("Result")
 
 
-def fence(held: Lock, *, using: str | None = None) -> None:
+def fence(held: Lock | Receipt, *, using: str | None = None) -> None:
     """Fence the atomic block, which must not have read anything yet. No other holder gets past until it ends.
 
     Raises FencedOff if a newer holder has claimed one of the keys, and RuntimeError in autocommit mode.
@@ -54,10 +58,10 @@ def fence(held: Lock, *, using: str | None = None) -> None:
 
 
 @overload
-def fenced(held: Lock, *, using: str | None = None) -> None: ...
+def fenced(held: Lock | Receipt, *, using: str | None = None) -> None: ...
 @overload
-def fenced(held: Lock, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
-def fenced(held: Lock, work: Callable[[], object] = lambda: None, *, using: str | None = None) -> object:
+def fenced(held: Lock | Receipt, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
+def fenced(held: Lock | Receipt, work: Callable[[], object] = lambda: None, *, using: str | None = None) -> object:
     """Run work in a fenced transaction of its own, and return its result only if that was committed.
 
     After a serialization failure, work runs again. Without work, this only claims the keys. A QuerySet is lazy, so

@@ -5,6 +5,9 @@
 
 The database needs the function ticket_fence, and docs/FENCING.md has the rules. The fence does not ask whether the
 lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
+
+The calls also take the Receipt of a holder ID. That of renew_as does not say whether its lock is shared, and is fenced
+as a writer's. So fence a read lock with the receipt of acquire_as.
 """
 
 import sys
@@ -26,6 +29,7 @@ from ._fence import (
     require_finished,
 )
 from ._lock import Lock
+from ._receipt import Receipt
 
 __all__ = ["fence", "fence_async", "fenced", "fenced_async"]
 
@@ -34,7 +38,7 @@ Result = TypeVar("Result")
 _ROLLED_BACK = "the work has raised psycopg.Rollback"
 
 
-def fence(conn: Connection[Any], held: Lock) -> None:
+def fence(conn: Connection[Any], held: Lock | Receipt) -> None:
     """Fence conn's transaction, which must not have read anything yet. No other holder gets past until it ends.
 
     Raises FencedOff if a newer holder has claimed one of the keys, and RuntimeError in autocommit mode.
@@ -50,7 +54,7 @@ def fence(conn: Connection[Any], held: Lock) -> None:
             raise
 
 
-async def fence_async(conn: AsyncConnection[Any], held: Lock) -> None:
+async def fence_async(conn: AsyncConnection[Any], held: Lock | Receipt) -> None:
     """Like fence, for asyncio."""
     _require_kind(conn, AsyncConnection)
     _require_transaction(conn)
@@ -64,10 +68,10 @@ async def fence_async(conn: AsyncConnection[Any], held: Lock) -> None:
 
 
 @overload
-def fenced(conn: Connection[Any], held: Lock) -> None: ...
+def fenced(conn: Connection[Any], held: Lock | Receipt) -> None: ...
 @overload
-def fenced(conn: Connection[Any], held: Lock, work: Callable[[], Result]) -> Result: ...
-def fenced(conn: Connection[Any], held: Lock, work: Callable[[], object] = lambda: None) -> object:
+def fenced(conn: Connection[Any], held: Lock | Receipt, work: Callable[[], Result]) -> Result: ...
+def fenced(conn: Connection[Any], held: Lock | Receipt, work: Callable[[], object] = lambda: None) -> object:
     """Run work in a fenced transaction of its own, and return its result only if that was committed.
 
     After a serialization failure, work runs again. Without work, this only claims the keys.
@@ -93,11 +97,13 @@ def fenced(conn: Connection[Any], held: Lock, work: Callable[[], object] = lambd
 
 
 @overload
-async def fenced_async(conn: AsyncConnection[Any], held: Lock) -> None: ...
+async def fenced_async(conn: AsyncConnection[Any], held: Lock | Receipt) -> None: ...
 @overload
-async def fenced_async(conn: AsyncConnection[Any], held: Lock, work: Callable[[], Awaitable[Result]]) -> Result: ...
 async def fenced_async(
-    conn: AsyncConnection[Any], held: Lock, work: Callable[[], Awaitable[object]] | None = None
+    conn: AsyncConnection[Any], held: Lock | Receipt, work: Callable[[], Awaitable[Result]]
+) -> Result: ...
+async def fenced_async(
+    conn: AsyncConnection[Any], held: Lock | Receipt, work: Callable[[], Awaitable[object]] | None = None
 ) -> object:
     """Like fenced, for asyncio.
 

@@ -6,11 +6,13 @@ import operator
 import queue
 import time
 from collections.abc import Callable
+from typing import Any
 
 from events import (
     Command,
     WorkFailed,
     describe,
+    describe_receipt,
     make_lock,
     obey,
     options_of,
@@ -22,7 +24,7 @@ from events import (
 
 import ticketlock
 
-Acquirer = Callable[[Callable[[], ticketlock.Lock]], ticketlock.Lock]  # runs an acquiring call on some thread
+Acquirer = Callable[[Callable[[], Any]], Any]  # runs a call that can be cancelled on some thread
 
 calls: dict[int, "Call"] = {}
 
@@ -80,7 +82,16 @@ class Call:
                 ticketlock.renew(keys, int(asked["token"]), asked["lease_ms"] / 1000)
             case "release_token":
                 ticketlock.release(keys, int(asked["token"]))
+            case "acquire_as":
+                return describe_receipt(self._call_as_holder(ticketlock.acquire_as))
+            case "renew_as":
+                return describe_receipt(self._call_as_holder(ticketlock.renew_as))
+            case "release_as":
+                return {"released": self._call_as_holder(ticketlock.release_as)}
         return None
+
+    def _call_as_holder(self, function: Callable[..., Any]) -> Any:
+        return self.acquirer(lambda: function(self._asked.get("holder_id", ""), *self.keys, **options_of(self._asked)))
 
     def _work_in_blocks(self, *locks: ticketlock.Lock) -> None:
         def enter() -> ticketlock.Lock:

@@ -11,13 +11,18 @@ import ticketlock
 
 Command = dict[str, Any]
 
-CALLS = ("call", "hold_many", "acquire", "throttle", "inspect", "ping", "renew_token", "release_token")
+CALLS = (
+    *("call", "hold_many", "acquire", "throttle", "inspect", "ping", "renew_token", "release_token"),
+    *("acquire_as", "renew_as", "release_as"),
+)
 ERRORS = {
     ticketlock.LockTimeout: "held",
     ticketlock.LockLost: "lost",
     ticketlock.Unavailable: "unavailable",
     ticketlock.AuthFailed: "secret",
     ticketlock.Unsupported: "unsupported",
+    ticketlock.Superseded: "superseded",
+    ticketlock.HolderConflict: "holder_conflict",
 }
 CAUSES = {"refused the secret": "secret", "no answer from the server": "no_answer", "no longer knows": "not_held"}
 
@@ -43,11 +48,11 @@ def get_ready(sleep: Callable[[float], object] = time.sleep) -> None:
         options["leader_timeout"] = int(timeout) / 1000
     if options:  # otherwise the first call makes the default client
         ticketlock.set_default_client(ticketlock.Client(**options))
-    send("ready", version=5, cannot={"oldest_server": "the package needs the extended requests"})
+    send("ready", version=6, cannot={"oldest_server": "the package needs the extended requests"})
 
 
 def options_of(command: Command) -> Command:
-    options: Command = {name: command[name] for name in ("note", "limit", "shared") if name in command}
+    options: Command = {name: command[name] for name in ("note", "limit", "shared", "take") if name in command}
     for name in "wait", "lease", "at_least", "stop_before":
         if f"{name}_ms" in command:
             options[name] = command[f"{name}_ms"] / 1000
@@ -67,6 +72,11 @@ def describe(inspection: ticketlock.Inspection) -> Command:
     return {"key": inspection.key, "holders": inspection.holders, "waiters": inspection.waiters, "holder": holder}
 
 
+def describe_receipt(receipt: ticketlock.Receipt) -> Command:
+    fields = {name: getattr(receipt, name) for name in ("keys", "names", "place", "entered_again")}
+    return {"receipt": {"token": str(receipt.token), "remaining_ms": int(receipt.remaining * 1000), **fields}}
+
+
 def describe_holder(holder: ticketlock.Holder | None) -> Command | None:
     return {"note": holder.note, "held_ms": round(holder.held_for * 1000)} if holder else None
 
@@ -75,7 +85,7 @@ def send_working(asked: Command, held: ticketlock.Lock) -> None:
     if asked["do"] == "hold_many":
         send("working", call=asked["call"])
     else:
-        send("working", call=asked["call"], token=str(held.token), place=held.place, keys=held.keys)
+        send("working", call=asked["call"], token=str(held.token), place=held.place, keys=held.keys, names=held.names)
 
 
 def send_ended(call: int, error: BaseException | None, cancellation: type[BaseException], **answer: object) -> None:

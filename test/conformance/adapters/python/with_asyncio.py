@@ -14,6 +14,7 @@ from events import (
     LogHandler,
     WorkFailed,
     describe,
+    describe_receipt,
     get_ready,
     make_lock,
     obey,
@@ -42,6 +43,7 @@ async def run(asked: Command) -> None:
 
 async def carry_out(asked: Command) -> Command | None:
     keys = asked.get("keys", [])
+    holder_id = asked.get("holder_id", "")
     match asked["do"]:
         case "call":
             async with make_lock(asked, *keys) as held:
@@ -64,6 +66,12 @@ async def carry_out(asked: Command) -> Command | None:
             await ticketlock.renew_async(keys, int(asked["token"]), asked["lease_ms"] / 1000)
         case "release_token":
             await ticketlock.release_async(keys, int(asked["token"]))
+        case "acquire_as":
+            return describe_receipt(await ticketlock.acquire_as_async(holder_id, *keys, **options_of(asked)))
+        case "renew_as":
+            return describe_receipt(await ticketlock.renew_as_async(holder_id, *keys, **options_of(asked)))
+        case "release_as":
+            return {"released": await ticketlock.release_as_async(holder_id, *keys)}
     return None
 
 

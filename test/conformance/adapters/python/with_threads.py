@@ -13,22 +13,21 @@ import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
+from typing import Any
 
 from blocking import Call, calls
 from events import CALLS, Command, LogHandler, get_ready
 
-import ticketlock
-
 for_main_thread: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
 
 
-def on_main_thread(acquire: Callable[[], ticketlock.Lock]) -> ticketlock.Lock:
-    outcome = Future[ticketlock.Lock]()
+def on_main_thread(acquire: Callable[[], Any]) -> Any:
+    outcome = Future[Any]()
     for_main_thread.put(functools.partial(settle, outcome, acquire))
     return outcome.result()
 
 
-def settle(outcome: Future[ticketlock.Lock], acquire: Callable[[], ticketlock.Lock]) -> None:
+def settle(outcome: Future[Any], acquire: Callable[[], Any]) -> None:
     try:
         outcome.set_result(acquire())
     except BaseException as error:

@@ -1,0 +1,43 @@
+"""The errors for an acquire that a server has answered without a grant that the caller can use."""
+
+from . import _wire as wire
+from ._claim import Claim
+from ._errors import Busy, Denied, HolderConflict, LockError, LockTimeout, Superseded, Unavailable, waiting_period
+from ._max_lease import too_long
+
+MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
+
+
+def refusal(claim: Claim, response: wire.Response, wait_left: float) -> LockError:
+    """Explain a response TIMED_OUT or HELD."""
+    reason = response.reason
+    early = claim.wait >= MIN_DENIED_WAIT and wait_left >= claim.wait / 2
+    if reason == wire.REASON_DENIED or (early and not reason):
+        return Denied(f"{claim} was refused: the secret has no right to it")
+    if reason == wire.REASON_SUPERSEDED:
+        return Superseded(f"{claim} was superseded: a later acquire or a release with its holder ID has ended its wait")
+    if reason == wire.REASON_HOLDER_CONFLICT:
+        return HolderConflict(
+            f"{claim} was refused: at {response.holder.key!r}, its holder ID has a lock or a waiting call "
+            "with other keys, another limit or another take"
+        )
+    message = f"{claim} was not granted within {claim.wait:g} s"
+    if reason == wire.REASON_RESERVED:
+        return LockTimeout(f"{message}: {response.holder.key!r} is reserved for earlier waiters")
+    if reason == wire.REASON_WAITING_PERIOD:
+        return waiting_period(message, response.holder.remaining)
+    if reason not in (wire.REASON_HELD, wire.REASON_DONE):
+        return LockTimeout(message)
+    error = LockTimeout(f"{message}: {response.holder}")
+    error.holder = response.holder
+    return error
+
+
+def busy(lock: object, max_lease: float, lease: float, at_least: float = 0) -> LockError:
+    """Explain a response BUSY, which is also how a server refuses a time above its limit."""
+    why = "a quota or the server's limit on keys, waiters or requests is reached"
+    return too_long(max_lease, lease, at_least=at_least) or Busy(f"{lock} was refused: {why}")
+
+
+def wrong_grant(claim: Claim) -> LockError:
+    return Unavailable(f"{claim} was answered with a grant that does not fit it: the server breaks the protocol")

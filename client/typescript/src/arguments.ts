@@ -3,14 +3,18 @@
 import { hostname } from "node:os";
 import { basename, isAbsolute } from "node:path";
 import { inspect } from "node:util";
-import { DEFAULT_LEASE, MAX_BASIC_DURATION, MAX_DURATION, MAX_HOLDERS, MAX_NOTE_BYTES, MAX_TOKEN, MIN_LEASE } from "./limits.js";
-import { keysFor } from "./names.js";
-import type { ClientOptions, Keys, LockOptions } from "./options.js";
+import {
+  DEFAULT_LEASE, MAX_BASIC_DURATION, MAX_DURATION, MAX_HOLDERS, MAX_KEYS, MAX_NOTE_BYTES, MAX_POOL_KEYS, MAX_TOKEN, MIN_LEASE,
+} from "./limits.js";
+import { keyForHolderId, keysFor } from "./names.js";
+import type { AcquireAsOptions, ClientOptions, Keys, LockOptions, ReleaseAsOptions, RenewAsOptions } from "./options.js";
 import { escapeUnprintable } from "./quoting.js";
 import { cutToBytes, Level, type Terms } from "./wire.js";
 
 /** The checked arguments of an acquire. */
 export interface Wish extends Terms {
+  /** As the caller has given them. */
+  readonly names: Keys;
   readonly wait: number;
   readonly atLeast: number;
   readonly signal: AbortSignal | undefined;
@@ -20,6 +24,13 @@ export interface Wish extends Terms {
   readonly stopBefore: number;
   /** The lock is for `withLock`, and not for a handle. */
   readonly isBlock: boolean;
+}
+
+/** The checked arguments of a renewal or a release by holder ID. */
+export interface HolderWish extends Terms {
+  readonly holderId: string;
+  readonly names: Keys;
+  readonly signal: AbortSignal | undefined;
 }
 
 /** For each option, the results of `typeof` that it may have. */
@@ -35,6 +46,18 @@ const LOCK_OPTIONS: Types<LockOptions> = {
   atLeastMs: ["number"],
   renew: ["boolean"],
   stopBeforeMs: ["number"],
+  take: ["number"],
+};
+
+const RELEASE_AS_OPTIONS: Types<ReleaseAsOptions> = { signal: ["object"] };
+const RENEW_AS_OPTIONS: Types<RenewAsOptions> = { leaseMs: ["number"], ...RELEASE_AS_OPTIONS };
+const ACQUIRE_AS_OPTIONS: Types<AcquireAsOptions> = {
+  ...RENEW_AS_OPTIONS,
+  waitMs: ["number"],
+  note: ["string"],
+  limit: ["number"],
+  shared: ["boolean"],
+  take: ["number"],
 };
 
 const CLIENT_OPTIONS: Types<ClientOptions> = {
@@ -87,10 +110,12 @@ export function checkWish(keys: Keys, options: LockOptions, isBlock: boolean): W
   if (shared && options.limit !== undefined) {
     throw new TypeError("give either shared or limit");
   }
-  if (signal && typeof signal.addEventListener !== "function") {
-    throw new TypeError("signal must be an AbortSignal");
+  checkSignal(signal);
+  const { take } = options;
+  const sorted = keysFor(keys, take === undefined ? MAX_KEYS : MAX_POOL_KEYS);
+  if (take !== undefined) {
+    checkTake(take, sorted.length, limit === 1 && !shared);
   }
-  const sorted = keysFor(keys);
   const wait = checkDuration("waitMs", waitMs, 0, Infinity);
   const lease = checkDuration("leaseMs", leaseMs, MIN_LEASE);
   const atLeast = checkDuration("atLeastMs", atLeastMs, 0);
@@ -101,6 +126,8 @@ export function checkWish(keys: Keys, options: LockOptions, isBlock: boolean): W
   const followsLimit = renew && options.leaseMs === undefined;
   return {
     keys: sorted,
+    names: copyOf(keys),
+    take,
     lease,
     lowestLimit: followsLimit ? Math.max(MIN_LEASE, 2 * stopBefore) : undefined,
     limit: shared ? 0 : limit,
@@ -108,11 +135,57 @@ export function checkWish(keys: Keys, options: LockOptions, isBlock: boolean): W
     wait,
     atLeast,
     signal,
-    needs,
+    needs: take === undefined ? needs : Level.Jobs,
     renews: renew,
     stopBefore,
     isBlock,
   };
+}
+
+export function checkAcquireAs(id: string, keys: Keys, options: AcquireAsOptions): Wish {
+  const holderId = keyForHolderId(id);
+  checkTypes(options, ACQUIRE_AS_OPTIONS);
+  checkDuration("leaseMs", options.leaseMs, MIN_LEASE); // it has no default here
+  const wish = checkWish(keys, { ...options, note: options.note ?? id, renew: false }, false);
+  return { ...wish, holderId, needs: Level.Jobs };
+}
+
+export function checkRenewAs(id: string, keys: Keys, options: RenewAsOptions): HolderWish {
+  checkTypes(options, RENEW_AS_OPTIONS);
+  return holderWish(id, keys, checkDuration("leaseMs", options.leaseMs, MIN_LEASE), options.signal);
+}
+
+export function checkReleaseAs(id: string, keys: Keys, options: ReleaseAsOptions): HolderWish {
+  checkTypes(options, RELEASE_AS_OPTIONS);
+  return holderWish(id, keys, DEFAULT_LEASE, options.signal);
+}
+
+function holderWish(id: string, keys: Keys, lease: number, signal: AbortSignal | undefined): HolderWish {
+  checkSignal(signal);
+  return { holderId: keyForHolderId(id), keys: keysFor(keys, MAX_POOL_KEYS), names: copyOf(keys), lease, limit: 1, note: "", signal };
+}
+
+/** The caller may change its array while the call waits. */
+function copyOf(keys: Keys): Keys {
+  return typeof keys === "string" ? keys : [...keys];
+}
+
+function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal && typeof signal.addEventListener !== "function") {
+    throw new TypeError("signal must be an AbortSignal");
+  }
+}
+
+function checkTake(take: number, keys: number, isExclusive: boolean): void {
+  if (!Number.isInteger(take) || take < 1 || take > MAX_KEYS) {
+    throw new RangeError(`take must be a whole number from 1 to ${MAX_KEYS}, not ${take}`);
+  }
+  if (take > keys) {
+    throw new RangeError(`take must be at most the number of different keys, which is ${keys}, not ${take}`);
+  }
+  if (!isExclusive) {
+    throw new TypeError("take cannot be combined with shared or a limit: each key of a pool has one holder");
+  }
 }
 
 function checkStopBefore(value: number, lease: number, renews: boolean): number {

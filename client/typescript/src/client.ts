@@ -1,22 +1,24 @@
 import { types } from "node:util";
 import { acquire } from "./acquisition.js";
-import { checkClientOptions, checkDuration, checkToken, checkWish, type Wish } from "./arguments.js";
+import { checkAcquireAs, checkClientOptions, checkDuration, checkReleaseAs, checkRenewAs, checkToken, checkWish, type Wish } from "./arguments.js";
 import { now } from "./clock.js";
 import { Credentials } from "./credentials.js";
 import { readEnvironment } from "./environment.js";
 import { ClientClosedError, LockHeldError } from "./errors.js";
 import { readFolder, withFiles } from "./folder.js";
 import { LeaseHandle } from "./handle.js";
-import type { Handle, Held, Renewable } from "./held.js";
+import type { Handle, Held, Named, Renewable } from "./held.js";
+import { acquireAs, releaseAs, renewAs } from "./holders.js";
 import type { Lease } from "./lease.js";
 import { MIN_LEASE } from "./limits.js";
 import { Log } from "./log.js";
 import { keyFor, keysFor } from "./names.js";
-import { type LockEvent, notify, type Observer } from "./observer.js";
-import type { ClientOptions, Keys, LockOptions } from "./options.js";
+import { failedOutcome, type LockEvent, notify, type Observer } from "./observer.js";
+import type { AcquireAsOptions, ClientOptions, Keys, LockOptions, ReleaseAsOptions, RenewAsOptions } from "./options.js";
 import { Pool } from "./pool.js";
 import { type Inspection, inspectKey, ping, releaseByToken, renewByToken } from "./queries.js";
 import { quote } from "./quoting.js";
+import type { Receipt } from "./receipt.js";
 import { parseServers } from "./servers.js";
 import { RETRY_TIME } from "./timers.js";
 
@@ -25,6 +27,11 @@ export type Work<Result> = (held: Held) => Result | PromiseLike<Result>;
 
 /** Work under a fixed lease, which it can extend. */
 type FixedWork<Result> = (held: Renewable) => Result | PromiseLike<Result>;
+
+/** Work on some keys of a pool, which it can name. */
+type PoolWork<Lock, Result> = (held: Lock & Named) => Result | PromiseLike<Result>;
+
+type PoolOptions = LockOptions & { take: number };
 
 function isPromiseLike<Result>(value: Result | PromiseLike<Result>): value is PromiseLike<Result> {
   return typeof (value as Partial<PromiseLike<Result>> | null | undefined)?.then === "function";
@@ -82,9 +89,11 @@ export class Client implements AsyncDisposable {
    * `LockLostError`, whose `cause` is the work's own error if there is one. The lock's `FencedOffError` is passed on as it is.
    */
   withLock<Result>(keys: Keys, work: Work<Result>): Promise<Result>;
+  withLock<Result>(keys: Keys, options: PoolOptions & { renew: false }, work: PoolWork<Renewable, Result>): Promise<Result>;
+  withLock<Result>(keys: Keys, options: PoolOptions, work: PoolWork<Held, Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: FixedWork<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
-  async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: FixedWork<Result>): Promise<Result> {
+  async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: PoolWork<Renewable, Result>): Promise<Result> {
     const lacksOptions = typeof second === "function" && third === undefined;
     const work = lacksOptions ? second : third;
     if (typeof work !== "function") {
@@ -124,6 +133,7 @@ export class Client implements AsyncDisposable {
    * Acquires a lock for `await using`, or for a `release` of your own. Unless `renew` is false, it is renewed until then, and
    * keeps the process alive. If such a handle is garbage collected, the client logs a warning and goes on renewing it.
    */
+  acquire(keys: Keys, options: PoolOptions): Promise<Handle & Named>;
   acquire(keys: Keys, options?: LockOptions): Promise<Handle>;
   /** Mocks take their type from the last signature, so a `Held` is enough for them. */
   acquire(keys: Keys, options?: LockOptions): Promise<Held>;
@@ -142,6 +152,7 @@ export class Client implements AsyncDisposable {
    * Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. In the servers'
    * waiting period it returns null too, and logs a warning, as every refused call does then.
    */
+  tryAcquire(keys: Keys, options: PoolOptions): Promise<(Handle & Named) | null>;
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
   /** Mocks take their type from the last signature, so a `Held` is enough for them. */
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Held | null>;
@@ -175,6 +186,42 @@ export class Client implements AsyncDisposable {
   }
 
   /**
+   * Acquires a lock for the job that `id` names, such as "pr-12". The lock lasts until its lease ends or somebody releases it, whatever
+   * becomes of this process. Nothing renews it. Any process with the same secret's name can call `renewAs` and `releaseAs` with the ID,
+   * which is any text that is not empty.
+   *
+   * If the ID holds these keys already, the call succeeds at once, with the same keys and place, a new token and the later of the two
+   * deadlines. So two live processes with one ID are both let in. If the ID is waiting for these keys, the call takes over that position,
+   * and the other rejects with `SupersededError`. If the ID holds or waits for any of them with other keys, another limit or another
+   * take, the call rejects with `HolderConflictError`. Its other errors are those of `acquire`.
+   *
+   * A call that fails or is aborted is withdrawn. That ends no lock on which another call with the ID relies.
+   */
+  async acquireAs(id: string, keys: Keys, options: AcquireAsOptions): Promise<Receipt> {
+    return await acquireAs(this.#pool, checkAcquireAs(id, keys, options), this.#observer);
+  }
+
+  /**
+   * Makes the lock that the holder ID has at any of these names last at least `leaseMs` from the start of the call. You may give up to 64
+   * names, such as the whole pool of the acquire. The token stays the same. It rejects with `LockLostError` if the ID holds none of them,
+   * and with `HolderConflictError` if it has several locks there.
+   */
+  async renewAs(id: string, keys: Keys, options: RenewAsOptions): Promise<Receipt> {
+    return await renewAs(this.#openPool(), checkRenewAs(id, keys, options));
+  }
+
+  /**
+   * Releases the lock that the holder ID has at any of these names, and returns whether there was one. That ends the lock for everybody
+   * who uses the ID, so stop a job before its clean-up. Calls that wait there with the ID reject with `SupersededError`.
+   *
+   * It rejects with `HolderConflictError` if the ID has several locks there, and with `UnavailableError` if no server answers. Nothing is
+   * then repeated in the background.
+   */
+  async releaseAs(id: string, keys: Keys, options: ReleaseAsOptions = {}): Promise<boolean> {
+    return await releaseAs(this.#openPool(), checkReleaseAs(id, keys, options));
+  }
+
+  /**
    * Asks who holds a key, without taking it. It rejects with `PermissionError` if the secret may not read the key, with
    * `UnsupportedError` if the server is too old, and with `LockHeldError` in the servers' waiting period.
    */
@@ -200,8 +247,9 @@ export class Client implements AsyncDisposable {
 
   /** The observer may take its time, so the caller must ask again whether the work may start. */
   async #acquireObserved(wish: Wish, observer: Observer): Promise<Lease> {
+    let { keys } = wish;
     const report = (event: Omit<LockEvent, "keys">): void => {
-      notify(observer, { ...event, keys: [...wish.keys] }, this.#pool.log);
+      notify(observer, { ...event, keys: [...keys] }, this.#pool.log);
     };
     const beganAt = now();
     try {
@@ -209,6 +257,7 @@ export class Client implements AsyncDisposable {
       while (!this.#mayStart(lease, wish)) {
         await this.#reconsider(lease, wish);
       }
+      keys = lease.terms.keys;
       const waitedMs = now() - beganAt;
       lease.onEnd = (reason, heldMs, error) => {
         const outcome = reason === "released" || reason === "expired" || reason === "detached" ? reason : "lost";
@@ -217,8 +266,7 @@ export class Client implements AsyncDisposable {
       report({ kind: "acquire", outcome: "acquired", waitedMs, heldMs: 0 });
       return lease;
     } catch (error) {
-      const outcome = wish.signal?.aborted && error === wish.signal.reason ? "cancelled" : error instanceof LockHeldError ? "held" : "failed";
-      report({ kind: "acquire", outcome, waitedMs: now() - beganAt, heldMs: 0, error });
+      report({ kind: "acquire", outcome: failedOutcome(error, wish.signal), waitedMs: now() - beganAt, heldMs: 0, error });
       throw error;
     }
   }

@@ -7,7 +7,7 @@ import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
 import type { Endpoint } from "./servers.js";
 import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
-import { answerChallenge, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
+import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
 
 const KEEP_ALIVE_EVERY = 6250;
@@ -234,6 +234,8 @@ export class Connection extends Alarm implements Receiver {
   private callsFor(operation: Operation): Map<bigint, Call> {
     switch (operation) {
       case "acquire":
+      case "renew by ID": // the answers to these two look like those to an acquire
+      case "find by ID":
         return this.acquires;
       case "withdraw":
         return this.withdrawals;
@@ -447,7 +449,7 @@ export class Connection extends Alarm implements Receiver {
 
   private deliver(calls: Map<bigint, Call>, frame: ReplyFrame): void {
     const call = calls.get(frame.id);
-    if (!call || (frame.reply === Reply.Released && call.request.operation === "renew")) {
+    if (!call || !canAnswer(frame, call.request)) {
       throw new ProtocolError(`the server sent ${String.fromCharCode(frame.reply)}, which answers no request`);
     }
     if (call.next) {

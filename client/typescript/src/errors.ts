@@ -106,6 +106,22 @@ export class LockLostError extends LockError {
   }
 }
 
+/**
+ * A later `acquireAs` with the same holder ID has taken over this call's position in the queue, or `releaseAs` has ended its wait.
+ * Do not repeat the call, which would undo that.
+ */
+export class SupersededError extends LockError {
+  override name = "SupersededError";
+}
+
+/**
+ * The holder ID holds or waits for one of the keys, but with other keys, another limit or another take. From `renewAs` and
+ * `releaseAs`, it means that the ID has several locks at the keys. Nothing has changed.
+ */
+export class HolderConflictError extends LockError {
+  override name = "HolderConflictError";
+}
+
 /** The database has refused the token, because a newer holder has claimed the key. The transaction has no effect. */
 export class FencedOffError extends LockError {
   override name = "FencedOffError";
@@ -177,7 +193,7 @@ export class ClientClosedError extends LockError {
 // client. So each class also recognises the errors of the other copies, by a symbol that all of them know.
 const CLASSES = {
   LockError, LockHeldError, LockLostError, UnavailableError, AuthenticationError, PermissionError, ServerBusyError, UnsupportedError,
-  ProtocolError, ClientClosedError, FencedOffError, LeaseTooLongError,
+  ProtocolError, ClientClosedError, FencedOffError, LeaseTooLongError, SupersededError, HolderConflictError,
 };
 for (const [name, type] of Object.entries(CLASSES)) {
   const brand = Symbol.for(`ticketlock.${name}`);

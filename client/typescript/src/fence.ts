@@ -3,6 +3,7 @@
 import { types } from "node:util";
 import { FencedOffError } from "./errors.js";
 import type { Held } from "./held.js";
+import type { Receipt } from "./receipt.js";
 
 const STALE_TOKEN = "TK001";
 const SERIALIZATION_FAILURE = "40001";
@@ -34,8 +35,11 @@ export interface PgPool<Db extends PgPoolClient> {
  *
  * It does not ask whether the lock is still valid. If that was lost but no successor has claimed its keys, the transaction may
  * commit, which is harmless.
+ *
+ * It also takes the receipt of a holder ID. That of `renewAs` does not say whether its lock is shared, and is fenced as a writer's.
+ * So fence a read lock with the receipt of `acquireAs`.
  */
-export async function fence(db: PgClient, held: Held): Promise<void> {
+export async function fence(db: PgClient, held: Held | Receipt): Promise<void> {
   checkHeld(held);
   if (isPool(db)) {
     throw new TypeError("fence needs the client that has the transaction, and not a pool: use pool.connect, or fenced");
@@ -49,7 +53,7 @@ export async function fence(db: PgClient, held: Held): Promise<void> {
 }
 
 /** Claims the lock's keys, in a transaction that does nothing else. */
-export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held): Promise<void>;
+export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held | Receipt): Promise<void>;
 /**
  * Runs `work` in a fenced transaction on a client of the pool, and returns its result only if that transaction was committed. After a
  * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does,
@@ -57,9 +61,11 @@ export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held): P
  * between two queries, it rejects with the database's error.
  */
 export function fenced<Db extends PgPoolClient, Result>(
-  pool: PgPool<Db>, held: Held, work: (db: Db) => Result | PromiseLike<Result>,
+  pool: PgPool<Db>, held: Held | Receipt, work: (db: Db) => Result | PromiseLike<Result>,
 ): Promise<Result>;
-export async function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held, work: (db: Db) => unknown = ignore): Promise<unknown> {
+export async function fenced<Db extends PgPoolClient>(
+  pool: PgPool<Db>, held: Held | Receipt, work: (db: Db) => unknown = ignore,
+): Promise<unknown> {
   checkHeld(held);
   if (!isPool(pool)) {
     throw new TypeError("fenced needs a Pool of node-postgres; to join the transaction of a client, use fence");
@@ -87,7 +93,7 @@ export async function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: He
   }
 }
 
-async function commit<Db extends PgClient>(db: Db, held: Held, work: (db: Db) => unknown): Promise<unknown> {
+async function commit<Db extends PgClient>(db: Db, held: Held | Receipt, work: (db: Db) => unknown): Promise<unknown> {
   await db.query("BEGIN");
   await claim(db, held);
   const began = await transactionId(db);
@@ -104,7 +110,7 @@ async function commit<Db extends PgClient>(db: Db, held: Held, work: (db: Db) =>
   return result;
 }
 
-async function claim(db: PgClient, held: Held): Promise<void> {
+async function claim(db: PgClient, held: Held | Receipt): Promise<void> {
   for (const key of held.keys) { // they are in byte order, so two sets cannot deadlock
     try {
       await db.query("SELECT ticket_fence($1, $2, $3, $4)", [Buffer.from(key), held.token, held.place ?? 0, held.limit === Infinity]);

@@ -1,12 +1,12 @@
 import { inspect } from "node:util";
 import { checkDuration } from "./arguments.js";
-import type { Handle } from "./held.js";
+import type { Handle, Named } from "./held.js";
 import type { Lease } from "./lease.js";
 import { MIN_LEASE } from "./limits.js";
 import { escapeUnprintable } from "./quoting.js";
 
 /** What the application gets of a lock. The client keeps only the Lease, and so can tell when the application has dropped this. */
-export class LeaseHandle implements Handle {
+export class LeaseHandle implements Handle, Named {
   readonly token: bigint;
   readonly place: number | undefined;
   // It leads to the secret, so nothing that prints or serialises a lock may reach it.
@@ -24,6 +24,10 @@ export class LeaseHandle implements Handle {
 
   get keys(): readonly string[] {
     return [...this.#lease.terms.keys];
+  }
+
+  get names(): readonly string[] {
+    return this.#lease.names;
   }
 
   get limit(): number {

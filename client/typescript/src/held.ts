@@ -4,8 +4,10 @@
 export interface Held extends AsyncDisposable {
   /** The key; for a set, the first of `keys`. */
   readonly key: string;
-  /** The keys for all its names, in byte order. A fence must use these, and not the names. */
+  /** The keys for all its names, in byte order. With `take`, those that were granted. A fence must use these, and not the names. */
   readonly keys: readonly string[];
+  /** Your name for each of `keys`. Only an application's own `Held` may leave it out. */
+  readonly names?: readonly string[];
   /** The fencing token, which is higher than that of every earlier grant. Give it to whatever the lock protects. */
   readonly token: bigint;
   /** A number from 0 to `limit - 1` that no other holder of the key has. Undefined for a shared lock and for a set. */
@@ -42,6 +44,12 @@ export interface Held extends AsyncDisposable {
    * gives `LeaseTooLongError`. The lock is then unchanged too, unless the client had to reconnect: it then ends with its lease.
    */
   releaseAfter(delayMs: number): Promise<void>;
+}
+
+/** What a lock from a pool is sure to have. */
+export interface Named {
+  /** Your name for each of `keys`, so these say which of the pool's names you have got. */
+  readonly names: readonly string[];
 }
 
 /** A lock whose lease the program can extend. */

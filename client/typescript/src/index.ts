@@ -6,6 +6,7 @@ export {
   ClientClosedError,
   FencedOffError,
   type Holder,
+  HolderConflictError,
   LeaseTooLongError,
   LockError,
   LockHeldError,
@@ -14,13 +15,15 @@ export {
   PermissionError,
   ProtocolError,
   ServerBusyError,
+  SupersededError,
   UnavailableError,
   UnsupportedError,
 } from "./errors.js";
 export { fence, fenced, type PgClient, type PgPool, type PgPoolClient } from "./fence.js";
-export type { Handle, Held, Renewable } from "./held.js";
+export type { Handle, Held, Named, Renewable } from "./held.js";
 export type { Logger } from "./log.js";
 export { keyFor } from "./names.js";
 export type { LockEvent } from "./observer.js";
-export type { ClientOptions, Keys, LockOptions } from "./options.js";
+export type { AcquireAsOptions, ClientOptions, Keys, LockOptions, ReleaseAsOptions, RenewAsOptions } from "./options.js";
 export type { Inspection } from "./queries.js";
+export type { Receipt } from "./receipt.js";

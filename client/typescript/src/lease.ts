@@ -6,6 +6,7 @@ import type { Connection } from "./connection.js";
 import { ClientClosedError, type Ending, endingError, FencedOffError, type LeaseTooLongError, LockLostError, reasonFor } from "./errors.js";
 import { guaranteedPart, MAX_DURATION, MIN_LEASE, renewalAnswerTime } from "./limits.js";
 import { delayTooLong, exceededLimit, throwIfTooLong } from "./maxlease.js";
+import { namesFor } from "./names.js";
 import type { Activity, Pool } from "./pool.js";
 import { Question } from "./question.js";
 import { quote } from "./quoting.js";
@@ -98,6 +99,10 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
 
   get key(): string {
     return this.#wish.keys[0];
+  }
+
+  get names(): string[] {
+    return namesFor(this.#wish.keys, this.#wish.names);
   }
 
   /** A handle with a fixed lease may be left to expire, and needs no process for that. */

@@ -23,6 +23,7 @@ export const MAX_BASIC_DURATION = 65_535_000;
 export const MAX_KEY_BYTES = 128;
 export const MAX_NAME_BYTES = 65_536;
 export const MAX_KEYS = 16;
+export const MAX_POOL_KEYS = 64;
 export const MAX_NOTE_BYTES = 120;
 export const MAX_HOLDERS = 65_535;
 export const MAX_TOKEN = 2n ** 64n - 1n;

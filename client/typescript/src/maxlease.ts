@@ -18,7 +18,7 @@ export function exceededLimit(request: Request): LeaseTooLongError | undefined {
   if (operation === "release later" && delay > limit) {
     return delayTooLong(delay, limit);
   }
-  if ((operation === "acquire" || operation === "renew") && lease > limit) {
+  if ((operation === "acquire" || operation === "renew" || operation === "renew by ID") && lease > limit) {
     return new LeaseTooLongError(lease, limit, lease === DEFAULT_LEASE ? "the default lease of" : undefined);
   }
   if (operation === "acquire" && atLeast > limit) {

@@ -34,16 +34,34 @@ export function keyFor(name: string): string {
   return `${prefix.replace(/[ \r\n]/g, "_")}#${createHash("sha256").update(name).digest("hex").slice(0, HASH_DIGITS)}`;
 }
 
+/** Returns the form in which a holder ID is sent. It is mapped like a name. */
+export function keyForHolderId(id: string): string {
+  if (typeof id !== "string") {
+    throw new TypeError(`the holder ID must be a string, not ${escapeUnprintable(inspect(id))}`);
+  }
+  const bytes = Buffer.byteLength(id);
+  if (bytes === 0 || bytes > MAX_NAME_BYTES) {
+    throw new RangeError(bytes === 0 ? "the holder ID is empty" : `the holder ID must be at most ${MAX_NAME_BYTES} bytes of UTF-8, not ${bytes}`);
+  }
+  return keyFor(id);
+}
+
+/** Returns the caller's name for each key. A key that none of the names stands for is its own name. */
+export function namesFor(keys: readonly string[], names: string | readonly string[]): string[] {
+  const byKey = new Map([names].flat().map((name) => [keyFor(name), name]));
+  return keys.map((key) => byKey.get(key) ?? key);
+}
+
 /** Returns the distinct keys for one name or several, in the order that the server wants. */
-export function keysFor(names: string | readonly string[]): Terms["keys"] {
+export function keysFor(names: string | readonly string[], most: number = MAX_KEYS): Terms["keys"] {
   if (!Array.isArray(names)) {
     return [keyFor(names as string)];
   }
   const distinct = [...new Set(Array.from(names, keyFor))];
   // That is the order of bytes, which is not JavaScript's order of UTF-16 units.
   const [first, ...rest] = distinct.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-  if (first === undefined || distinct.length > MAX_KEYS) {
-    throw new RangeError(`a key set must have 1 to ${MAX_KEYS} keys, not ${distinct.length}`);
+  if (first === undefined || distinct.length > most) {
+    throw new RangeError(`${most > MAX_KEYS ? "a pool" : "a key set"} must have 1 to ${most} keys, not ${distinct.length}`);
   }
   return [first, ...rest];
 }

@@ -2,7 +2,7 @@ import { type Alarms, Reminder } from "./alarms.js";
 import { MAX_HOLDERS, SELF_WAIT_TIME } from "./limits.js";
 import type { Log } from "./log.js";
 import { quote } from "./quoting.js";
-import type { Terms } from "./wire.js";
+import { keysToTake, type Terms } from "./wire.js";
 
 /** A check goes through all locks and calls, so thousands of them must share one. */
 const MIN_PAUSE = 1000;
@@ -50,9 +50,8 @@ export class Nesting {
     const old = claims.filter(({ since }) => since + SELF_WAIT_TIME <= time);
     const holdings = this.byKey(old.filter(({ isGranted }) => isGranted));
     for (const { terms } of old.filter(({ isGranted }) => !isGranted)) {
-      for (const key of terms.keys) {
-        const holding = holdings.get(key);
-        if (holding && !holding.isReported && holding.grants.length >= Math.min(holding.limit, limitOf(terms))) {
+      for (const [key, holding] of inTheWay(terms, holdings)) {
+        if (!holding.isReported) {
           this.report(key, holding);
         }
       }
@@ -88,6 +87,18 @@ export class Nesting {
       );
     }
   }
+}
+
+/** Returns the keys at which the client's own grants leave no room, if the acquire cannot do without them. */
+function inTheWay(terms: Terms, holdings: ReadonlyMap<string, Holding>): Map<string, Holding> {
+  const full = new Map<string, Holding>();
+  for (const key of terms.keys) {
+    const holding = holdings.get(key);
+    if (holding && holding.grants.length >= Math.min(holding.limit, limitOf(terms))) {
+      full.set(key, holding);
+    }
+  }
+  return terms.keys.length - full.size < keysToTake(terms) ? full : new Map<string, Holding>();
 }
 
 function limitOf({ limit }: Terms): number {

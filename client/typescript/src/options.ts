@@ -68,7 +68,37 @@ export interface LockOptions {
    * `withLock` rejects with `LockLostError`. If it returns under a valid lock, that is a success.
    */
   stopBeforeMs?: number | undefined;
+  /**
+   * Makes the names a pool of up to 64, and locks any so many of them, from 1 to 16. `held.names` says which. A call that waits
+   * reserves the free keys that it could have. It cannot be combined with `shared`, or with a `limit` above 1.
+   */
+  take?: number | undefined;
 }
 
-/** One name, or up to 16 different ones that are locked together. A name is any text of 1 to 65,536 bytes: see `keyFor`. */
+/** What `releaseAs` takes. */
+export interface ReleaseAsOptions {
+  /** Ends the call with its reason. The request may have taken effect all the same. */
+  signal?: AbortSignal | undefined;
+}
+
+/** What `renewAs` takes. */
+export interface RenewAsOptions extends ReleaseAsOptions {
+  /** How long the lock lasts at least, from 50 ms to 49 days. */
+  leaseMs: number;
+}
+
+/** What `acquireAs` takes. */
+export interface AcquireAsOptions extends Pick<LockOptions, "waitMs" | "limit" | "shared" | "take"> {
+  /** How long the lock lasts unless somebody renews or releases it, from 50 ms to 49 days. There is no default. */
+  leaseMs: number;
+  /** Ends the call with its reason, and withdraws it. It means nothing once the call has returned. */
+  signal?: AbortSignal | undefined;
+  /** As in `LockOptions`, but the default is the holder ID. */
+  note?: string | undefined;
+}
+
+/**
+ * One name, up to 16 different ones that are locked together, or a pool of up to 64. A name is any text of 1 to 65,536 bytes:
+ * see `keyFor`.
+ */
 export type Keys = string | readonly string[];

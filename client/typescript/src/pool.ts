@@ -16,7 +16,9 @@ import { Search } from "./search.js";
 import type { Server } from "./servers.js";
 import { Spares } from "./spare.js";
 import { Upgrade } from "./upgrade.js";
-import { Level, type Terms } from "./wire.js";
+import { Level, type Operation, type Terms } from "./wire.js";
+
+const FOR_HELD_LOCKS: readonly Operation[] = ["renew", "release", "release later", "renew by ID", "find by ID"];
 
 /** An acquire or a held lock. */
 export interface Activity extends Claim {
@@ -74,7 +76,7 @@ export class Pool implements Dispatcher, Owner {
   connectionFor(request: Request, time: number, jumped: number): Connection | undefined {
     const { current } = this.search;
     if (current?.isUsable(time, jumped)) {
-      // Only an inspect is reason to ask a server that offers everything else whether it has been upgraded.
+      // A server that offers detailed requests is asked whether it has been upgraded only for a request that needs more.
       const suffices = current.level >= Level.Detailed && current.level >= request.needs;
       return suffices || this.upgrade.admits(request, current, time) ? current : undefined;
     }
@@ -116,7 +118,7 @@ export class Pool implements Dispatcher, Owner {
   }
 
   wantsReserve(): boolean {
-    const isForHeldLock = ({ operation }: Request): boolean => operation === "renew" || operation.startsWith("release");
+    const isForHeldLock = ({ operation }: Request): boolean => FOR_HELD_LOCKS.includes(operation);
     const holds = [...this.activities].some((each) => each.isGranted);
     return !this.search.current && (holds || [...this.search.waiting].some(isForHeldLock));
   }

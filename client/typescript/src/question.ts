@@ -2,6 +2,7 @@ import { now } from "./clock.js";
 import type { Pool } from "./pool.js";
 import { Renewals } from "./renewals.js";
 import { Request, type Requester } from "./request.js";
+import { type AbortListener, listen, stopListening } from "./signals.js";
 import { Level, type Operation, type ReplyFrame, type Terms } from "./wire.js";
 
 export interface Answer {
@@ -10,16 +11,21 @@ export interface Answer {
 }
 
 /** A request other than an acquire, whose caller waits for the leader's answer. Until then it keeps the process alive. */
-export class Question implements Requester {
+export class Question implements Requester, AbortListener {
   /** Rejects with `UnavailableError` after the client's leader timeout. */
   readonly answer: Promise<Answer>;
-  private readonly deadline: number;
   private resolve!: (answer: Answer) => void;
-  private reject!: (error: Error) => void;
+  private reject!: (reason: unknown) => void;
   private sender: Request | Renewals | undefined;
 
-  constructor(private readonly pool: Pool) {
-    this.deadline = now() + pool.leaderTimeout;
+  /** Throws if the signal has been aborted already. */
+  constructor(
+    private readonly pool: Pool,
+    private readonly signal?: AbortSignal,
+    readonly deadline = now() + pool.leaderTimeout,
+  ) {
+    signal?.throwIfAborted();
+    listen(signal, this);
     this.answer = new Promise((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
@@ -57,12 +63,17 @@ export class Question implements Requester {
     }
   }
 
-  cancel(error: Error): void {
+  aborted(reason: unknown): void {
+    this.cancel(reason);
+  }
+
+  cancel(reason: unknown): void {
     this.end();
-    this.reject(error);
+    this.reject(reason);
   }
 
   private end(): void {
+    stopListening(this.signal, this);
     if (this.sender) {
       this.sender.cancel();
       this.sender = undefined;

@@ -3,7 +3,7 @@ import { connect as connectSecurely, type ConnectionOptions } from "node:tls";
 import { nextTick } from "./clock.js";
 import { asError, ProtocolError } from "./errors.js";
 import type { Endpoint } from "./servers.js";
-import { type Level, MAX_REQUEST_BYTES, type RequestFrame, writeRequest } from "./wire.js";
+import { type Level, maxRequestBytes, type RequestFrame, writeRequest } from "./wire.js";
 
 const BUFFER_BYTES = 32 * 1024;
 
@@ -94,7 +94,7 @@ export class Transport {
   }
 
   writeFrame(frame: RequestFrame, level: Level): void {
-    if (this.filled + MAX_REQUEST_BYTES > this.out.length) {
+    if (this.filled + maxRequestBytes(frame) > this.out.length) {
       this.flush();
       try {
         this.out = Buffer.allocUnsafe(BUFFER_BYTES);

@@ -19,6 +19,8 @@ const UPGRADE = "install the current ticketd, then run `ticket upgrade`";
 
 function remedy(needs: Level): string {
   switch (needs) {
+    case Level.Jobs:
+      return `pools and holder IDs require release 1.6.0 on the server, with rules 5: ${UPGRADE}`;
     case Level.Inspect:
       return `inspect requires release 1.3.0 on the server: ${UPGRADE}`;
     case Level.Detailed:
@@ -73,7 +75,7 @@ export class Upgrade {
     newProbe(this.dispatcher, terms, time + RETRY_TIME, {
       answered: () => {
         const { current } = this.search;
-        const wanted = [...this.waiting].some(({ needs }) => needs === Level.Inspect) ? Level.Inspect : Level.Detailed;
+        const wanted = [...this.waiting].reduce((most, { needs }) => (needs > most ? needs : most), Level.Detailed);
         this.dial = current && current.level < wanted ? this.cluster.dial(current.endpoint) : undefined;
         if (!this.dial) {
           this.retryAfter(RETRY_DELAY);

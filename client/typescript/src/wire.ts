@@ -1,8 +1,9 @@
 // The bytes of wire 2, as docs/PROTOCOL.md defines them.
 
+import { isUtf8 } from "node:buffer";
 import { createHash, randomFillSync } from "node:crypto";
 import { type Holder, ProtocolError } from "./errors.js";
-import { MAX_DURATION } from "./limits.js";
+import { MAX_DURATION, MAX_KEY_BYTES, MAX_KEYS } from "./limits.js";
 
 /** What a server offers, from its challenge. Each level includes those below it. */
 export enum Level {
@@ -10,9 +11,11 @@ export enum Level {
   Extended,
   Detailed,
   Inspect,
+  /** Pools and holder IDs. */
+  Jobs,
 }
 
-export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw" | "inspect";
+export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw" | "inspect" | "renew by ID" | "find by ID";
 
 /** The opcodes of a server's frames. */
 export enum Reply {
@@ -20,6 +23,7 @@ export enum Reply {
   Acquired = 0x41,
   Busy = 0x42,
   Error = 0x45,
+  Receipt = 0x47,
   Refused = 0x48,
   Inspected = 0x49,
   Renewed = 0x4b,
@@ -43,12 +47,25 @@ export interface Terms {
   readonly atLeast?: number;
   /** Set for a default lease that renews itself. Each try asks for its connection's limit, if that is from this to `lease`. */
   readonly lowestLimit?: number | undefined;
+  /** How many of the keys to lock, if the caller has said so. */
+  readonly take?: number | undefined;
+  /** In the form of a key. */
+  readonly holderId?: string | undefined;
+}
+
+/** Whether these terms need the frames for pools and holder IDs. */
+export function isForJob({ take, holderId }: Terms): boolean {
+  return take !== undefined || holderId !== undefined;
+}
+
+export function keysToTake({ take, keys }: Terms): number {
+  return take ?? keys.length;
 }
 
 export interface RequestFrame {
   readonly operation: Operation;
   readonly terms: Terms;
-  /** The request number of an acquire, a withdrawal or an inspect, and otherwise the token. */
+  /** The token of a renewal or a release that has one, and otherwise the request number. */
   readonly id: bigint;
   readonly wait: number;
   /** What an extended acquire or a renewal asks for in place of the lease of its terms. */
@@ -58,13 +75,30 @@ export interface RequestFrame {
   readonly tries: number;
 }
 
+/** What a Receipt says about a grant, besides its token. */
+export interface ReceiptFields {
+  /** In byte order. */
+  readonly keys: Terms["keys"];
+  /** What was left of the lease when the server decided. */
+  readonly remainingMs: number;
+  /** In a semaphore. */
+  readonly place: number | undefined;
+  /** A second call with the holder ID relies on the grant. */
+  readonly isPinned: boolean;
+}
+
+/** Why a request with a holder ID was refused, if the reason is that ID. */
+type HolderObstacle = "superseded" | "conflict" | "nothing held";
+
 export interface ReplyFrame {
   reply: Reply;
   /** What the frame echoes of its request. */
   id: bigint;
-  /** Only for Acquired. */
+  /** Only for Acquired and Receipt. */
   token: bigint;
+  /** Only for Acquired. */
   place: number;
+  receipt: ReceiptFields | undefined;
   /** The address or reason of Moved, Leader and Error; the key of Refused and Inspected. */
   text: string;
   /** Only for Refused and Inspected. */
@@ -72,6 +106,7 @@ export interface ReplyFrame {
   /** The rest of the waiting period, if the servers are in one. */
   grantsInMs: number | undefined;
   holder: Holder | undefined;
+  holderObstacle: HolderObstacle | undefined;
   /** Only for Inspected. */
   waiters: number;
   /** The offset of the first byte after the frame. */
@@ -81,13 +116,17 @@ export interface ReplyFrame {
 /** Never holds a lock, since tokens start far above it. Releasing it has no effect, and only a leader answers. */
 export const PROBE_TOKEN = 1n;
 
-export const MAX_REQUEST_BYTES = 2301;
+const MAX_REQUEST_BYTES = 2301;
+const MAX_JOB_REQUEST_BYTES = 8601;
 export const MAX_REPLY_BYTES = 512;
+export const MAX_RECEIPT_BYTES = 2100;
 export const NEWLINE = 0x0a;
 const SPACE = 0x20;
 const MAX_ASCII = 0x7f;
 const NANOSECONDS_PER_MS = 1e6;
 const OBSTACLE = { held: 1, done: 2, denied: 4, waitingPeriod: 5 };
+const HOLDER_OBSTACLES: Partial<Record<number, HolderObstacle>> = { 6: "superseded", 7: "conflict", 8: "nothing held" };
+const NO_PLACE = 65_535;
 
 /** Returns as many whole characters as fit into so many bytes of UTF-8. */
 export function cutToBytes(text: string, bytes: number): string {
@@ -123,7 +162,16 @@ function writeText(out: Buffer, text: string, at: number): number {
   return at + text.length;
 }
 
-/** Writes a frame at `at`, where there must be room for MAX_REQUEST_BYTES, and returns its end. */
+export function maxRequestBytes({ terms }: RequestFrame): number {
+  return isForJob(terms) ? MAX_JOB_REQUEST_BYTES : MAX_REQUEST_BYTES;
+}
+
+/** Returns the text of a job request, without its note. */
+function holderIdAndKeys({ holderId, keys }: Terms): string {
+  return (holderId === undefined ? keys : [holderId, ...keys]).join(" ");
+}
+
+/** Writes a frame at `at`, where there must be room for `maxRequestBytes`, and returns its end. */
 export function writeRequest(out: Buffer, at: number, request: RequestFrame, level: Level): number {
   const { terms, id } = request;
   const basic = level === Level.Basic;
@@ -150,8 +198,15 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       next = out.writeUInt16BE(terms.limit, next);
       next = out.writeUInt16BE(request.tries, next);
       next = out.writeUInt8(terms.keys.length, next);
-      text = terms.keys.length > 1 ? terms.keys.join(" ") : text;
       note = terms.note;
+      if (isForJob(terms)) {
+        opcode = "S";
+        next = out.writeUInt8(keysToTake(terms), next);
+        next = out.writeUInt8(terms.holderId === undefined ? 0 : 1, next);
+        text = holderIdAndKeys(terms);
+      } else if (terms.keys.length > 1) {
+        text = terms.keys.join(" ");
+      }
       break;
     case "renew":
       opcode = basic ? "K" : "P";
@@ -167,6 +222,17 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       break;
     case "inspect":
       opcode = "I";
+      break;
+    case "renew by ID":
+      opcode = "U";
+      next = out.writeUInt32BE(request.lease, next);
+      next = out.writeUInt8(terms.keys.length, next);
+      text = holderIdAndKeys(terms);
+      break;
+    case "find by ID":
+      opcode = "O";
+      next = out.writeUInt8(terms.keys.length, next);
+      text = holderIdAndKeys(terms);
       break;
     case "withdraw":
       opcode = "W";
@@ -186,6 +252,7 @@ const HEADER_BYTES: [number, Reply[]][] = [
   [0, [Reply.KeepAlive, Reply.Moved, Reply.Leader, Reply.Error]],
   [8, [Reply.TimedOut, Reply.Busy, Reply.Released, Reply.NotHeld, Reply.Renewed, Reply.Withdrawn]],
   [16, [Reply.Acquired]],
+  [23, [Reply.Receipt]],
   [25, [Reply.Refused]],
   [29, [Reply.Inspected]],
 ];
@@ -201,7 +268,8 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   }
   const { reply, header } = layout;
   const frame: ReplyFrame = {
-    reply, id: 0n, token: 0n, place: 0, text: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0, end: at + 1,
+    reply, id: 0n, token: 0n, place: 0, receipt: undefined, text: "", denied: false, grantsInMs: undefined, holder: undefined,
+    holderObstacle: undefined, waiters: 0, end: at + 1,
   };
   if (reply === Reply.KeepAlive) {
     return frame;
@@ -212,7 +280,7 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   for (; textEnd < end && data[textEnd] !== NEWLINE; textEnd++) {
     spaceAt = spaceAt < 0 && data[textEnd] === SPACE ? textEnd : spaceAt;
   }
-  if (textEnd - at >= MAX_REPLY_BYTES) {
+  if (textEnd - at >= (reply === Reply.Receipt ? MAX_RECEIPT_BYTES : MAX_REPLY_BYTES)) {
     throw new ProtocolError("the server sent a frame that is too long");
   }
   if (textEnd >= end) {
@@ -225,6 +293,10 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
     frame.token = readUint64(data, at + 1);
     frame.id = readUint64(data, at + 9);
     frame.place = spaceAt < 0 ? 0 : readPlace(data.toString("latin1", spaceAt + 1, textEnd));
+  } else if (reply === Reply.Receipt) {
+    frame.token = readUint64(data, at + 1);
+    frame.id = readUint64(data, at + 9);
+    frame.receipt = readReceipt(data.subarray(at + 17, textAt), data.subarray(textAt, textEnd));
   } else {
     frame.id = readUint64(data, at + 1);
     if (reply === Reply.Refused || reply === Reply.Inspected) {
@@ -241,15 +313,41 @@ function readPlace(digits: string): number {
   return Number(digits);
 }
 
+function readReceipt(header: Buffer, text: Buffer): ReceiptFields {
+  if (!isKeySet(text)) {
+    throw new ProtocolError("the server sent a receipt with malformed keys");
+  }
+  const [first = "", ...rest] = text.toString().split(" ");
+  const place = header.readUInt16BE(4);
+  return { keys: [first, ...rest], remainingMs: header.readUInt32BE(0), place: place === NO_PLACE ? undefined : place, isPinned: header[6] !== 0 };
+}
+
+/** Whether the text has the keys of a grant. They go back into frames, and the fence relies on their order. */
+function isKeySet(text: Buffer): boolean {
+  const keys = text.toString("latin1").split(" "); // one character for each byte, so that strings compare like bytes
+  const followsPrevious = (key: string, index: number): boolean => key > (keys[index - 1] ?? "");
+  const isKey = (key: string): boolean => key.length <= MAX_KEY_BYTES && !key.includes("\r");
+  return isUtf8(text) && keys.length <= MAX_KEYS && keys.every(isKey) && keys.every(followsPrevious);
+}
+
+/** Whether a server that keeps the rules could send this frame for a request whose number or token it echoes. */
+export function canAnswer({ reply, receipt }: ReplyFrame, { operation, terms }: RequestFrame): boolean {
+  if (receipt && operation === "acquire") {
+    return isForJob(terms) && receipt.keys.length === keysToTake(terms) && receipt.keys.every((key) => terms.keys.includes(key));
+  }
+  return reply === Reply.Acquired ? !isForJob(terms) : !(reply === Reply.Released && operation === "renew");
+}
+
 function readState(frame: ReplyFrame, header: Buffer, text: string): void {
   const [key = "", address = "-", ...note] = text.split(" ");
-  const obstacle = header[0];
+  const obstacle = header.readUInt8(0);
   frame.text = key;
   frame.denied = obstacle === OBSTACLE.denied;
   const remainingMs = header.readUInt32BE(13);
   frame.grantsInMs = obstacle === OBSTACLE.waitingPeriod ? remainingMs : undefined;
   const count = header.readUInt32BE(1);
   const isInspected = frame.reply === Reply.Inspected;
+  frame.holderObstacle = isInspected ? undefined : HOLDER_OBSTACLES[obstacle];
   frame.waiters = isInspected ? header.readUInt32BE(17) : 0;
   // An inspect must not report a key as free because its state is one that a later release has added.
   if (isInspected ? count > 0 : obstacle === OBSTACLE.held || obstacle === OBSTACLE.done) {
@@ -284,7 +382,8 @@ export function answerChallenge(line: string, secret: Uint8Array): Handshake {
   }
   const hash = createHash("sha256").update(nonce, "latin1").digest();
   const [, letters = ""] = nonce.replace(/(\.d)?(\.q)?$/, "").split(".");
-  const detailed = letters.includes("i") ? Level.Inspect : Level.Detailed;
+  const inspecting = letters.includes("j") ? Level.Jobs : Level.Inspect;
+  const detailed = letters.includes("i") ? inspecting : Level.Detailed;
   return {
     answer: `${createHash("sha256").update(secret).update(nonce, "latin1").digest("base64url")}\n`,
     level: nonce.endsWith(".d.q") ? detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,

@@ -16,8 +16,8 @@ const { FUZZ_RUNS, TEST_SEED } = process.env;
 fc.configureGlobal({ numRuns: Number(FUZZ_RUNS ?? 200), seed: Number(TEST_SEED ?? (FUZZ_RUNS ? Date.now() : 1)) });
 
 // Bytes are strings in Latin-1 here.
-const vectors = readFileSync(join(__dirname, "../../../proto/testdata/frames.txt"), "utf8")
-  .split("\n")
+const vectors = ["frames.txt", "jobs.txt"]
+  .flatMap((file) => readFileSync(join(__dirname, "../../../proto/testdata", file), "utf8").split("\n"))
   .filter((line) => line.startsWith("s "))
   .map((line) => Buffer.from(line.split("|")[1].replaceAll(" ", ""), "hex").toString("latin1"));
 
@@ -52,26 +52,44 @@ function read(data, piece) {
 }
 
 // The replies of docs/PROTOCOL.md, stated once more.
-const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*\n)/s;
+const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*\n)/s;
+
+/** Checks what REPLY cannot state. */
+function isValid(reply) {
+  if (!reply.startsWith("G")) {
+    return reply.length <= MAX_REPLY_BYTES;
+  }
+  const text = reply.slice(24, -1);
+  const isUtf8 = Buffer.from(Buffer.from(text, "latin1").toString()).toString("latin1") === text;
+  const areAscending = [...new Set(text.split(" "))].sort().join(" ") === text;
+  return isUtf8 && areAscending && /^[^ \r]{1,128}( [^ \r]{1,128}){0,15}$/.test(text);
+}
 
 test("replies are read as the protocol says, however they are split", () => {
   const badPlaces = ["x", "-1", "1 2", ""].map((place) => `A${"\0".repeat(16)}k ${place}\n`);
-  fuzz([...vectors, ...badPlaces], (text) => {
+  const largest = [..."abcdefghijklmnop"].map((letter) => letter.repeat(128)).join(" ");
+  const keySets = [largest, "z \xc3\xa4", "", "a ", "b a", "a a", "a\r", "\xff", "k".repeat(129), [..."abcdefghijklmnopq"].join(" ")];
+  const receipts = keySets.map((keys) => `G${"\0".repeat(23)}${keys}\n`);
+  fuzz([...vectors, ...badPlaces, ...receipts], (text) => {
     const data = Buffer.from(text, "latin1");
     const whole = read(data, data.length + 1);
     assert.deepEqual(read(data, 1), whole);
     assert.deepEqual(read(data, 7), whole);
     let at = 0;
-    for (const { reply, end, place, token, id } of whole.frames) {
+    for (const { reply, end, place, token, id, receipt } of whole.frames) {
       const match = REPLY.exec(text.slice(at));
-      assert.ok(match, "a malformed reply was accepted");
+      assert.ok(match && isValid(match[0]), "a malformed reply was accepted");
       assert.deepEqual([reply, end, place], [data[at], at + match[0].length, Number(match[1] ?? 0)]);
-      if (reply === Reply.Acquired) {
+      if (reply === Reply.Acquired || reply === Reply.Receipt) {
         assert.deepEqual([token, id], [data.readBigUInt64BE(at + 1), data.readBigUInt64BE(at + 9)]);
+      }
+      if (reply === Reply.Receipt) {
+        assert.deepEqual([receipt.remainingMs, receipt.keys.join(" ")], [data.readUInt32BE(at + 17), data.toString("utf8", at + 24, end - 1)]);
       }
       at = end;
     }
-    assert.ok((REPLY.exec(text.slice(at))?.[0].length ?? Infinity) > MAX_REPLY_BYTES, "a valid reply was left");
+    const left = REPLY.exec(text.slice(at));
+    assert.ok(!left || !isValid(left[0]), "a valid reply was left");
   });
 });
 

@@ -4,7 +4,7 @@ const { setImmediate: nextTurn } = require("node:timers/promises");
 const { Client } = require("ticketlock");
 const clock = require("../dist/clock.js");
 const transport = require("../dist/transport.js");
-const { PROBE_TOKEN } = require("../dist/wire.js");
+const { isForJob, PROBE_TOKEN } = require("../dist/wire.js");
 
 const KEEP_ALIVE_EVERY = 10_000;
 
@@ -76,13 +76,13 @@ class Link {
     const request = { operation: id === PROBE_TOKEN ? "probe" : operation, key, lease, id, delay, at: world.time, link: this };
     this.requests.push(request);
     world.requests.push(request);
-    const answer = this.#answer(request);
+    const answer = this.#answer(request, terms);
     if (answer && !this.silent) {
       world.after(Math.max(member.answerMs, world.stalledUntil - world.time), () => this.say(answer));
     }
   }
 
-  #answer({ operation, key, id }) {
+  #answer({ operation, key, id, lease }, terms) {
     const { world, member } = this;
     if (member.state === "refusing") {
       return "Eauth_failed\n";
@@ -90,10 +90,17 @@ class Link {
     if (member !== world.leader && !world.isBalanced) {
       return world.leader ? `M${world.leader.address}\n` : "Eno_leader\n";
     }
-    if (operation === "acquire" && world.obstacle) {
+    const findsById = operation.endsWith("by ID");
+    if ((operation === "acquire" || findsById) && world.obstacle) {
       const header = Buffer.alloc(17);
       header[0] = world.obstacle;
       return frame("H", id).replace(/k\n$/, () => `${header.toString("latin1")}${key}\n`);
+    }
+    if (findsById || (operation === "acquire" && isForJob(terms) && !world.taken.has(key))) {
+      const { keys = terms.keys.slice(-(terms.take ?? 1)), remainingMs = lease } = world.receipt;
+      const header = Buffer.from([0, 0, 0, 0, 0xff, 0xff, 0]);
+      header.writeUInt32BE(remainingMs);
+      return frame("G", ++world.token, id).replace(/k\n$/, () => `${header.toString("latin1")}${keys.join(" ")}\n`);
     }
     if (operation === "acquire") {
       return world.taken.has(key) ? undefined : frame("A", ++world.token, id);
@@ -128,8 +135,10 @@ class World {
   taken = new Set(["taken"]);
   /** Keys that the leader says are not held. */
   forgotten = new Set();
-  /** Unless it is 0, every acquire is refused at once with this obstacle. */
+  /** Unless it is 0, every acquire and every request by holder ID is refused at once with this obstacle. */
   obstacle = 0;
+  /** The `keys` and `remainingMs` of receipts. By default they are the last keys of the request, and its lease. */
+  receipt = {};
   /** The state in the answer to an inspect, and its remaining time. The other numbers are 0. */
   inspectedState = 0;
   inspectedRemainingMs = 0;

@@ -1,14 +1,14 @@
-// The vectors of proto/testdata/frames.txt.
+// The vectors of proto/testdata/frames.txt and jobs.txt.
 const assert = require("node:assert/strict");
 const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { ProtocolError } = require("ticketlock");
-const { answerChallenge, Level, readReply, Reply, writeRequest } = require("../dist/wire.js");
+const { answerChallenge, Level, MAX_RECEIPT_BYTES, readReply, Reply, writeRequest } = require("../dist/wire.js");
 
 const vectors = new Map(
-  readFileSync(join(__dirname, "../../../proto/testdata/frames.txt"), "utf8")
-    .split("\n")
+  ["frames.txt", "jobs.txt"]
+    .flatMap((file) => readFileSync(join(__dirname, "../../../proto/testdata", file), "utf8").split("\n"))
     .filter((line) => /^[cs] /.test(line))
     .map((line) => line.split("|"))
     .map(([name, hex]) => [name.trim(), Buffer.from(hex.replaceAll(" ", ""), "hex")]),
@@ -48,11 +48,17 @@ const requests = {
   "c release later, bad": [Level.Detailed, "release later", 42n, { delay: 1500, keys: ["a b"] }],
   "c inspect": [Level.Inspect, "inspect", 7n],
   "c inspect, no key": [Level.Inspect, "inspect", 7n, { keys: [""] }],
+  "c pool": [Level.Jobs, "acquire", 7n, { wait: 1500, keys: ["a", "b", "c"], take: 2 }],
+  "c holder": [Level.Jobs, "acquire", 7n, { limit: 3, tries: 10, holderId: "j1", keys: ["a"], note: "x y" }],
+  "c pool and holder": [Level.Jobs, "acquire", 7n, { wait: Infinity, holderId: "j1", keys: ["a", "b"], take: 1, note: "j1" }],
+  "c renew by holder": [Level.Jobs, "renew by ID", 7n, { holderId: "j1", keys: ["a", "b"] }],
+  "c find by holder": [Level.Jobs, "find by ID", 7n, { holderId: "j1", keys: ["a"] }],
 };
 
 const holder = { note: "", address: "", heldMs: 0, remainingMs: 0, done: false, count: 1 };
 const refused = { reply: Reply.Refused, id: 7n, text: "k" };
 const inspected = { ...refused, reply: Reply.Inspected };
+const receipt = { reply: Reply.Receipt, token: 42n, id: 7n };
 const reasons = ["auth_failed", "no_leader", "not_active", "bad_frame", "bad_key", "bad_lease"];
 const replies = {
   "s acquired": { reply: Reply.Acquired, token: 0x0001020304050607n, id: OWNER },
@@ -80,6 +86,11 @@ const replies = {
   "s inspected, reserved": { ...inspected, waiters: 3 },
   "s inspected, denied": { ...inspected, denied: true },
   "s inspected, waiting period": { ...inspected, grantsInMs: 1500 },
+  "s receipt": { ...receipt, receipt: { keys: ["a", "c"], remainingMs: 30_000, place: undefined, isPinned: false } },
+  "s receipt, pinned place": { ...receipt, receipt: { keys: ["a"], remainingMs: 2570, place: 10, isPinned: true } },
+  "s superseded": { ...refused, text: "a", holderObstacle: "superseded" },
+  "s holder conflict": { ...refused, text: "a", holderObstacle: "conflict" },
+  "s nothing held": { ...refused, text: "a", holderObstacle: "nothing held" },
   ...Object.fromEntries(reasons.map((text) => [`s ${text}`, { reply: Reply.Error, text }])),
 };
 
@@ -111,7 +122,7 @@ test("replies are read, but only once they are complete", () => {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
     const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0 };
-    assert.deepEqual(readReply(data, 1, data.length), { ...empty, ...fields, end }, name);
+    assert.deepEqual(readReply(data, 1, data.length), { ...empty, receipt: undefined, holderObstacle: undefined, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
     }
@@ -132,7 +143,7 @@ test("an unknown state with holders counts as held", () => {
 });
 
 test("a malformed reply is an error", () => {
-  for (const text of ["?\n", `E${"x".repeat(600)}`]) {
+  for (const text of ["?\n", `E${"x".repeat(600)}`, "G".repeat(MAX_RECEIPT_BYTES)]) {
     assert.throws(() => readReply(Buffer.from(text), 0, text.length), ProtocolError);
   }
 });
@@ -147,6 +158,9 @@ test("the handshake", () => {
   }
   assert.deepEqual(offer("sha256 if.d.q"), [Level.Detailed, false]);
   assert.deepEqual(offer("sha256 nonce.xiz.d.q"), [Level.Inspect, false]);
+  assert.deepEqual(offer("sha256 nonce.ij.d.q"), [Level.Jobs, false]);
+  assert.deepEqual(offer("sha256 nonce.j.d.q"), [Level.Detailed, false]);
+  assert.deepEqual(offer("sha256 j.i.d.q"), [Level.Inspect, false]);
   for (const name of rejections) {
     assert.throws(() => answerChallenge(line(name), secret), { name: "Error", message: new RegExp(line(name)) });
   }

@@ -75,3 +75,18 @@ test("the features of release 1.1.0 work, or say what they need", async (t) => {
     await (process.env.RELEASE === "1.0.0" ? assert.rejects(call, needs("1.1.0")) : call);
   }
 });
+
+test("pools and holder IDs work, or say what they need and take nothing", async (t) => {
+  const { client } = await start(t);
+  const isBefore160 = process.env.RELEASE.localeCompare("1.6.0", "en", { numeric: true }) < 0;
+  const calls = [
+    () => client.withLock(["k", "l"], { take: 1 }, () => {}),
+    () => client.acquireAs("job", "k", { leaseMs: 60_000 }),
+    () => client.renewAs("job", "k", { leaseMs: 60_000 }),
+    () => client.releaseAs("job", "k"),
+  ];
+  for (const call of calls) {
+    await (isBefore160 ? assert.rejects(call, needs("1.6.0")) : call());
+  }
+  assert.ok(await isFree(client, "k"));
+});

@@ -1,6 +1,7 @@
 // An application's TypeScript. It is compiled against the package's declarations, and package.test.js runs it.
 import assert from "node:assert/strict";
 import { Client, fenced, type Held, type Inspection, keyFor, type LockEvent, LockLostError, type LossReason, type PgPoolClient } from "ticketlock";
+import type { Receipt } from "ticketlock";
 import { TestServer } from "ticketlock/testing";
 
 await using server = await TestServer.start();
@@ -33,6 +34,19 @@ await client.withLock("report", { renew: false }, async (held) => {
   assert.throws(() => held.detach(), TypeError);
 });
 
+// With a take, the names are sure to be there.
+const gpus = ["gpu 0", "gpu 1"];
+assert.equal(await client.withLock(gpus, { take: 1 }, (held) => held.names.join()), "gpu 0");
+await client.withLock(gpus, { take: 1, renew: false }, (held) => held.renew(60_000 * held.names.length));
+{
+  await using first = await client.acquire(gpus, { take: 1 });
+  await using second = await client.tryAcquire(gpus, { take: 1 });
+  assert.deepEqual([first.names.join(), second?.names.join()], gpus);
+}
+const receipt: Receipt = await client.acquireAs("job", gpus, { take: 1, leaseMs: 60_000 });
+// @ts-expect-error With a holder ID, the lease has no default.
+await assert.rejects(client.acquireAs("job", gpus, { take: 1 }), TypeError);
+
 // An application's tests may make a Held of their own, and have a mock of acquire return it.
 const nothing = (): Promise<void> => Promise.resolve();
 const fake: Held = {
@@ -47,6 +61,7 @@ interface Pool {
   connect(callback: (error: Error | undefined) => void): void;
 }
 export const inferred = (pool: Pool): Promise<number> => fenced(pool, fake, (db) => db.own);
+export const withReceipt = (pool: Pool): Promise<void> => fenced(pool, receipt);
 // An application may have an exhaustive switch over the reasons, so there can be no further one.
 "closed" as LossReason satisfies "no-answer" | "secret-refused" | "not-held" | "not-renewed" | "clock-jump" | "closed" | "released";
 // @ts-expect-error The option is called waitMs.

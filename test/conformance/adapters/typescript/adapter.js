@@ -16,6 +16,8 @@ const ERRORS = {
   unavailable: ticketlock.UnavailableError,
   secret: ticketlock.AuthenticationError,
   unsupported: ticketlock.UnsupportedError,
+  superseded: ticketlock.SupersededError,
+  holder_conflict: ticketlock.HolderConflictError,
   work: class WorkError extends Error {},
 };
 const CAUSES = { "no-answer": "no_answer", "not-held": "not_held", "secret-refused": "secret" };
@@ -66,8 +68,9 @@ class Call {
   /** Returns the further fields of the event "ended", if there are any. */
   async carryOut() {
     const { keys, wait_ms: waitMs, lease_ms: leaseMs, at_least_ms: atLeastMs, stop_before_ms: stopBeforeMs } = this.command;
-    const { note, limit, shared, fixed, token } = this.command;
-    const options = { waitMs, leaseMs, atLeastMs, stopBeforeMs, note, limit, shared, renew: !fixed, signal: this.controller.signal };
+    const { note, limit, shared, fixed, token, take, holder_id: holderId = "" } = this.command;
+    const { signal } = this.controller;
+    const options = { waitMs, leaseMs, atLeastMs, stopBeforeMs, note, limit, shared, take, renew: !fixed, signal };
     switch (this.command.do) {
       case "call":
         return client.withLock(keys, options, (held) => this.work(held));
@@ -87,6 +90,12 @@ class Call {
         return client.renew(keys, BigInt(token), leaseMs);
       case "release_token":
         return client.release(keys, BigInt(token));
+      case "acquire_as":
+        return describeReceipt(await client.acquireAs(holderId, keys, { waitMs, leaseMs, note, limit, shared, take, signal }));
+      case "renew_as":
+        return describeReceipt(await client.renewAs(holderId, keys, { leaseMs, signal }));
+      case "release_as":
+        return { released: await client.releaseAs(holderId, keys, { signal }) };
       default:
         throw new Error(`unknown command ${this.command.do}`);
     }
@@ -107,7 +116,7 @@ class Call {
   async work(held) {
     const interrupted = () => this.emit("interrupted");
     held.signal.addEventListener("abort", interrupted);
-    this.emit("working", { token: String(held.token), place: held.place, keys: held.keys });
+    this.emit("working", { token: String(held.token), place: held.place, keys: held.keys, names: held.names });
     for await (const [order] of this.orders) {
       switch (order.do) {
         case "check_after_pause":
@@ -174,6 +183,10 @@ async function collectGarbage() {
   globalThis.gc();
 }
 
+function describeReceipt({ token, keys, names, place, remainingMs, enteredAgain }) {
+  return { receipt: { token: String(token), keys, names, place, remaining_ms: remainingMs, entered_again: enteredAgain } };
+}
+
 function describeHolder(holder) {
   return holder && { note: holder.note, held_ms: holder.heldMs };
 }
@@ -201,4 +214,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 5, cannot: CANNOT });
+emit("ready", { version: 6, cannot: CANNOT });

@@ -27,6 +27,10 @@ import (
 // In place of the keys, a driver with takesOptions gets an object with "names", "shared", "limit"
 // and "call". With a limit, another holder takes the first place. The call "fence" has the driver
 // begin and commit the transaction itself, and "autocommit" has it call fence without one.
+//
+// A driver with takesJobs also gets "take" and "receipts". With a take, another holder takes the first name. With receipts,
+// the driver acquires with a holder ID, enters again, and renews by the ID. That gives it the receipts "first", "again" and
+// "renewed". It runs the case with each that is listed, until one fails, and then releases by the ID.
 type helper struct {
 	name     string
 	newStore func(*testing.T, files) *store
@@ -45,6 +49,7 @@ const (
 	takesOptions
 	joins     // it has a "fence" too
 	callsBack // the work can register a callback for after the commit, and the step "callback()" registers one that fails
+	takesJobs // pools, and the receipts of holder IDs
 )
 
 const (
@@ -53,16 +58,16 @@ const (
 )
 
 var helpers = []helper{
-	{"Python", newPostgreSQL, runs("python", "work.py", "psycopg"), shipped | untyped},
+	{"Python", newPostgreSQL, runs("python", "work.py", "psycopg"), shipped | untyped | takesJobs},
 	{"Python with autocommit", newPostgreSQL, runs("python", "work.py", "psycopg", "autocommit"), shipped | untyped},
-	{"asyncio", newPostgreSQL, runs("python", "work_async.py"), shipped | untyped},
-	{"Django", newPostgreSQL, runs("python", "work.py", "django"), shipped | untyped | callsBack},
+	{"asyncio", newPostgreSQL, runs("python", "work_async.py"), shipped | untyped | takesJobs},
+	{"Django", newPostgreSQL, runs("python", "work.py", "django"), shipped | untyped | callsBack | takesJobs},
 	{"Django with psycopg2", newNightlyPostgreSQL, runs("python", "work.py", "django", "psycopg2"), shipped | untyped | callsBack},
 	{"SQLAlchemy", newNightlyPostgreSQL, runs("python", "work.py", "sqlalchemy"), onPostgreSQL | takesOptions | untyped | callsBack},
 	{"Go", newPostgreSQL, func(t *testing.T, f files, dir string) []string {
 		return append(goDriver(t, f, dir), "work")
 	}, shipped},
-	{"Node", newPostgreSQL, nodeDriver("work.mjs"), shipped | untyped},
+	{"Node", newPostgreSQL, nodeDriver("work.mjs"), shipped | untyped | takesJobs},
 	{"Prisma", newNightlyPostgreSQL, nodeDriver("work.mjs", "prisma"), onPostgreSQL | takesOptions},
 	{"Java", newPostgreSQL, javaDriver, onPostgreSQL},
 	{"cron", newPostgreSQL, runs("sh", "cron/work"), onPostgreSQL},
@@ -136,6 +141,13 @@ var workCases = []workCase{
 	{name: "a set of read locks", needs: takesOptions, keys: `{"names":["b","a"],"shared":true}`, outcome: committed, claims: "a 0 reader, b 0 reader"},
 	{name: "a semaphore", needs: takesOptions, keys: `{"names":["a"],"limit":2}`, outcome: committed, claims: "a 1 writer"},
 	{name: "a set with a limit", needs: takesOptions, keys: `{"names":["a","b"],"limit":2}`, steps: []string{first}, outcome: failed, says: "with a limit"},
+	{name: "a pool", needs: takesJobs, keys: `{"names":["a","b","c","d"],"take":2}`, outcome: committed, claims: "b 0 writer, c 0 writer"},
+	{name: "the receipts of a pool", needs: takesJobs, keys: `{"names":["a","b","c","d"],"take":2,"receipts":["first","again","renewed"]}`, outcome: committed, claims: "b 0 writer, c 0 writer"},
+	{name: "the receipts of a semaphore", needs: takesJobs, keys: `{"names":["a"],"limit":2,"receipts":["first","renewed"]}`, outcome: committed, claims: "a 1 writer"},
+	{name: "the receipt of a read lock", needs: takesJobs, keys: `{"names":["a"],"shared":true,"receipts":["again"]}`, outcome: committed, claims: "a 0 reader"},
+	{name: "the receipt of a set with a limit", needs: takesJobs, keys: `{"names":["a","b"],"limit":2,"receipts":["first"]}`, steps: []string{first}, outcome: failed, says: "with a limit"},
+	{name: "a job's earlier token after its later one", needs: takesJobs, keys: `{"names":["a"],"receipts":["again","first"]}`, steps: []string{first}, outcome: refused, stored: 1},
+	{name: "joining with a job's earlier token", needs: takesJobs | joins, keys: `{"names":["a"],"call":"fence","receipts":["renewed","first"]}`, steps: []string{first}, outcome: refused, stored: 1},
 	{name: "joining", needs: joins, keys: joining, steps: []string{first}, outcome: committed, stored: 1, claims: "account/bob 0 writer"},
 	{name: "joining with a stale token", needs: joins, keys: joining, rival: claimBob, steps: []string{first}, outcome: refused},
 	{name: "autocommit", needs: joins | untyped, keys: `{"names":["a"],"call":"autocommit"}`, steps: []string{first}, outcome: failed, says: "autocommit mode"},

@@ -33,13 +33,33 @@ async function join(held, steps, begins) {
   }
 }
 
+async function withReceipts(names, options, wanted, run) {
+  const leaseMs = 600_000;
+  try {
+    const receipts = {
+      first: await locks.acquireAs("job", names, { ...options, leaseMs }),
+      again: await locks.acquireAs("job", names, { ...options, leaseMs }),
+      renewed: await locks.renewAs("job", names, { leaseMs }),
+    };
+    for (const name of wanted) {
+      await run(receipts[name]);
+    }
+  } finally {
+    await locks.releaseAs("job", names);
+  }
+}
+
 function runCase(wish, steps) {
   if (typeof wish === "string") {
     return fenced(database, wish, (db) => work(db, steps));
   }
-  const { names = wish, call, ...options } = Array.isArray(wish) ? {} : wish;
+  const { names = wish, call, receipts, ...options } = Array.isArray(wish) ? {} : wish;
   const run = (held) => (call ? join(held, steps, call === "fence") : fenced(database, held, (db) => work(db, steps)));
-  return locks.withLock(names, options, options.limit ? () => locks.withLock(names, options, run) : run);
+  const hold = () => (receipts ? withReceipts(names, options, receipts, run) : locks.withLock(names, options, run));
+  if (options.take) {
+    return locks.withLock(names[0], hold);
+  }
+  return options.limit ? locks.withLock(names, options, hold) : hold();
 }
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any, NoReturn
 
-from ticketlock import lock
+from ticketlock import acquire_as, lock, release_as, renew_as
 
 import holder
 
@@ -100,19 +100,32 @@ def work(database: Any, steps: list[str], attempts: list[None]) -> None:
             database.execute(step)
 
 
+def take_locks(locks: ExitStack, names: list[str], options: dict[str, Any]) -> list[object]:
+    """Return the lock or the receipts with which to run a case."""
+    wanted = options.pop("receipts", None)
+    if "take" in options:
+        locks.enter_context(lock(names[0]))
+    for _ in range(options.get("limit", 1) - 1):
+        locks.enter_context(lock(*names, **options))
+    if not wanted:
+        return [locks.enter_context(lock(*names, **options))]
+    locks.callback(release_as, "job", *names)
+    receipts = {name: acquire_as("job", *names, lease=600, **options) for name in ("first", "again")}
+    receipts["renewed"] = renew_as("job", *names, lease=600)
+    return [receipts[name] for name in wanted]
+
+
 def serve(run_case: Callable[[Any, str | None, list[str]], object], takes_keys: bool = False) -> None:
     """Call run_case with the lock, the name of the call and the steps of each line, and print the outcome."""
     for line in sys.stdin:
         keys, *steps = line.strip().split("|")
-        held = wish = json.loads(keys)
+        wish = json.loads(keys)
         options = wish if isinstance(wish, dict) else {"names": wish}
         names, call = options.pop("names"), options.pop("call", None)
         try:
             with ExitStack() as locks:
-                if not takes_keys and not isinstance(wish, str):
-                    for _ in range(options.get("limit", 1)):
-                        held = locks.enter_context(lock(*names, **options))
-                run_case(held, call, steps)
+                for held in [wish] if takes_keys or isinstance(wish, str) else take_locks(locks, names, options):
+                    run_case(held, call, steps)
             print("committed", flush=True)
         except Exception as error:
             print("refused" if holder.is_refusal(error) else f"failed {error!r}", flush=True)

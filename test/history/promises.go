@@ -59,6 +59,7 @@ func (k *keyLog) brokenPromises(f *findings, r *Rules, queued map[*Op]int64) {
 		if p.until >= holding[i].until {
 			holding[i] = p
 		}
+		holding[i].live = p.live
 	}
 }
 
@@ -102,6 +103,9 @@ func (k *keyLog) promiseOf(ops []*Op, j *jobLog, r *Rules) promise {
 		}
 		if p.live == nil || o.Call > p.live.Call {
 			p.live = o
+		}
+		if o.Outcome == Found {
+			continue // a deposed leader may give this answer without vouching for its time
 		}
 		began := o.Call
 		if o.Outcome == Granted {
@@ -174,7 +178,7 @@ func (k *keyLog) replacedWrongly(old, p *promise, f *findings, r *Rules) {
 	case !sameKeysAndPlace(old.first, next):
 		f.add(Answers, k.name, "a holder has entered again, and got other keys or another place: %v, and then %v", old.first, next)
 	case next.Return+r.least(next.lease()+millisecond) < old.until: // a receipt is rounded down
-		f.add(Answers, k.name, "a holder has entered again, and its lease ends earlier than before: %v, and then %v", old.live, next)
+		f.add(Answers, k.name, "a holder has entered again, and its lease ends earlier than before: %v, and then %v", old.first, next)
 	}
 }
 

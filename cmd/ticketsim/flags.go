@@ -31,7 +31,7 @@ type flags struct {
 	Explore *string `help:"Instead of simulating, try every order of events in the replicated log, within small or large bounds." enum:"small,large" placeholder:"SIZE"`
 
 	Record   bool `help:"With --canary, replace the recorded seeds that missed, in test/mutation/bugs."`
-	Coverage bool `help:"Print how often each situation occurred, over all simulations."`
+	Coverage bool `help:"Print how often each situation occurred, and in how many simulations."`
 
 	Verbose bool     `group:"show" short:"v" help:"Print every event."`
 	Key     []string `group:"show" help:"Print only the events of these keys." placeholder:"KEY"`

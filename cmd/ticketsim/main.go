@@ -97,11 +97,17 @@ func several(f *flags, stdout, stderr io.Writer) int {
 	var hours float64
 	var last sim.Result
 	totals := map[string]int{}
+	runsWith := map[string]int{}
 	search(f, func(r sim.Result) bool {
 		runs++
 		hours += r.Simulated.Seconds() / 3600
 		last = r
-		r.Stats.AddTo(totals)
+		counts := map[string]int{}
+		r.Stats.AddTo(counts)
+		for name, n := range counts {
+			totals[name] += n
+			runsWith[name] += min(n, 1)
+		}
 		return !r.Failed()
 	})
 	if last.Failed() {
@@ -109,7 +115,7 @@ func several(f *flags, stdout, stderr io.Writer) int {
 	}
 	if f.Coverage {
 		for _, name := range slices.Sorted(maps.Keys(totals)) {
-			fmt.Fprintf(stdout, "%-22s %9d\n", name, totals[name])
+			fmt.Fprintf(stdout, "%-22s %9d in %d runs\n", name, totals[name], runsWith[name])
 		}
 	}
 	fmt.Fprintf(stdout, "%d seeds, %.1f simulated hours, 0 violations\n", runs, hours)

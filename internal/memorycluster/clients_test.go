@@ -21,6 +21,9 @@ type users struct {
 	servedFrom time.Duration
 	// mustKeep says that the faults so far must not cost the keeper its lock.
 	mustKeep bool
+
+	released map[string]uint64 // by holder ID: the highest token that a process has tried to release
+	receipts int
 }
 
 // errUnsafe marks the violations that no fault excuses.
@@ -29,14 +32,18 @@ var errUnsafe = errors.New("unsafe")
 type habit int
 
 const (
-	keeps    habit = iota // renews its lock for ever
-	contends              // waits in the queue, renews, releases or abandons its lock, and may ask for too long a lease or delay
-	probes                // takes a new key each time
+	keeps        habit = iota // renews its lock for ever
+	contends                  // waits in the queue, renews, releases or abandons its lock, and may ask for too long a lease or delay
+	probes                    // takes a new key each time
+	worksForAJob              // takes one key of a pool, and enters again, renews and releases by its holder ID; see jobs_test.go
 )
 
 type client struct {
 	habit habit
 	key   string
+
+	job         string // its holder ID, if it has one
+	mustRelease bool   // its next request is the release of its token
 
 	token      uint64 // of its grant; 0: none
 	validUntil time.Duration
@@ -56,6 +63,9 @@ type request struct {
 	sent, wait time.Duration
 	lease      time.Duration // or the delay of a release; 0 for a plain one
 	highest    uint64
+	// These are set only for job requests.
+	op     proto.Op
+	number uint64
 }
 
 func (w *world) addClients() {
@@ -96,14 +106,14 @@ func (c *client) disconnect() {
 }
 
 func (w *world) sendRequest(c *client, to *replica) {
-	if codec := (edge.V2{Extended: to.edge.Extended(), Detailed: to.edge.Detailed()}); c.at != to || c.codec != codec {
+	if codec := (edge.V2{Extended: to.edge.Extended(), Detailed: to.edge.Detailed(), Jobs: to.edge.Jobs()}); c.at != to || c.codec != codec {
 		c.disconnect()
 		c.at, c.codec, c.conn = to, codec, to.edge.Open(codec, edge.Client{})
 		c.conn.Context = c
 	}
 	asked := &request{sent: w.now, lease: to.process.cfg.MaxLease, highest: w.highest}
 	switch c.habit {
-	case contends:
+	case contends, worksForAJob:
 		asked.lease = pick(w, []time.Duration{time.Second, asked.lease, asked.lease, 4 * asked.lease})
 	case probes:
 		asked.lease, c.key, c.token = time.Second, fmt.Sprint(w.now), 0
@@ -118,6 +128,9 @@ func (w *world) sendRequest(c *client, to *replica) {
 
 // nextFrame completes asked. It returns nil if the client abandons its lock.
 func (w *world) nextFrame(c *client, asked *request) []byte {
+	if c.habit == worksForAJob {
+		return w.nextJobFrame(c, asked)
+	}
 	key, seconds := []byte(c.key), uint16(asked.lease.Seconds())
 	if c.token == 0 || w.now >= c.validUntil && !c.hasWaited {
 		if c.habit == contends {
@@ -160,16 +173,23 @@ func (w *world) receiveReplies(r *replica) {
 	}
 	r.edge.VisitChanged(func(conn *edge.Conn) {
 		var reply proto.Reply
-		if n, _ := proto.ParseReply(conn.Output(), &reply); n > 0 && conn.Context.(*client).open != nil {
-			w.judge(conn.Context.(*client), &reply, r.process.host)
+		var receipt proto.Receipt
+		if n, _ := proto.ParseJobReply(conn.Output(), &reply, new(proto.Inspection), &receipt); n > 0 && conn.Context.(*client).open != nil {
+			w.judge(conn.Context.(*client), &reply, &receipt, r.process.host)
 		}
 		conn.Sent()
 	})
 }
 
-func (w *world) judge(c *client, reply *proto.Reply, by *host) {
+func (w *world) judge(c *client, reply *proto.Reply, receipt *proto.Receipt, by *host) {
 	asked := c.open
 	c.open = nil
+	if c.habit == worksForAJob {
+		if reply.Op == proto.ReplyReceipt {
+			w.judgeReceipt(c, asked, reply, receipt)
+		}
+		return
+	}
 	switch reply.Op {
 	case proto.ReplyAcquired:
 		if c.habit == keeps {
@@ -202,7 +222,8 @@ func (w *world) judge(c *client, reply *proto.Reply, by *host) {
 func (w *world) hold(c *client, asked *request) {
 	c.validUntil, c.renewedAt = asked.sent+trusted(asked.lease), asked.sent
 	for _, o := range w.clients {
-		if o != c && o.key == c.key && o.token != 0 && w.now < min(o.validUntil, c.validUntil) {
+		sameHolder := o == c || c.job != "" && o.job == c.job
+		if !sameHolder && o.key == c.key && w.relies(o) && w.relies(c) {
 			w.fail("%w: %s has two holders, with the tokens %d and %d", errUnsafe, c.key, o.token, c.token)
 		}
 	}

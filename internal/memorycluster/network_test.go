@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/proto/peer"
 )
@@ -272,7 +271,7 @@ func (w *world) deliver(l *link) bool {
 		switch content := l.queue[0].content.(type) {
 		case *consensus.Hello:
 			l.hello = content
-			if err := l.to.HandleHello(content, node.Program{Rules: lock.Version}); err != nil {
+			if err := l.to.HandleHello(content, node.Program{Rules: from.newestRules}); err != nil {
 				l.closed = true
 				if l.from.isRunning() && l.from.routes[to.Process.node()].link == l {
 					l.from.RejectedBy(to.Process.node(), err.Error())

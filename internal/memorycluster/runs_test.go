@@ -28,10 +28,16 @@ var kinds = []struct {
 
 func TestSimulatedClustersKeepTheirPromises(t *testing.T) {
 	first := need.Seed(t)
+	receipts := 0
 	for i := range need.Size[uint64](42, 2800) {
-		if w := run(first + i); w.err != nil {
+		w := run(first + i)
+		if w.err != nil {
 			t.Fatalf("%s\nTEST_SEED=%d: %v", strings.Join(w.trace, "\n"), first+i, w.err)
 		}
+		receipts += w.receipts
+	}
+	if first >= firstJobSeed && receipts == 0 {
+		t.Error("no job has got a receipt")
 	}
 }
 
@@ -46,6 +52,9 @@ func run(seed uint64) *world {
 	w, kind := newWorld(seed, 3+2*int(seed%2)), kinds[seed/2%uint64(len(kinds))]
 	w.note("%s, with %d machines", kind.name, len(w.listed))
 	w.addClients()
+	if seed >= firstJobSeed {
+		w.addJobs()
+	}
 	kind.run(w)
 	return w
 }

@@ -31,6 +31,8 @@ type world struct {
 	hosts    []*host       // all machines, also those that are on no list
 	listed   []*host       // those that the operator wants to be the cluster
 	maxLease time.Duration // the longest that any machine has had
+	// staysOnRules4 says that a listed machine never gets a program with newer rules.
+	staysOnRules4 bool
 	network
 	users
 
@@ -44,6 +46,8 @@ type host struct {
 	members    bootstrap.Machines
 	maxLease   time.Duration
 	grantAfter time.Duration
+	// newProgramAt is until when it starts a program that knows only rules 4.
+	newProgramAt time.Duration
 
 	rate        float64       // of its monotonic clock
 	wallError   time.Duration // of its wall clock
@@ -56,7 +60,8 @@ type host struct {
 
 type process struct {
 	*Process
-	host *host
+	host        *host
+	newestRules uint32 // of its program
 	// tickAt is when the Process is due a Tick. An event makes that now.
 	tickAt time.Duration
 	// The peer port is closed for a moment between an applicant and a member, and back.
@@ -138,7 +143,7 @@ func (w *world) start(h *host) {
 	w.note("start %s", h.Name)
 	const epoch = 1000 * time.Hour
 	h.pausedUntil = 0
-	h.process = &process{host: h, Process: New(Config{
+	h.process = &process{host: h, newestRules: w.newestRules(h), Process: New(Config{
 		Plan:     bootstrap.Plan{Cluster: "prod", Machines: h.members, Own: h.Machine},
 		MaxLease: h.maxLease, GrantAfter: h.grantAfter, ElectionTimeout: electionTimeout,
 		NewID: func() (id [16]byte) {
@@ -271,10 +276,10 @@ func (w *world) startReplica(p *process) {
 			// These are small, so that a member that comes in often needs a snapshot.
 			SnapshotBytes: 4 << 10, Limits: consensus.Limits{KeptBytes: 1 << 10},
 		},
-		Settings: lock.Settings{Version: lock.Version, MaxKeys: 1000, MaxWaiters: 10, MaxWaitersPerKey: 10},
+		Settings: lock.Settings{Version: p.newestRules, MaxKeys: 1000, MaxWaiters: 10, MaxWaitersPerKey: 10},
 		Upgrade:  node.UpgradeConfig{From: lock.BaseVersion},
 
-		MaxInflight: 1, PingInterval: instant(electionTimeout),
+		MaxInflight: 2, PingInterval: instant(electionTimeout),
 	}
 	p.entering.Configure(&cfg)
 	n, err := node.New(cfg, consensus.Recovered{}, nil, w.clock(p.host))
@@ -318,6 +323,9 @@ func (w *world) round(r *replica) {
 			_ = r.store.Write(r.out.Writes)
 			r.Persisted(r.out.Writes[len(r.out.Writes)-1].Seq)
 		}
+	}
+	if w.staysOnRules4 && r.edge.Jobs() {
+		w.fail("%s has activated rules that a member does not know", r.process.host.Name)
 	}
 	w.receiveReplies(r)
 }

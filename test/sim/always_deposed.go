@@ -88,7 +88,7 @@ func (a *alwaysDeposed) flushed(h *host, out *node.Output, installed bool) {
 		for _, answer := range out.Deliveries[i].Answers {
 			if answer.Result == exchange.Unknown {
 				a.unknown(h, answer, slices.ContainsFunc(a.terms, givenUp))
-			} else if answer.Result < exchange.Unknown || answer.Result == exchange.Refused {
+			} else if answer.Result < exchange.Unknown || answer.Result == exchange.Refused || answer.Result == exchange.Receipted {
 				a.decided(h, answer)
 			}
 		}

@@ -16,19 +16,23 @@ func (alwaysListed) granted(o *op) {
 	if !s.extended || s.host.life != s.life {
 		return
 	}
-	if l, held := s.host.node.FindToken(o.Keys()[0], o.Token); held && (l.Address != s.client.name() || l.Note != o.note()) {
+	switch l, held := s.host.node.FindToken(o.HeldKeys()[0], o.Token); {
+	case !held:
+	case l.Address != s.client.name() || l.Note != o.note():
 		checkListings.failf("%v lists %v with the address %q and the note %q", s.host, o, l.Address, l.Note)
+	case !l.Done && (l.HasHolderID != (o.Holder != "") || o.Pinned && !l.Pinned):
+		checkListings.failf("%v lists %v with a holder ID: %v, and as pinned: %v", s.host, o, l.HasHolderID, l.Pinned)
 	}
 }
 
-// explained checks that an X gets its H. The only try of a request that does not wait can't
+// explained checks that an X or S gets its H. The only try of a request that does not wait can't
 // have been stale or withdrawn, so something was in its way.
 func (alwaysListed) explained(o *op, r *reply) {
 	sim := o.session.sim
 	if r.Op == proto.ReplyRefused {
 		sim.checks.stats.Explained++
 	}
-	if r.Op == proto.ReplyTimedOut && o.Detailed && o.Try == 0 && o.WaitMillis == 0 && o.call != nil && o.call.last == o {
+	if r.Op == proto.ReplyTimedOut && (o.Detailed || o.Take > 0) && o.Try == 0 && o.WaitMillis == 0 && o.call != nil && o.call.last == o {
 		checkListings.failf("%v refused %v without saying why", o.session.host, o)
 	}
 }
@@ -69,13 +73,15 @@ func checkRefusals(h *host, model *lockmodel.Model) {
 	}
 	got := 0
 	table.Refusals(newest.Key, func(r *lock.Refused) bool {
-		if r.How == newest.How {
+		if r.How == newest.How && r.HasHolderID == newest.HasHolderID && r.Take == newest.Take {
 			got += int(r.Count)
 		}
 		return true
 	})
-	// No run is long enough to fill the history.
-	if loss := (lockmodel.Loss{Key: newest.Key, How: newest.How.String()}); got != model.Losses(loss) {
-		checkListings.failf("the history of %v has %+v %d times, but the log says %d", h, loss, got, model.Losses(loss))
+	// Only the refusals of large pools can fill the history. The model forgets nothing.
+	complete := table.Reach(newest.Key, nil).Refusals == 0
+	loss := lockmodel.Loss{Key: newest.Key, How: newest.How.String(), HasHolderID: newest.HasHolderID, Take: newest.Take}
+	if want := model.Losses(loss); got > want || got < want && complete {
+		checkListings.failf("the history of %v has %+v %d times, but the log says %d", h, loss, got, want)
 	}
 }

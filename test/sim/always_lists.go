@@ -59,6 +59,9 @@ func (a *alwaysLists) extend(sim *Simulation, e *consensus.Entry) {
 		sim.checks.asked.follows(sim, a.latest(), l)
 		sim.checks.members.relisted(l)
 		a.chosen = append(a.chosen, l)
+		if !sim.checks.rules.written {
+			sim.checks.stats.ListsUnderRules4++
+		}
 		sim.listChosen()
 	case e.Kind == consensus.KindLeaderStartWithList:
 		sim.trace.line(sim.now, "--", "list", "slot=%d b=%v is stale: %v", e.Slot, ballot(e.Origin), memberList(l))
@@ -123,7 +126,7 @@ func (a *alwaysLists) wrote(h *host, e *consensus.Entry) {
 	for _, m := range wanted.Members {
 		a.proposedStores[m.Store] = true
 	}
-	if !sim.checks.rules.written {
+	if !sim.checks.rules.allowLists {
 		checkRules.failf("%v proposed a list in slot %d before rules 4 were active", h, e.Slot)
 	}
 	if before.Slot != 0 && before.Slot != e.Slot {

@@ -14,7 +14,7 @@ type alwaysNoEffect struct {
 // decided takes an outcome of the chosen log.
 func (a *alwaysNoEffect) decided(s *session, o *lockmodel.Outcome) {
 	switch o.Result {
-	case lockmodel.Granted, lockmodel.Released, lockmodel.Kept, lockmodel.Withdrawn:
+	case lockmodel.Granted, lockmodel.Released, lockmodel.Kept, lockmodel.Withdrawn, lockmodel.Found:
 		if a.voidIDs[o.Owner] || a.voidAll {
 			a.fail(s, o)
 		}

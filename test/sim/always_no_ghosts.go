@@ -9,7 +9,7 @@ import (
 )
 
 // alwaysNoGhosts checks that a finished call leaves nothing behind but the grant that its
-// client knows of. It reads the listings of the node that answered, as an operator would.
+// client knows of, or one that another call has pinned. It reads the listings of the node that answered, as an operator would.
 type alwaysNoGhosts struct {
 	highestTry map[uint64]int // in the log, by request number
 	// overtaken requests had a try arrive after a later one or the withdrawal. The server
@@ -24,7 +24,7 @@ func (a *alwaysNoGhosts) logged(sim *Simulation, c *lockmodel.Command) {
 	switch {
 	case c.Op == lockmodel.Withdraw:
 		a.highestTry[c.Owner] = math.MaxInt
-	case c.Op != lockmodel.Request:
+	case !isNumbered(c):
 	case int(c.Try) < a.highestTry[c.Owner]:
 		a.overtaken[c.Owner] = true
 		sim.checks.stats.OvertakenTries++
@@ -39,9 +39,19 @@ func (a *alwaysNoGhosts) callEnded(o *op) {
 	if o.Kind == history.Acquire && o.Try == 0 || h.life != o.session.life || a.overtaken[o.Request] {
 		return
 	}
-	table, owner, key := h.node.Table(), lock.HashRequest(o.Request), o.Keys()[0]
+	for _, key := range o.call.request.Keys() { // a pool may have got any of them
+		checkNoGhostAt(h, o, key)
+	}
+}
+
+func checkNoGhostAt(h *host, o *op, key string) {
+	table, owner := h.node.Table(), lock.HashRequest(o.Request)
 	table.Holders(key, func(l *lock.LockInfo) bool {
-		if l.Owner == owner && l.Token != o.Token && l.Deadline > h.node.LogTime() {
+		switch {
+		case l.Owner != owner || l.Token == o.Token || l.Deadline <= h.node.LogTime():
+		case o.Kind == history.Withdraw && o.call.request.Holder != "" && l.Pinned:
+			h.sim.checks.stats.PinnedWithdrawals++
+		default:
 			checkGhosts.failf("%v has answered %v, but an earlier try still holds the key with %v", h, o, token(l.Token))
 		}
 		return true

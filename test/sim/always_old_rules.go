@@ -10,6 +10,8 @@ import (
 type alwaysOldRules struct {
 	newSince map[consensus.NodeID]Time // when each member first ran the new program
 	written  bool
+	// allowLists says that rules 4 or later have been written, which may be the old ones.
+	allowLists bool
 }
 
 // started: h begins to run h.program.
@@ -24,19 +26,31 @@ func (a *alwaysOldRules) started(h *host) {
 
 // wrote: h hands e to its disk.
 func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
-	if a.written || rulesOf(e) <= h.sim.params.OldRules {
+	rules := rulesOf(e)
+	a.allowLists = a.allowLists || rules >= lock.ReleaseLaterVersion
+	if a.written || rules <= h.sim.params.OldRules {
 		return
+	}
+	if h.sim.params.StayOnOldRules {
+		checkRules.failf("%v activated the new rules in slot %d, although it runs with --stay-on-version", h, e.Slot)
 	}
 	a.written = true
 	var delay Time
 	if e.Slot > 1 {
 		delay = Time(float64(h.sim.params.UpgradeDelay) * (1 - h.sim.params.Drift))
 		h.sim.checks.stats.Upgrades++
-		if h.sim.params.OldRules == lock.ExtendedVersion {
+		switch h.sim.params.OldRules {
+		case lock.ExtendedVersion:
 			h.sim.checks.stats.UpgradesFromRules3++
+		case lock.ReleaseLaterVersion:
+			h.sim.checks.stats.UpgradesFromRules4++
 		}
 	}
+	list := h.node.List()
 	for _, other := range h.sim.hosts {
+		if m, ok := list.Member(other.id); !ok || list.Slot != 0 && m.Store != other.store {
+			continue // under rules 4, machines come and go before the switch
+		}
 		if since, ok := a.newSince[other.id]; !ok || h.sim.now-since < delay {
 			checkRules.failf("%v activated the new rules in slot %d before %v had run the new binary for the upgrade delay", h, e.Slot, other)
 		}
@@ -55,6 +69,9 @@ func rulesOf(e *consensus.Entry) uint32 {
 
 // stuckUpgrade says what a switch waits for though all members run the new program.
 func stuckUpgrade(sim *Simulation) *Failure {
+	if sim.params.StayOnOldRules {
+		return nil
+	}
 	for _, h := range sim.members() {
 		if h.program.Rules == sim.params.OldRules {
 			return nil

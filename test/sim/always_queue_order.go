@@ -19,6 +19,18 @@ type alwaysQueueOrder struct {
 	arrivals int
 	waiters  []*waiter
 	askers   map[askerID]*asker
+	// unansweredByID are the acquires with a holder ID that may still have a position, whether or not that is promised.
+	unansweredByID []*waiter
+}
+
+// isNumbered reports whether c is an acquire with a request number.
+func isNumbered(c *lockmodel.Command) bool {
+	return c.Op == lockmodel.Request || c.Op == lockmodel.JobRequest
+}
+
+// sameDemand reports whether two acquires ask for the same, with one holder ID. The later may then supersede the earlier.
+func sameDemand(a, b *lockmodel.Command) bool {
+	return a.Holder != lock.HolderID{} && a.Holder == b.Holder && slices.Equal(a.Set, b.Set) && a.Limit == b.Limit && a.Take == b.Take
 }
 
 // gracePeriod is how long a position is promised to outlast a change of leader.
@@ -81,6 +93,12 @@ func (a *alwaysQueueOrder) step(sim *Simulation, c *lockmodel.Command, outcomes 
 		a.command(sim, c)
 	}
 	for _, o := range outcomes {
+		if c != nil && (c.Op == lockmodel.RenewHolder || c.Op == lockmodel.FindHolder) && o.Conn == c.Conn && o.Owner == c.Owner {
+			if c.Op == lockmodel.FindHolder && o.Refusal.Reason != lockmodel.RefusedHolderConflict {
+				a.releasedByID(sim, c)
+			}
+			continue
+		}
 		if o.Result != lockmodel.Granted && o.Result != lockmodel.TimedOut && o.Result != lockmodel.Busy {
 			continue
 		}
@@ -90,18 +108,33 @@ func (a *alwaysQueueOrder) step(sim *Simulation, c *lockmodel.Command, outcomes 
 		}
 		x := a.waiters[i]
 		a.waiters = slices.Delete(a.waiters, i, i+1)
+		a.unansweredByID = slices.DeleteFunc(a.unansweredByID, func(other *waiter) bool { return other == x })
 		if o.Result == lockmodel.Granted {
-			a.granted(sim, x, x.Command == c)
+			a.granted(sim, x, x.Command == c, o.Receipt)
+		}
+		if c != nil && c.Op == lockmodel.FindHolder && o.Refusal.Reason == lockmodel.RefusedSuperseded {
+			sim.checks.stats.WaitsEndedByID++
 		}
 	}
 }
 
+// releasedByID is called when the first step of a release by holder ID succeeds. The waiters that it has ended have their answers by then.
+func (a *alwaysQueueOrder) releasedByID(sim *Simulation, c *lockmodel.Command) {
+	a.remove(func(x *waiter) bool {
+		found := x.Holder == c.Holder && intersect(x.keys, c.Set)
+		if found && x.keptUntil == 0 {
+			checkGhosts.failf("%v still waits after a release by its holder ID", x.request(sim))
+		}
+		return found
+	})
+}
+
 func (a *alwaysQueueOrder) command(sim *Simulation, c *lockmodel.Command) {
 	switch c.Op {
-	case lockmodel.Acquire, lockmodel.AcquireSet, lockmodel.Request:
+	case lockmodel.Acquire, lockmodel.AcquireSet, lockmodel.Request, lockmodel.JobRequest:
 		a.arrive(sim, c)
 	case lockmodel.Withdraw:
-		a.remove(func(x *waiter) bool { return x.keptUntil != 0 && x.Op == lockmodel.Request && x.Owner == c.Owner })
+		a.remove(func(x *waiter) bool { return x.keptUntil != 0 && isNumbered(x.Command) && x.Owner == c.Owner })
 	case lockmodel.Gone:
 		until := max(a.graceEnd, sim.checks.replay.session(c.Conn).keptUntil)
 		a.detach(sim, until, func(x *waiter) bool { return x.keptUntil == 0 && x.Conn == c.Conn })
@@ -124,7 +157,30 @@ func (a *alwaysQueueOrder) arrive(sim *Simulation, c *lockmodel.Command) {
 		a.askers[id] = x.asker
 		a.inherit(sim, x)
 	}
+	if c.Holder != (lock.HolderID{}) && c.WaitMillis != 0 {
+		a.inheritByID(sim, x)
+	}
 	a.waiters = append(a.waiters, x)
+}
+
+// inheritByID gives x the position of the acquire that it supersedes.
+func (a *alwaysQueueOrder) inheritByID(sim *Simulation, x *waiter) {
+	a.unansweredByID = slices.DeleteFunc(a.unansweredByID, func(old *waiter) bool { return old.until <= a.now })
+	for _, old := range a.unansweredByID {
+		if sameDemand(old.Command, x.Command) {
+			x.firstArrival = min(x.firstArrival, old.firstArrival)
+		}
+	}
+	a.unansweredByID = append(a.unansweredByID, x)
+
+	a.remove(func(old *waiter) bool {
+		if old.asker == x.asker || old.until <= a.now || !sameDemand(old.Command, x.Command) {
+			return false
+		}
+		sim.checks.stats.ResumedByID++
+		x.position = min(x.position, old.position)
+		return old.keptUntil != 0 // an attached one still gets its answer
+	})
 }
 
 // inherit gives x the position of the acquire that it repeats.
@@ -147,8 +203,17 @@ func (a *alwaysQueueOrder) inherit(sim *Simulation, x *waiter) {
 	})
 }
 
-func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool) {
-	replaces := atOnce && x.Op == lockmodel.Request && x.granted
+// granted takes the receipt of an S, and otherwise nil.
+func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool, receipt *lockmodel.Receipt) {
+	keys := x.keys
+	if receipt != nil {
+		keys = receipt.Keys
+	}
+	if len(keys) < len(x.keys) && !atOnce {
+		sim.checks.stats.PoolsWaited++
+	}
+	entersAgain := atOnce && receipt != nil && receipt.Pinned
+	replaces := atOnce && isNumbered(x.Command) && x.granted
 	x.granted = true
 	if replaces {
 		sim.checks.stats.Regranted++
@@ -156,11 +221,11 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool) {
 	if x.resumed && !atOnce {
 		sim.checks.stats.GrantedAfterResuming++
 	}
-	if replaces || atOnce && sim.params.beginsStandalone() { // a standalone server lets it take over an expired key
+	if replaces || entersAgain || atOnce && sim.params.beginsStandalone() { // a standalone server lets it take over an expired key
 		return
 	}
 	for _, y := range a.waiters {
-		if y.position < x.firstArrival && y.keptUntil == 0 && a.now < y.until && intersect(x.keys, y.keys) {
+		if y.position < x.firstArrival && y.keptUntil == 0 && a.now < y.until && intersect(keys, y.keys) {
 			checkQueueOrder.failf("%v was granted before %v, whose client had asked first", x.request(sim), y.request(sim))
 		}
 	}

@@ -37,7 +37,7 @@ func (p *Params) quotas() func() node.Quotas {
 }
 
 func (c *client) secretName() string {
-	if !c.sim.params.hasQuota() {
+	if !c.sim.params.hasQuota() && !c.sim.params.Jobs.TwoTeams {
 		return ""
 	}
 	return []string{limitedName, unlimitedName}[c.id%2]
@@ -59,9 +59,10 @@ func (sim *Simulation) sendPipeline() {
 }
 
 // alwaysQuotas checks that a name stays within its quota, and that the quota costs nobody else anything, nor
-// a waiter its position.
+// a waiter its position. Nor does it keep a holder from entering again.
 type alwaysQuotas struct {
-	repeated map[sentRequest]*waiter // the waiter that a leader's log had when it got the repeat
+	repeated map[sentRequest]*waiter   // the waiter that a leader's log had when it got the repeat
+	entering map[sentRequest]*heldLock // the lock that a process relied on when the leader got an acquire with its holder ID
 }
 
 type sentRequest struct {
@@ -77,15 +78,32 @@ func (a *alwaysQuotas) submits(e *hostEdge) {
 	}
 	if a.repeated == nil {
 		a.repeated = map[sentRequest]*waiter{}
+		a.entering = map[sentRequest]*heldLock{}
 	}
-	commands, _ := commandsOf(e.up.Commands) // the check of the answers reports a malformed batch
+	commands, _ := modelCommands(e.up.Commands) // the check of the answers reports a malformed batch
 	for _, c := range commands {
+		if !isNumbered(&c) {
+			continue
+		}
+		sent := sentRequest{h.sessionOf(lock.Conn(c.Conn)), c.Owner}
 		for _, w := range checks.order.waiters {
-			if c.Op == 'Q' && w.Op == lockmodel.Request && w.Owner == c.Owner {
-				a.repeated[sentRequest{h.sessionOf(c.Conn), c.Owner}] = w
+			if w.Op == c.Op && w.Owner == c.Owner || c.WaitMillis != 0 && sameDemand(w.Command, &c) {
+				a.repeated[sent] = w
+			}
+		}
+		for _, l := range checks.holders.locks {
+			if l.mayBeEnteredBy(&c) {
+				a.entering[sent] = l
 			}
 		}
 	}
+}
+
+// mayBeEnteredBy reports whether the acquire c enters l again, if l is still held.
+func (l *heldLock) mayBeEnteredBy(c *lockmodel.Command) bool {
+	namesAll := !slices.ContainsFunc(l.keys, func(key string) bool { return !slices.Contains(c.Set, key) })
+	sameLimit := !l.op.ByID() && max(l.op.Limit, 0) == int(c.Limit)
+	return l.hasHolderID() && l.holder == c.Holder && namesAll && sameLimit && len(l.keys) == c.Take
 }
 
 // refused: s has got a "busy" that is not in the log.
@@ -101,13 +119,16 @@ func (a *alwaysQuotas) refused(s *session, f *reply) {
 	if w := a.repeated[sentRequest{s, f.Owner}]; w != nil && slices.Contains(checks.order.waiters, w) {
 		checkQuotas.failf("%v has refused c%d the repeat of a waiter for %v", s.host, s.client.id, keyList(w.keys))
 	}
+	if l := a.entering[sentRequest{s, f.Owner}]; l != nil && l.valid(s.sim) {
+		checkQuotas.failf("%v has not let c%d enter again, although %v holds", s.host, s.client.id, l.op)
+	}
 }
 
 // applied looks at a table after a round. Beyond the stated overshoot, only repeats may exceed a quota. A task of a
 // client has one of those open at a time.
 func (a *alwaysQuotas) applied(h *host) {
 	p, used := &h.sim.params, h.node.Table().UsageOf(limitedName)
-	slack := lock.SetMax + p.Client.Count/2*p.Client.Tasks*p.Client.Keys
+	slack := lock.SetMax + p.Client.Count/2*p.Client.Tasks*max(p.Client.Keys, p.poolMax())
 	if q := p.Quota; q.Keys > 0 && used.Holds+used.Waiters > q.Keys+slack || q.Waiters > 0 && used.Waiters > q.Waiters+slack {
 		checkQuotas.failf("on %v, a name with the quota %+v has %+v", h, q, used)
 	}

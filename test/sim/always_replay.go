@@ -159,7 +159,7 @@ func (a *alwaysReplay) delivered(e *hostEdge) {
 		case s != nil && !d.given:
 			r := s.replyFor(&d.Outcome)
 			checkAnswers.failf("%v did not give %v the answer that the log requires, %v", h, s.requestOf(r), r)
-		case s == nil && d.Result == lockmodel.Granted:
+		case s == nil && d.Result == lockmodel.Granted && (d.Receipt == nil || !d.Receipt.Pinned):
 			h.sim.checks.undelivered.connGone(e, d.Token)
 		}
 	}
@@ -186,7 +186,7 @@ func modelCommand(c lock.Command) lockmodel.Command {
 	m := lockmodel.Command{
 		Op: lockmodel.Op(c.Op), Conn: uint64(c.Conn), Owner: c.Owner, Token: c.Token, Wait: c.Wait, WaitMillis: c.WaitMillis,
 		Lease: c.Lease, Key: c.Key, Set: c.Set, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try, Detailed: c.Detailed, CallID: c.CallID,
-		Label: lockmodel.Label{Address: c.Address, SecretName: c.SecretName, Note: c.Note},
+		Take: c.Take, Holder: c.Holder, Label: lockmodel.Label{Address: c.Address, SecretName: c.SecretName, Note: c.Note},
 	}
 	if m.Set != nil {
 		m.Key = ""

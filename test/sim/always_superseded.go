@@ -35,7 +35,7 @@ func tryOf(term consensus.Ballot, c *lock.Command) (t tryInTerm, ok bool) {
 	if c.Op == 'W' {
 		t.try = math.MaxInt
 	}
-	return t, c.Op == 'Q' || c.Op == 'W'
+	return t, c.Op == 'Q' || c.Op == 'S' || c.Op == 'W'
 }
 
 // submits is called before the Submission of e reaches the sequencer. It notes the tries even in runs with the usual

@@ -5,7 +5,7 @@ import (
 )
 
 // alwaysUndeliveredReleased checks that a grant that can't have reached its client is released
-// by the first batch after the edge has reported it, if the term lasts.
+// by the first batch after the edge has reported it, if the term lasts. A pinned grant is exempt.
 type alwaysUndeliveredReleased struct {
 	owed []lostGrant
 }
@@ -22,7 +22,8 @@ type lostGrant struct {
 func (a *alwaysUndeliveredReleased) lost(s *session) {
 	for unsent := s.conn.Output(); len(unsent) > 0; {
 		r, n := s.parse(unsent)
-		if r.Op == 'A' || r.Op == 'S' {
+		unpinnedGrant := r.HasReceipt() && !r.Pinned && !s.requestOf(&r).ByID()
+		if r.Op == 'A' || r.Op == 'S' || unpinnedGrant {
 			a.connGone(s.edge, r.Token)
 		}
 		unsent = unsent[n:]

@@ -8,7 +8,7 @@ import (
 	"ticketing/test/history"
 )
 
-// call is one acquire of a client that sends Q. Like the Go client, it repeats the request
+// call is one acquire of a client that sends Q or S. Like the Go client, it repeats the request
 // with a higher try until it has an answer, and withdraws it if the caller cancels.
 type call struct {
 	task      *task
@@ -46,20 +46,30 @@ func (o *op) note() string {
 	return fmt.Sprint("job ", o.Request%4)
 }
 
+func (sim *Simulation) drawWaitMillis() uint32 {
+	if r := sim.sharingRand; r.chance(0.85) {
+		return uint32(r.between(1, 1000*sim.params.Client.WaitMax+200))
+	}
+	return 0
+}
+
 // startCall needs a connection that takes Q.
 func (t *task) startCall() {
 	sim := t.c.sim
 	r, p := sim.sharingRand, &sim.params.Sharing
-	key, limit, wait := r.IntN(sim.params.Client.Keys), 1, 0
+	key, limit := r.IntN(sim.params.Client.Keys), 1
 	if key < p.SharedKeys {
 		limit = p.Limits[r.IntN(len(p.Limits))]
 	}
-	if r.chance(0.85) {
-		wait = r.between(1, 1000*sim.params.Client.WaitMax+200)
-	}
-	c := &call{task: t, deadline: sim.now + Time(wait)*millisecond}
-	c.request = sim.newRequest(t.c.drawKeys(key, p.Set), limit, uint32(wait), t.c.drawLeaseMillis())
-	if r.chance(p.Withdraw) {
+	wait := sim.drawWaitMillis()
+	t.call(sim.newRequest(t.c.drawKeys(key, p.Set), limit, wait, t.c.drawLeaseMillis()))
+}
+
+// call begins a call whose first try is request.
+func (t *task) call(request history.Op) {
+	sim := t.c.sim
+	c := &call{task: t, request: request, deadline: sim.now + Time(request.WaitMillis)*millisecond}
+	if r := sim.sharingRand; r.chance(sim.params.Sharing.Withdraw) {
 		// An early withdrawal crosses the grant.
 		cancelAt := sim.now + r.around([]Time{5 * millisecond, second}[r.IntN(2)])
 		if r.chance(0.2) {
@@ -74,18 +84,31 @@ func (t *task) startCall() {
 // send sends the next try or the withdrawal, as soon as a connection takes it.
 func (c *call) send() {
 	client, o := c.task.c, c.next()
-	sim, s := client.sim, client.session
-	if !s.extended {
-		client.leaveIf(s)
-	} else if s.up && sim.faulty && sim.sharingRand.chance(sim.params.Sharing.Delay) {
-		client.delayPastReconnect()
-	}
+	client.prepareToSend(client.session.offers(&c.request))
 	if !client.submit(c.task, o) {
 		c.retry()
 		return
 	}
 	c.last = o
 	c.request.Try++
+}
+
+// offers reports whether the server has announced the frame of an acquire with a request number.
+func (s *session) offers(acquire *history.Op) bool {
+	if acquire.Take > 0 {
+		return s.jobs
+	}
+	return s.extended
+}
+
+// prepareToSend gives up a connection that does not offer the next request. Otherwise it may hold that request up.
+func (c *client) prepareToSend(offered bool) {
+	sim, s := c.sim, c.session
+	if !offered {
+		c.leaveIf(s)
+	} else if s.up && sim.faulty && sim.sharingRand.chance(sim.params.Sharing.Delay) {
+		c.delayPastReconnect()
+	}
 }
 
 func (c *call) next() *op {
@@ -98,7 +121,7 @@ func (c *call) next() *op {
 		q.WaitMillis = max(1, uint32(left/millisecond))
 	}
 	client := c.task.c
-	q.Detailed = client.sendsD() && client.sim.rules4Rand.chance(client.sim.params.Sharing.Detailed)
+	q.Detailed = q.Take == 0 && client.sendsD() && client.sim.rules4Rand.chance(client.sim.params.Sharing.Detailed)
 	return &op{call: c, Op: q}
 }
 
@@ -123,11 +146,14 @@ func (c *call) settled(o *op) {
 	}
 	c.ended = true
 	c.task.c.sim.checks.ghosts.callEnded(o)
-	if o.Outcome == history.Granted {
+	switch {
+	case o.Outcome != history.Granted:
+		c.task.again()
+	case o.Holder != "":
+		c.task.gotReceipt(o)
+	default:
 		c.task.held(o)
-		return
 	}
-	c.task.again()
 }
 
 // delayPastReconnect holds up what the client sends next, as a proxy can. The client gives
@@ -148,7 +174,7 @@ func (t *task) badRepeat() {
 	} else {
 		o.Try = g.Try
 	}
-	if !t.c.session.extended || !t.c.submit(t, o) {
+	if !t.c.session.offers(&o.Op) || !t.c.submit(t, o) {
 		t.release()
 	}
 }

@@ -45,6 +45,7 @@ func (c *checks) init(sim *Simulation) {
 	c.sim = sim
 	c.handedOver.since = map[*host]Time{}
 	c.calm.newSince = map[*host]Time{}
+	c.holders.released = map[jobAtKey]uint64{}
 	c.newLog()
 }
 
@@ -300,6 +301,9 @@ func (c *checks) answered(o *op) {
 	} else if o.Try > 0 {
 		c.stats.Repeats++
 	}
+	if o.Take > 0 || o.ByID() {
+		c.stats.countJob(o)
+	}
 	switch o.Outcome {
 	case history.Granted:
 		c.stats.Grants++
@@ -308,7 +312,7 @@ func (c *checks) answered(o *op) {
 		if o.call != nil && o.call.cancelled {
 			c.stats.CrossedGrants++
 		}
-		if o.Set != nil {
+		if len(o.HeldKeys()) > 1 {
 			c.stats.Sets++
 			if o.Return-o.Call > int64(second) {
 				c.stats.SetsWaited++

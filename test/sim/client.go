@@ -335,16 +335,11 @@ func (s *session) take(r *reply) *op {
 // settle records the outcome and goes on with the task. Where the client has
 // given up on the request, it knows the outcome now after all.
 func (c *client) settle(s *session, o *op, r *reply) {
-	o.Return, o.Outcome, o.settled = int64(c.sim.now), r.Outcome(), true
+	o.Return = int64(c.sim.now)
+	o.settled = true
+	r.Record(&o.Op)
 	c.trace("got", "%v for %v", *r, o)
 	c.sim.trace.mix(uint64(c.sim.now) ^ uint64(r.Op) ^ r.Token)
-	if o.Outcome == history.Granted {
-		o.Token = r.Token
-	}
-	o.Holders = r.Holders
-	if r.HasPlace {
-		o.Place = new(int(r.Place))
-	}
 	c.sim.checks.listed.explained(o, r)
 	c.sim.checks.answered(o)
 	if t := o.task; t != nil {
@@ -362,11 +357,14 @@ func (c *client) settle(s *session, o *op, r *reply) {
 // believe returns the lock that the client may rely on. Its lease counts from when the request
 // was sent, by the client's clock.
 func (c *client) believe(o *op) *heldLock {
-	o.hold = &heldLock{op: o, keys: o.Keys(), token: o.Token, until: c.safeUntil(o)}
+	o.hold = &heldLock{op: o, keys: o.HeldKeys(), token: o.Token, until: c.safeUntil(o), holder: o.holderID()}
 	return o.hold
 }
 
-func (c *client) safeUntil(o *op) Time { return c.safeAfter(Time(o.Call), o.lease()) }
+// safeUntil goes by the receipt if o has one, which may have more time than o has asked for.
+func (c *client) safeUntil(o *op) Time {
+	return c.safeAfter(Time(o.Call), max(o.lease(), Time(o.RemainingMillis)*millisecond))
+}
 
 // safeAfter is until when a span of log time surely lasts that a request sent at a time has begun.
 func (c *client) safeAfter(sent, span Time) Time {

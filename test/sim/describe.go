@@ -105,6 +105,7 @@ func describeContent(e *consensus.Entry) string {
 var commandNames = map[byte]string{
 	'A': "acquire", 'a': "acquire", 'R': "release", 'r': "release", 'K': "renew", 'G': "disconnect", 'E': "expire", 'F': "free",
 	'Q': "acquire", 'P': "renew", 'W': "withdraw", 'X': "force", 'N': "identify", 'D': "drain", 'C': "wall clock", 'J': "rejection", 'L': "release later",
+	'S': "acquire", 'U': "renew by ID", 'O': "find by ID",
 }
 
 // describePayload summarizes an entry. It leaves decoding errors to alwaysReplay.

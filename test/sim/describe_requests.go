@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"ticketing/lock/lockmodel"
+	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
 )
@@ -46,6 +48,10 @@ func (o *op) String() string {
 		return fmt.Sprintf("#%d (c%d acquire %v, wait %g s, lease %g s%s)", o.number, o.Client, keys, o.wait().Seconds(), o.lease().Seconds(), o.extras())
 	case history.Keep:
 		return fmt.Sprintf("#%d (c%d renew %v, %v, lease %g s)", o.number, o.Client, keys, token(o.Token), o.lease().Seconds())
+	case history.KeepByID:
+		return fmt.Sprintf("#%d (c%d renew %v, lease %g s%s)", o.number, o.Client, keys, o.lease().Seconds(), o.asHolder())
+	case history.FindByID:
+		return fmt.Sprintf("#%d (c%d find %v%s)", o.number, o.Client, keys, o.asHolder())
 	case history.Inspect:
 		return fmt.Sprintf("#%d (c%d inspect %v)", o.number, o.Client, keys)
 	case history.Withdraw:
@@ -57,18 +63,36 @@ func (o *op) String() string {
 	return fmt.Sprintf("#%d (c%d release %v, %v)", o.number, o.Client, keys, token(o.Token))
 }
 
-// extras are the fields that only a Q has.
+// extras are the fields that only a Q or an S has.
 func (o *op) extras() string {
 	if o.Request == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", limit %d, number %04x, try %d", max(o.Limit, 0), uint16(o.Request), o.Try)
+	text := fmt.Sprintf(", limit %d, number %04x, try %d", max(o.Limit, 0), uint16(o.Request), o.Try)
+	if o.Take > 0 {
+		text += fmt.Sprint(", take ", o.Take)
+	}
+	return text + o.asHolder()
+}
+
+// asHolder names the holder ID of o, if it has one.
+func (o *op) asHolder() string {
+	switch {
+	case o.Holder == "":
+		return ""
+	case o.SecretName == "":
+		return ", as " + o.Holder
+	}
+	return ", as " + o.Holder + " of " + o.SecretName
 }
 
 var (
 	replyNames = map[byte]string{
 		'T': "timed out", 'B': "busy", 'R': "released", 'G': "released", 'K': "renewed", 'N': "not held", 'I': "indeterminate", 'W': "withdrawn",
 		'H': "timed out, with the reason",
+	}
+	obstacleNames = map[proto.Obstacle]string{
+		proto.ObstacleSuperseded: "superseded", proto.ObstacleHolderConflict: "holder conflict", proto.ObstacleNothingHeld: "nothing held",
 	}
 	errorNames = map[wire3.Code]string{
 		wire3.BadKey: "bad key", wire3.BadLease: "bad lease", wire3.NotActive: "not active", wire3.NoLeader: "no leader",
@@ -78,7 +102,10 @@ var (
 
 // String is the opcode and its meaning.
 func (r reply) String() string {
-	meaning := replyNames[r.Op]
+	meaning := cmp.Or(obstacleNames[r.JobObstacle], replyNames[r.Op])
+	if r.HasReceipt() {
+		meaning = r.receipt()
+	}
 	if r.Inspected() {
 		meaning = fmt.Sprint("inspected, holders: ", r.Holders)
 	}
@@ -94,6 +121,17 @@ func (r reply) String() string {
 		meaning = "the leader is " + r.leader()
 	}
 	return fmt.Sprintf("%c (%s)", r.Op, meaning)
+}
+
+func (r reply) receipt() string {
+	text := fmt.Sprintf("receipt for %v, %v, %d ms left", keyList(strings.Split(r.Keys, " ")), token(r.Token), r.RemainingMillis)
+	if r.HasPlace {
+		text += fmt.Sprint(", place ", r.Place)
+	}
+	if r.Pinned {
+		text += ", pinned"
+	}
+	return text
 }
 
 func (r reply) leader() string {

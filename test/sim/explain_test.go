@@ -11,7 +11,12 @@ import (
 var short = Reduction{Requests: 500, HealAt: 10 * second}
 
 func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+8; seed++ {
+	// An inspect is not in the log, and so has no explanation.
+	seeds := jobSeeds(2, func(p *Params) bool { return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && p.InspectEvery == 0 })
+	for i := range uint64(8) {
+		seeds = append(seeds, *firstSeed+i)
+	}
+	for _, seed := range seeds {
 		sim := newSimulation(seed, Options{Explain: true, Reduction: short})
 		for _, f := range sim.faults {
 			sim.at(f.at, func() { sim.inject(f) })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"ticketing/lock"
 	"ticketing/test/history"
 	"ticketing/test/rawclient"
 )
@@ -20,6 +21,10 @@ type op struct {
 
 	call      *call // of a try or a withdrawal
 	badRepeat bool  // see task.badRepeat
+
+	// These say how the task goes on after a request of task.askForJob.
+	answered   func(*op)
+	unanswered func()
 
 	// Known only while tracing.
 	logSays   string // the model's last decision
@@ -44,10 +49,25 @@ type heldLock struct {
 	ended bool          // a release was sent
 	later *laterRelease // the only release that was sent, if that has a delay
 	done  bool          // it stands for the delay of a release, which outlasts the connection
+	// holder is zero unless the lock has a holder ID. It then outlasts the connection, and also its token.
+	holder lock.HolderID
+}
+
+func (l *heldLock) hasHolderID() bool { return l.holder != lock.HolderID{} }
+
+// limit is the most holders that l tolerates, as far as its client knows. A renewal by ID does not tell.
+func (l *heldLock) limit() int {
+	if l.op.ByID() {
+		return history.Shared
+	}
+	return l.op.Limit
 }
 
 // valid reports whether the client may rely on l.
 func (l *heldLock) valid(sim *Simulation) bool {
+	if l.hasHolderID() {
+		return sim.now < l.until && !sim.checks.holders.mayBeReleased(l)
+	}
 	return !l.ended && sim.now < l.until && (l.done || !l.op.session.mayHaveReleased)
 }
 

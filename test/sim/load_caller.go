@@ -37,7 +37,7 @@ func (r *loadRun) newCaller(kind, name string, http bool) *caller {
 		c.conn = r.gateway
 		c.label = fmt.Sprintf("c%d (%s of %s over HTTP)", id, kind, name)
 	} else {
-		c.conn = r.newConn(edge.V2{Extended: true, Detailed: true}, edge.Client{Address: c.address, SecretName: name})
+		c.conn = r.newConn(edge.V2{Extended: true, Detailed: true, Jobs: true}, edge.Client{Address: c.address, SecretName: name})
 		c.label = fmt.Sprintf("c%d (%s of %s)", id, kind, name)
 	}
 	c.flow = c.conn.flowOf(name)
@@ -62,6 +62,11 @@ type loadRequest struct {
 	lease  Time
 	waits  bool // an acquire that waits for its key without a limit
 	done   func(*loadRequest)
+
+	// These are for job requests.
+	take     int
+	holderID string
+	got      string // the keys of the receipt
 
 	try      uint16
 	sent     Time // when it was last sent

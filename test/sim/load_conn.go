@@ -123,10 +123,19 @@ func (q *loadRequest) appendFrame(b []byte) []byte {
 		return proto.AppendRenew(b, q.token, lease, []byte(q.keys))
 	case proto.OpRelease:
 		return proto.AppendRelease(b, q.token, []byte(q.keys))
+	case proto.OpRenewHolder:
+		return proto.AppendRenewHolder(b, q.number, lease, []byte(q.holderID), []byte(q.keys))
+	case proto.OpFindHolder:
+		return proto.AppendFindHolder(b, q.number, []byte(q.holderID), []byte(q.keys))
 	}
 	acquire := proto.Request{Owner: q.number, LeaseMillis: lease, Limit: 1, Try: q.try, Keys: []byte(q.keys)}
 	if q.waits {
 		acquire.WaitMillis = math.MaxUint32
+	}
+	if q.op == proto.OpAcquireJob {
+		acquire.Take = uint8(q.take)
+		acquire.HolderID = []byte(q.holderID)
+		return proto.AppendAcquireJob(b, &acquire)
 	}
 	return proto.AppendAcquireExtended(b, &acquire)
 }
@@ -145,21 +154,27 @@ func (s *socket) respond() {
 	c.run.trace.mixBytes(frames)
 	c.run.after(c.run.clientDelay(), func() {
 		var f proto.Reply
+		var refusal proto.Inspection
 		for len(frames) > 0 && c.socket == s {
-			n, ok := proto.ParseReply(frames, &f)
+			var receipt proto.Receipt
+			n, ok := proto.ParseJobReply(frames, &f, &refusal, &receipt)
 			if n == 0 || !ok {
 				checkProtocol.failf("%v sent a broken frame: %q", s.member, frames)
 			}
 			frames = frames[n:]
-			c.receive(&f)
+			c.receive(&f, receipt.Keys)
 		}
 	})
 }
 
 // answersTo are the frames that may answer a request. The first says that it has succeeded.
-var answersTo = map[proto.Op]string{proto.OpAcquireExtended: "ATB", proto.OpRenew: "KN", proto.OpRelease: "RN"}
+var answersTo = map[proto.Op]string{
+	proto.OpAcquireExtended: "ATB", proto.OpRenew: "KN", proto.OpRelease: "RN",
+	proto.OpAcquireJob: "GHTB", proto.OpRenewHolder: "GHB", proto.OpFindHolder: "GH",
+}
 
-func (c *loadConn) receive(f *proto.Reply) {
+// receive takes a frame, and the keys of its receipt if it is one.
+func (c *loadConn) receive(f *proto.Reply, got []byte) {
 	switch f.Op {
 	case 'L':
 		return
@@ -184,6 +199,7 @@ func (c *loadConn) receive(f *proto.Reply) {
 		delete(c.open, id)
 	}
 	q.token = f.Token
+	q.got = string(got)
 	q.answer = f.Op
 	c.socket.orderOf(q.caller.flow).check(q)
 	c.run.checkWait(q)

@@ -30,12 +30,16 @@ func (r *loadRun) addHotKey() {
 }
 
 func (k *hotKey) wait(w *hotWaiter) {
-	acquire := w.waitFor(k.key, func(q *loadRequest) { k.granted(w, q) })
+	w.beginWait(w.waitFor(k.key, func(q *loadRequest) { k.granted(w, q) }))
+}
+
+// beginWait is called when acquire has been sent. It finds out when that is queued.
+func (w *hotWaiter) beginWait(acquire *loadRequest) {
 	w.acquire = acquire
 	w.queuedAt = 0
 	w.afterEarlierRequests(func() {
 		if w.acquire == acquire {
-			w.queuedAt = k.run.now
+			w.queuedAt = w.run.now
 		}
 	})
 }
@@ -68,14 +72,19 @@ func (k *hotKey) checkHandOff(release *loadRequest, grants int) {
 	}
 }
 
-// waiterSince returns a client that is known to have been waiting since before t, or nil. A waiter may lose its position
-// when its connection breaks, so it counts only while it has its first one.
+// waiterSince returns a client that is known to have been waiting since before t, or nil.
 func (k *hotKey) waiterSince(t Time) *hotWaiter {
 	for _, w := range k.waiters {
-		queuedBefore := w.acquire != nil && w.queuedAt != 0 && w.queuedAt < t
-		if queuedBefore && w.acquire.try == 0 && w.conn.reachesLeader() {
+		if w.waitsSince(t) {
 			return w
 		}
 	}
 	return nil
+}
+
+// waitsSince reports whether w is known to have been waiting since before t. A waiter may lose its position
+// when its connection breaks, so it counts only while it has its first one.
+func (w *hotWaiter) waitsSince(t Time) bool {
+	queuedBefore := w.acquire != nil && w.queuedAt != 0 && w.queuedAt < t
+	return queuedBefore && w.acquire.try == 0 && w.conn.reachesLeader()
 }

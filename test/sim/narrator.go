@@ -83,7 +83,9 @@ func (s *session) requestIn(c *lockmodel.Command) *op {
 		case s.wire3:
 			return o.id == c.Owner
 		case o.Kind == history.Acquire:
-			return (c.Op == lockmodel.Acquire || c.Op == lockmodel.Request) && o.Owner == c.Owner
+			return (c.Op == lockmodel.Acquire || isNumbered(c)) && o.Owner == c.Owner
+		case o.ByID():
+			return (c.Op == lockmodel.RenewHolder || c.Op == lockmodel.FindHolder) && o.Owner == c.Owner
 		case o.Kind == history.Withdraw:
 			return c.Op == lockmodel.Withdraw && o.Owner == c.Owner
 		case o.Kind == history.Keep:
@@ -115,7 +117,11 @@ func (n *narrator) step(c *lockmodel.Command, outcomes []lockmodel.Outcome) {
 	for _, out := range outcomes {
 		if o := n.requestDecided(&out); o != nil && out.Result == lockmodel.Granted {
 			n.grants[out.Token] = o
-			for _, key := range o.Keys() {
+			keys := o.Keys()
+			if out.Receipt != nil {
+				keys = out.Receipt.Keys
+			}
+			for _, key := range keys {
 				n.holders[key] = out.Token
 			}
 		}
@@ -208,7 +214,7 @@ func (n *narrator) state(key string) string {
 			text += fmt.Sprintf(", and by %d more", others)
 		}
 	} else if len(k.Queue) > 0 {
-		text = "reserved for a key set"
+		text = "reserved for a key set or a pool"
 	}
 	if detached := len(n.log.model.DetachedAt(key)); detached > 0 {
 		text += fmt.Sprintf(", %d detached", detached)

@@ -86,7 +86,7 @@ func (sim *Simulation) canOperate(h *host, f fault) bool {
 	case slices.ContainsFunc(sim.hosts, func(h *host) bool { return h.onCopy }):
 		return false // a new member could not tell the copy from the store
 	case h.standalone():
-		return f.kind == faultGrow && idle && h.node != nil && h.node.Rules().Active == lock.Version
+		return f.kind == faultGrow && idle && h.node != nil && h.node.Rules().Active >= lock.ReleaseLaterVersion
 	}
 	switch f.kind {
 	case faultReplace, faultLose:
@@ -113,7 +113,7 @@ func (sim *Simulation) settled() bool {
 func (sim *Simulation) canSpare(h *host) bool {
 	l := sim.list()
 	if l.Slot == 0 { // the first list can't be written while a store is being replaced in the old way
-		return sim.checks.rules.written && sim.canLoseStore(h)
+		return sim.checks.rules.allowLists && sim.canLoseStore(h)
 	}
 	left := slices.DeleteFunc(sim.soundVoters(l), func(other *host) bool { return other == h })
 	return isListed(l, h.store) && len(left) > l.Voters()/2 && sim.settled()

@@ -26,6 +26,8 @@ type Params struct {
 	UpgradeDelay Time   // 0: there is only the new program, whose rules are those of Settings
 	OldRules     uint32 // the newest that the old program knows
 	NewProgramAt Time   // no process runs the new program earlier
+	// StayOnOldRules says that the new program runs with --stay-on-version.
+	StayOnOldRules bool
 
 	SnapshotBytes      uint64
 	SnapshotChunkBytes int
@@ -43,6 +45,7 @@ type Params struct {
 	Network NetworkParams
 	Client  ClientParams
 	Sharing SharingParams
+	Jobs    JobParams
 	Fault   FaultParams
 	Changes ChangeParams
 
@@ -363,17 +366,22 @@ func (p *Params) capsWaiters() bool {
 	return p.ever(func(s *lock.Settings) bool { return s.MaxWaiters < 1<<20 })
 }
 
-// mayBeBusy reports whether a cap can be reached.
-func (p *Params) mayBeBusy() bool {
-	perTask := max(1, p.Client.SetMax)
+// inflightPerTask is the most that the open requests of one task count for at an edge.
+func (p *Params) inflightPerTask() int {
+	perTask := max(1, p.Client.SetMax, p.poolMax())
 	if p.Sharing.Withdraw > 0 || p.Sharing.ReleaseLater > 0 { // a task does not wait for those frames
 		perTask++
 	}
 	if p.Sharing.ReleaseLater > 0 {
 		perTask += 4 // the late frames of two releases, for whose answers no task waits
 	}
+	return perTask
+}
+
+// mayBeBusy reports whether a cap can be reached.
+func (p *Params) mayBeBusy() bool {
 	for _, n := range p.MaxInflight {
-		if n < p.Client.Tasks*perTask {
+		if n < p.Client.Tasks*p.inflightPerTask() {
 			return true
 		}
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"ticketing/lock/lockmodel"
 	"ticketing/proto"
@@ -69,6 +70,12 @@ func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 	if s.wire3 {
 		return outcomeFrame3(o)
 	}
+	if r := o.Receipt; r != nil {
+		return proto.AppendReceipt(nil, o.Token, o.Owner, &proto.Receipt{
+			Keys: []byte(strings.Join(r.Keys, " ")), RemainingMillis: uint32(r.Remaining / uint64(millisecond)),
+			HasPlace: o.HasPlace, Place: uint16(o.Place), Pinned: r.Pinned,
+		})
+	}
 	key := []byte(o.Key)
 	switch o.Result {
 	case lockmodel.Granted:
@@ -98,7 +105,8 @@ func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 func refusalOnWire(why *lockmodel.Refusal) proto.Refusal {
 	obstacles := [...]proto.Obstacle{
 		lockmodel.RefusedHeld: proto.ObstacleHeld, lockmodel.RefusedDone: proto.ObstacleDone, lockmodel.RefusedReserved: proto.ObstacleReserved,
-		lockmodel.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod,
+		lockmodel.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod, lockmodel.RefusedSuperseded: proto.ObstacleSuperseded,
+		lockmodel.RefusedHolderConflict: proto.ObstacleHolderConflict, lockmodel.RefusedNothingHeld: proto.ObstacleNothingHeld,
 	}
 	return proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders), Address: []byte(why.Address), Note: []byte(why.Note),

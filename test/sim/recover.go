@@ -13,7 +13,7 @@ import (
 
 // canRecover reports whether h can be the survivor now.
 func (sim *Simulation) canRecover(h *host) bool {
-	return sim.operator.procedures == 0 && len(sim.duplicates) == 0 && sim.checks.rules.written &&
+	return sim.operator.procedures == 0 && len(sim.duplicates) == 0 && sim.checks.rules.allowLists &&
 		!h.dead && h.copy != nil && isListed(sim.list(), h.store)
 }
 
@@ -40,6 +40,7 @@ func (p *procedure) recoverOn(survivor *host) {
 	sim.predecessor = survivor.clusterID()
 	h.grantAfter, h.tokenFloor = lock.Time(Time(sim.params.Client.LeaseMax)*second), sim.checks.tokens.last
 	sim.founders, sim.params.UpgradeDelay = []*host{h}, 0
+	sim.params.StayOnOldRules = false
 	sim.checks.stats.Recovered++
 	sim.trace.line(sim.now, h.name, "recover", "a cluster of one takes the place of %s, and grants nothing for %d s", survivor.name, sim.params.Client.LeaseMax)
 	p.after(p.r.around(100*millisecond), h.restart)

@@ -77,7 +77,7 @@ func (c *client) sendLateFrame(l *heldLock) {
 		o.Op, o.badRepeat = l.op.call.request, true
 		o.WaitMillis = 0
 	}
-	if c.session.awaitsAcquire(o) {
+	if c.session.awaitsAcquire(o) || !c.session.offers(&o.Op) {
 		return
 	}
 	c.sim.checks.stats.LateFrames++

@@ -32,6 +32,8 @@ const (
 	streamInspects
 	streamRenewalParams
 	streamLoad
+	streamJobParams
+	streamJobs
 )
 
 func newRNG(seed, name uint64) rng {

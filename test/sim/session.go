@@ -19,6 +19,7 @@ type session struct {
 
 	extended        bool // the server has announced Q, P and W
 	detailed        bool // and also X and D
+	jobs            bool // and also S, U and O
 	mayHaveReleased bool // it has closed, in a run with ReleaseOnDisconnect
 
 	// The server's side.

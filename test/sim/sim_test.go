@@ -83,8 +83,9 @@ func TestTheSameSeedGivesTheSameSimulation(t *testing.T) {
 // A run in which nothing happens proves nothing: every counted situation must occur in some.
 func TestEverySituationOccurs(t *testing.T) {
 	need.Nightly(t)
+	const runs = firstJobSeed + 150
 	sum := map[string]int{}
-	Many(*firstSeed, 300, 0, asDrawn, func(r Result) bool {
+	Many(*firstSeed, runs, 0, asDrawn, func(r Result) bool {
 		r.Stats.AddTo(sum)
 		return true
 	})
@@ -92,7 +93,7 @@ func TestEverySituationOccurs(t *testing.T) {
 	delete(sum, "StaleLists")
 	for name, n := range sum {
 		if n == 0 {
-			t.Errorf("seeds %d to %d: no %s in any of them", *firstSeed, *firstSeed+299, name)
+			t.Errorf("seeds %d to %d: no %s in any of them", *firstSeed, *firstSeed+runs-1, name)
 		}
 	}
 }

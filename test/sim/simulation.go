@@ -21,6 +21,7 @@ type Simulation struct {
 	duplicates []*host // second processes of members
 	keys       keyring
 	lastSet    *heldLock // that was granted; nil: none yet
+	jobs       []*sharedJob
 	network    network
 	history    []*op
 	requests   int
@@ -39,7 +40,7 @@ type Simulation struct {
 	reduction Reduction
 	faults    []fault // that the reduction leaves
 
-	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand rng
+	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand, jobRand rng
 
 	// faulty: faults have not ended yet.
 	faulty bool
@@ -148,6 +149,9 @@ func paramsOf(seed uint64, opt *Options) Params {
 	if opt.Changes || changesByDefault(seed) {
 		drawChanges(newRNG(seed, streamChangeParams), &p)
 	}
+	if usesJobs(seed) {
+		drawJobs(newRNG(seed, streamJobParams), &p)
+	}
 	if opt.Members != 0 {
 		p.Members, p.Changes.ClusterOfOne = opt.Members, p.Changes.ClusterOfOne && opt.Members == 1
 	}
@@ -173,6 +177,7 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 		rules4Rand:  newRNG(seed, streamRules4),
 		changeRand:  newRNG(seed, streamChanges),
 		inspectRand: newRNG(seed, streamInspects),
+		jobRand:     newRNG(seed, streamJobs),
 		lostStores:  map[consensus.StoreID]*image{},
 		faulty:      true,
 		trace:       trace{out: opt.Trace, keep: opt.Explain, hash: seed},

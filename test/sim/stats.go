@@ -4,6 +4,8 @@ import (
 	"reflect"
 
 	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/test/history"
 )
 
 // Stats count the situations that a run has reached. A check proves nothing about one that never occurs.
@@ -35,6 +37,16 @@ type Stats struct {
 
 	Inspects, InspectsOfHeldKeys int // that were answered
 
+	PoolGrants, LargePoolGrants int // of fewer keys than were named; of these, to pools of more than 16
+	PoolsWaited                 int // grants of a pool after a wait in the log
+	GrantsByID                  int // to acquires with a holder ID
+	EnteredAgain, PlacesKept    int // of these; and of those, in a semaphore
+	SupersededByID, Conflicts   int // refusals
+	ResumedByID                 int // positions in a queue that another call with the ID has taken over
+	RenewalsByID, ReleasesByID  int // that found a grant
+	WaitsEndedByID              int // by a release
+	PinnedWithdrawals           int // that left a grant, because another call relied on it
+
 	RenewalsWaited int // rounds that left routine renewals for a later entry
 
 	Overslept               int // leaders that woke up after another had taken over
@@ -56,6 +68,7 @@ type Stats struct {
 	BareMajorities              int
 	Upgrades                    int // switches to newer rules
 	UpgradesFromRules3          int // of these
+	UpgradesFromRules4          int
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
 
@@ -70,10 +83,30 @@ type Stats struct {
 	CommandsAtOnce                     int // that began while another was open
 	CommandsRefused, Interrupted       int
 	Recovered, Superseded              int // clusters; former members that were told
+	ListsUnderRules4                   int // before the switch, or in a run without one
 	StaleLists                         int // chosen after their leader was superseded
 	Retired, OldStoresBack             int // removed members that were told; that came back from the dead
 
 	Faults [faultKinds]int
+}
+
+// countJob counts the answer to an S, U or O.
+func (s *Stats) countJob(o *op) {
+	count := func(counter *int, happened bool) {
+		if happened {
+			*counter++
+		}
+	}
+	granted := o.Outcome == history.Granted
+	count(&s.PoolGrants, granted && o.Take < len(o.Set))
+	count(&s.LargePoolGrants, granted && len(o.Set) > lock.SetMax)
+	count(&s.GrantsByID, granted && o.Holder != "")
+	count(&s.EnteredAgain, granted && o.Pinned)
+	count(&s.PlacesKept, granted && o.Pinned && o.Place != nil)
+	count(&s.SupersededByID, o.Outcome == history.Superseded)
+	count(&s.Conflicts, o.Outcome == history.Conflict)
+	count(&s.RenewalsByID, o.Outcome == history.Kept)
+	count(&s.ReleasesByID, o.Outcome == history.Found)
 }
 
 func (s *Stats) countDropped(m consensus.Member, next consensus.MemberList) {

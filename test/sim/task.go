@@ -48,7 +48,9 @@ func (t *task) acquire() {
 	}
 	if c.sendsQ() && c.session.up {
 		t.owner = 0
-		t.startCall()
+		if !t.startsJobTurn() {
+			t.startCall()
+		}
 		return
 	}
 	if c.extended && !c.wire3 && c.sim.sharingRand.chance(0.02) { // the server may have been upgraded
@@ -108,6 +110,8 @@ func (t *task) settled(o *op) {
 	c := t.c
 	t.owner = 0
 	switch {
+	case o.answered != nil:
+		o.answered(o)
 	case o.call != nil:
 		o.call.settled(o)
 	case o.DelayMillis > 0:
@@ -140,7 +144,7 @@ func (t *task) held(o *op) {
 	r := c.sim.clientRand
 	t.grant = c.believe(o)
 	c.sim.checks.held(t.grant)
-	if o.Set != nil {
+	if len(t.grant.keys) > 1 {
 		c.sim.lastSet = t.grant
 	}
 	t.tries = 0
@@ -220,9 +224,13 @@ func (c *client) wrongKeyOf(set []string) string {
 	return set[c.sim.wire3Rand.IntN(len(set))]
 }
 
-// forceRelease has an operator take the lock away. To the history that is an unanswered release.
 func (t *task) forceRelease() {
-	sim, l := t.c.sim, t.grant
+	t.c.sim.force(t.grant)
+	t.plan(t.c.think(), t.release)
+}
+
+// force has an operator take a lock away. To the history that is an unanswered release.
+func (sim *Simulation) force(l *heldLock) {
 	if h := sim.leader(); h != nil {
 		l.ended = true
 		release := history.Op{Kind: history.Release, Token: l.token, Call: int64(sim.now), Return: int64(sim.now)}
@@ -233,7 +241,6 @@ func (t *task) forceRelease() {
 			}
 		})
 	}
-	t.plan(t.c.think(), t.release)
 }
 
 // misuseLock tries to release or renew a set by a key that does not stand for it.
@@ -297,6 +304,8 @@ func (t *task) try(o *op, again func()) {
 func (t *task) unknown(o *op) {
 	c := t.c
 	switch {
+	case o.unanswered != nil:
+		o.unanswered()
 	case o.call != nil:
 		o.call.retry()
 	case t.grant != nil && c.sim.clientRand.chance(0.7):

@@ -54,7 +54,7 @@ func (sim *Simulation) recordedOps() (ops []record.Op) {
 		if r.Return == 0 {
 			r.Return = int64(sim.now)
 			if o.lastReply != nil { // a wrong answer ends the run before it arrives
-				r.Outcome, r.Token = o.lastReply.Outcome(), cmp.Or(r.Token, o.lastReply.Token)
+				o.lastReply.Record(&r.Op)
 			}
 		}
 		r.ValidUntil = cmp.Or(releasedAt[o.Conn], history.Never)

@@ -11,12 +11,14 @@ import (
 func (h *host) installProgram(cfg *node.Config) {
 	sim := h.sim
 	if sim.params.UpgradeDelay != 0 {
-		cfg.Upgrade = node.UpgradeConfig{From: sim.params.OldRules, Delay: consensus.MonotonicTime(sim.params.UpgradeDelay)}
+		cfg.Upgrade = node.UpgradeConfig{
+			From: sim.params.OldRules, Delay: consensus.MonotonicTime(sim.params.UpgradeDelay), Stay: sim.params.StayOnOldRules,
+		}
 		if sim.faulty && !sim.checks.rules.written && (sim.now < sim.params.NewProgramAt || sim.hostRand.chance(0.4)) {
 			cfg.Settings.Version = sim.params.OldRules
 		}
 	}
-	h.program = node.Program{Rules: cfg.Settings.Version}
+	h.program = node.Program{Rules: cfg.Settings.Version, Stay: cfg.Upgrade.Stay}
 	sim.checks.rules.started(h)
 }
 

@@ -39,7 +39,8 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 			return nil, fmt.Errorf("ask node %d whether it accepts inspect: %w", leader, err)
 		}
 	}
-	if o.Workloads, err = possibleWorkloads(o, status.Rules.Active, lacksInspect); err != nil {
+	var workloadsLeftOut map[string]string
+	if o.Workloads, workloadsLeftOut, err = possibleWorkloads(o, status.Rules.Active, lacksInspect); err != nil {
 		return nil, err
 	}
 	start := time.Now()
@@ -94,6 +95,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	if highest > nodes {
 		run.HighestNode = highest
 	}
+	run.WorkloadsLeftOut = workloadsLeftOut
 	d.fill(run)
 	run.Asked, run.LeftOut = leftOut(o, d)
 	for _, finish := range finishers {
@@ -104,26 +106,30 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	return run, err
 }
 
-// possibleWorkloads leaves out what the cluster cannot serve.
-func possibleWorkloads(o Options, rules uint32, lacksInspect bool) ([]string, error) {
-	var possible []string
-	var why error
+// possibleWorkloads leaves out what the cluster cannot serve, and says why for each. It fails if nothing remains.
+func possibleWorkloads(o Options, rules uint32, lacksInspect bool) (possible []string, leftOut map[string]string, err error) {
+	leftOut = map[string]string{}
 	for _, name := range o.Workloads {
+		var required string
 		switch {
 		case rules < 3 && (name == workload.Sharing || name == workload.HTTP):
-			why = fmt.Errorf("the workload %s requires rules 3", name)
+			required = "rules 3"
+		case rules < 5 && (name == workload.Pools || name == workload.HolderIDs):
+			required = "rules 5"
 		case lacksInspect && name == workload.Inspect:
-			why = fmt.Errorf("the workload %s requires servers that accept inspect", name)
+			required = "servers that accept inspect"
 		default:
 			possible = append(possible, name)
 			continue
 		}
-		fmt.Fprintf(o.Log, "%v, and is left out\n", why)
+		leftOut[name] = "it requires " + required
+		err = fmt.Errorf("the workload %s requires %s", name, required)
+		fmt.Fprintf(o.Log, "%v, and is left out\n", err)
 	}
 	if possible == nil {
-		return nil, why
+		return nil, nil, err
 	}
-	return possible, nil
+	return possible, leftOut, nil
 }
 
 // compare waits until there is an entry after which the states of all nodes can be
@@ -172,6 +178,7 @@ func leastCalm(rounds int) int { return (rounds + 1) / 2 }
 var purposes = map[string]string{
 	"handoff": checker.HandOffs, "short-leases": checker.Expiries, "waits": checker.TimeOuts, "sets": checker.SetGrants,
 	workload.Sharing: checker.SharedGrants, workload.HTTP: checker.HTTPGrants, workload.Inspect: checker.Inspections,
+	workload.Pools: checker.PoolGrants, workload.HolderIDs: checker.EnteredAgain,
 }
 
 // leftOut names the kinds that were asked for, and says why some do not count.

@@ -37,6 +37,9 @@ func printResult(w io.Writer, r *record.Run, dir string) int {
 	for _, c := range r.Counts {
 		fmt.Fprintf(w, "%8d  %s (minimum %d)\n", c.Value, c.Name, c.Least)
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.WorkloadsLeftOut)) {
+		fmt.Fprintf(w, "the workload %s was left out: %s\n", name, r.WorkloadsLeftOut[name])
+	}
 	printBank(w, r)
 	for _, v := range r.Verdicts {
 		fmt.Fprintf(w, "%s: %s\n", v.Check, v.Result)

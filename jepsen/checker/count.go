@@ -17,9 +17,14 @@ const (
 	Unknowns       = "unknowns"       // requests without an answer from the log
 	Expiries       = "expiries"       // grants whose holder learned that they had ended, and had not released them
 	HandOffs       = "hand-offs"      // releases that served somebody who was waiting
-	SetGrants      = "key set grants" // of several keys at once
-	SharedGrants   = "shared grants"  // with a limit other than 1
+	SetGrants      = "key set grants" // of several keys at once, other than by a job request
+	SharedGrants   = "shared grants"  // with a limit other than 1, likewise
 	HTTPGrants     = "HTTP grants"
+	PoolGrants     = "grants from pools" // of fewer keys than were named
+	EnteredAgain   = "holders that entered again"
+	RenewalsByID   = "renewals by holder ID"
+	ReleasesByID   = "releases by holder ID" // that found a grant
+	Supersessions  = "superseded waiters"
 	LaterReleases  = "releases with a delay"
 	Inspections    = "inspections"
 	Withdrawals    = "withdrawals"
@@ -99,10 +104,15 @@ func countOps(r *record.Run, of map[string]int) {
 		case o.Outcome == history.Granted:
 			of[Grants]++
 			turns[o.Token] = &turn{grant: o}
-			if o.Set != nil {
+			if o.Take > 0 && o.Take < len(o.Set) {
+				of[PoolGrants]++
+			} else if o.Set != nil && o.Take == 0 {
 				of[SetGrants]++
 			}
-			if !o.Exclusive() {
+			if o.Pinned {
+				of[EnteredAgain]++
+			}
+			if !o.Exclusive() && o.Take == 0 {
 				of[SharedGrants]++
 			}
 			if o.HTTP {
@@ -113,6 +123,12 @@ func countOps(r *record.Run, of map[string]int) {
 			}
 		case o.Outcome == history.Released && o.DelayMillis != 0:
 			of[LaterReleases]++
+		case o.Outcome == history.Kept && o.ByID():
+			of[RenewalsByID]++
+		case o.Outcome == history.Found:
+			of[ReleasesByID]++
+		case o.Outcome == history.Superseded:
+			of[Supersessions]++
 		case o.Outcome == history.Withdrawn:
 			of[Withdrawals]++
 		case o.Outcome == history.Inspected:
@@ -135,6 +151,7 @@ func countOps(r *record.Run, of map[string]int) {
 		t := turns[o.Token]
 		switch {
 		case t == nil || !o.NamesKeysOf(t.grant) || o.Kind == history.Acquire:
+		case t.grant.Holder != "": // its token also ends when the holder enters again
 		case o.Outcome == history.NotHeld:
 			t.lapsed = true
 		case o.Kind == history.Release && o.Outcome != history.Moved:
@@ -152,7 +169,7 @@ func countTurns(turns map[uint64]*turn, of map[string]int) {
 			of[Expiries]++
 		}
 		handed := false
-		for _, key := range t.grant.Keys() {
+		for _, key := range t.grant.HeldKeys() {
 			before := last[key]
 			handed = handed || before != nil && before.answered && t.grant.Call < before.released
 			last[key] = t

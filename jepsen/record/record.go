@@ -44,9 +44,12 @@ type Run struct {
 
 	Clients   int      `json:"clients,omitempty"`
 	Workloads []string `json:"workloads,omitempty"`
-	Setup     []string `json:"setup,omitempty"` // how the nodes were run, such as "netns"
-	Machine   string   `json:"machine,omitempty"`
-	Error     string   `json:"error,omitempty"` // what the harness could not carry out
+	// WorkloadsLeftOut says for each workload that was asked for, and is not among those, why the cluster could not serve it.
+	WorkloadsLeftOut map[string]string `json:"workloads_left_out,omitempty"`
+
+	Setup   []string `json:"setup,omitempty"` // how the nodes were run, such as "netns"
+	Machine string   `json:"machine,omitempty"`
+	Error   string   `json:"error,omitempty"` // what the harness could not carry out
 
 	Bank
 	Transfers []Transfer `json:"-"` // a line each in transfers.jsonl
@@ -103,8 +106,8 @@ func duration(seconds uint16, millis uint32) time.Duration {
 	return time.Duration(seconds)*time.Second + time.Duration(millis)*time.Millisecond
 }
 
-// Exclusive reports whether the acquire o tolerates no other holder.
-func (o *Op) Exclusive() bool { return o.Limit == 0 || o.Limit == 1 }
+// Exclusive reports whether the acquire o tolerates no other holder. A request by holder ID does not say.
+func (o *Op) Exclusive() bool { return !o.ByID() && (o.Limit == 0 || o.Limit == 1) }
 
 // NamesKeysOf reports whether the release or renewal o names the keys of grant. In
 // wire 2, the first key stands for a whole set.

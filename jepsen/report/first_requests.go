@@ -63,7 +63,11 @@ func asked(o *record.Op) string {
 	keys := strings.Join(o.Keys(), " + ")
 	switch o.Kind {
 	case history.Acquire:
-		return fmt.Sprintf("acquire %s, wait %g s, lease %g s%s", keys, o.WaitTime().Seconds(), o.LeaseTime().Seconds(), extension(o))
+		return fmt.Sprintf("acquire %s, wait %g s, lease %g s%s%s", keys, o.WaitTime().Seconds(), o.LeaseTime().Seconds(), extension(o), job(o))
+	case history.KeepByID:
+		return fmt.Sprintf("renew %s, lease %g s%s", keys, o.LeaseTime().Seconds(), job(o))
+	case history.FindByID:
+		return fmt.Sprintf("find the grant to release at %s%s", keys, job(o))
 	case history.Keep:
 		return fmt.Sprintf("renew %s, token %d, lease %g s", keys, o.Token, o.LeaseTime().Seconds())
 	case history.Inspect:
@@ -85,18 +89,46 @@ func extension(o *record.Op) string {
 	return fmt.Sprintf(", limit %d, request %d, try %d", max(o.Limit, 1), o.Request, o.Try)
 }
 
+// job describes a pool and a holder ID, if o has them.
+func job(o *record.Op) (text string) {
+	if o.Take > 0 && o.Take < len(o.Set) {
+		text = fmt.Sprint(", take ", o.Take)
+	}
+	if o.Holder != "" {
+		text += ", holder ID " + o.Holder
+	}
+	if o.SecretName != "" {
+		text += " of " + o.SecretName
+	}
+	return text
+}
+
 var answers = map[history.Outcome]string{
 	history.Unknown: "unknown", history.TimedOut: "timed out", history.Busy: "busy", history.Released: "released",
 	history.NotHeld: "not held", history.Kept: "renewed", history.Moved: "redirected", history.Mismatched: "wrong key set",
-	history.Withdrawn: "withdrawn",
+	history.Withdrawn: "withdrawn", history.Granted: "granted", history.Found: "found",
+	history.Superseded: "superseded", history.Conflict: "holder conflict",
+}
+
+// grantOf describes the grant that the answer to o tells of.
+func grantOf(o *record.Op) string {
+	text := fmt.Sprint(", token ", o.Token)
+	if o.Place != nil {
+		text += fmt.Sprint(", place ", *o.Place)
+	}
+	if o.Got != nil {
+		text += fmt.Sprintf(", %s for %g s", strings.Join(o.Got, " + "), float64(o.RemainingMillis)/1000)
+	}
+	if o.Pinned {
+		text += ", pinned"
+	}
+	return text
 }
 
 func answered(o *record.Op) string {
 	switch {
-	case o.Place != nil:
-		return fmt.Sprintf("granted, token %d, place %d", o.Token, *o.Place)
-	case o.Outcome == history.Granted:
-		return fmt.Sprintf("granted, token %d", o.Token)
+	case o.Outcome == history.Granted || o.Got != nil:
+		return answers[o.Outcome] + grantOf(o)
 	case o.Outcome == history.Inspected:
 		return fmt.Sprintf("holders: %d", o.Holders)
 	case o.Rejection != "":

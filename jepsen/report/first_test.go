@@ -107,3 +107,30 @@ func TestAReaderOverlapsOnlyWithAWriter(t *testing.T) {
 		}
 	}
 }
+
+func TestOneHolderIDDoesNotOverlapWithItself(t *testing.T) {
+	const holds = "1 1 1 k S/0/9/1/7/0/1/job = G 1 k 9\n"
+	for story, want := range map[string]bool{
+		holds + "5 5 2 k S/0/1/1/8/0/1/job = G 3 k 5 pinned":                                   false,
+		holds + "5 5 2 k S/0/1/1/8/0/1/other = G 3 k 1":                                        true,
+		holds + "2 2 2 k S/0/1/1/8/0/1/job = G 2 k 8 pinned\n5 5 3 k A/0/1 = A 3":              true,
+		holds + "2 2 2 k O/job = G 2 k 8 pinned\n3 3 2 k R/2 = R\n5 5 3 k A/0/1 = A 3":         false,
+		"1 1 1 k S/0/2/1/7/0/1/job = ?\n2 2 2 k U/9/job = G 1 k 9 pinned\n5 5 3 k A/0/1 = A 3": true,
+		"1 1 1 j+k S/0/9/1/7/0/1 = G 1 j 9\n5 5 3 k A/0/1 = A 3":                               false,
+	} {
+		page := htmlOf(t, judged(t, story, record.Event{Kind: record.ExitKind}))
+		if got := strings.Contains(page, `"overlaps":[[5,`); got != want {
+			t.Errorf("an overlap in %q: %v", story, got)
+		}
+	}
+}
+
+func TestJobRequestsAreShownInPlainWords(t *testing.T) {
+	r := judged(t, `
+		1 1.1 1 j+k S/0/9/1/7/0/1/team:job = G 1 k 9
+		2 2.1 2 j+k U/9/team:job           = G 1 k 9 pinned
+		3 3.1 3 j+k O/team:job             = N`)
+	r.WorkloadsLeftOut = map[string]string{"pools": "it requires rules 5"}
+	contains(t, htmlOf(t, r), "take 1, holder ID job of team", "renewed, token 1, k for 9 s, pinned", "find the grant to release at",
+		"the workload pools: it requires rules 5")
+}

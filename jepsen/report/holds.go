@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
@@ -29,12 +30,21 @@ func (h *hold) span() history.Interval {
 func holdsOf(r *record.Run) map[string][]*hold {
 	byKey := map[string][]*hold{}
 	byToken := map[uint64][]*hold{}
+	add := func(o *record.Op) {
+		for _, key := range o.HeldKeys() {
+			h := &hold{key: key, grant: o, expires: o.Call + lease(o), released: history.Never}
+			byKey[key] = append(byKey[key], h)
+			byToken[o.Token] = append(byToken[o.Token], h)
+		}
+	}
 	for i := range r.Ops {
 		if o := &r.Ops[i]; o.Outcome == history.Granted {
-			for _, key := range o.Keys() {
-				h := &hold{key: key, grant: o, expires: o.Call + lease(o), released: history.Never}
-				byKey[key], byToken[o.Token] = append(byKey[key], h), append(byToken[o.Token], h)
-			}
+			add(o)
+		}
+	}
+	for i := range r.Ops {
+		if o := &r.Ops[i]; o.Got != nil && byToken[o.Token] == nil { // only its holder ID has shown this grant
+			add(o)
 		}
 	}
 	for i := range r.Ops {
@@ -44,6 +54,7 @@ func holdsOf(r *record.Run) map[string][]*hold {
 		}
 	}
 	endSuperseded(r, byToken)
+	endReplaced(byToken)
 	startLeasesInTurn(byToken)
 	// Only the checks know how far clocks drifted and whether a disconnect releases.
 	outcome, _ := record.Outcome(r.Verdicts)
@@ -56,8 +67,11 @@ func holdsOf(r *record.Run) map[string][]*hold {
 	return byKey
 }
 
-// lease is the shortest time that the lease which o asks for can last.
-func lease(o *record.Op) int64 { return int64(float64(o.LeaseTime()) / (1 + clockDrift)) }
+// lease is the shortest time that the lease which o asks for can last, or the one that its receipt tells of.
+func lease(o *record.Op) int64 {
+	length := max(o.LeaseTime(), time.Duration(o.RemainingMillis)*time.Millisecond)
+	return int64(float64(length) / (1 + clockDrift))
+}
 
 // follow applies a request that names the token of h.
 func (h *hold) follow(o *record.Op) {
@@ -71,12 +85,12 @@ func (h *hold) follow(o *record.Op) {
 	}
 }
 
-// endSuperseded ends the holds whose request was withdrawn or repeated.
+// endSuperseded ends the holds whose request was withdrawn or repeated, unless their grant is pinned.
 func endSuperseded(r *record.Run, byToken map[uint64][]*hold) {
 	byRequest := map[uint64][]*hold{}
 	for _, holds := range byToken {
 		for _, h := range holds {
-			if number := h.grant.Request; number != 0 {
+			if number := h.grant.Request; number != 0 && !h.grant.Pinned {
 				byRequest[number] = append(byRequest[number], h)
 			}
 		}
@@ -87,6 +101,24 @@ func endSuperseded(r *record.Run, byToken map[uint64][]*hold) {
 			if o.Kind == history.Withdraw || o.Try > h.grant.Try {
 				h.released = min(h.released, o.Call)
 			}
+		}
+	}
+}
+
+// endReplaced ends a hold with a holder ID where the next one of that ID and key takes over. They are one holder, and no overlap.
+func endReplaced(byToken map[uint64][]*hold) {
+	type holderAtKey struct{ secretName, id, key string }
+	latest := map[holderAtKey]*hold{}
+	for _, token := range slices.Sorted(maps.Keys(byToken)) {
+		for _, h := range byToken[token] {
+			if h.grant.Holder == "" {
+				continue
+			}
+			holder := holderAtKey{h.grant.SecretName, h.grant.Holder, h.key}
+			if earlier := latest[holder]; earlier != nil {
+				earlier.released = min(earlier.released, h.grant.Call)
+			}
+			latest[holder] = h
 		}
 	}
 }
@@ -103,7 +135,7 @@ func startLeasesInTurn(byToken map[uint64][]*hold) {
 			if previous <= h.grant.Return {
 				start = max(start, previous)
 			}
-			for _, key := range h.grant.Keys() {
+			for _, key := range h.grant.HeldKeys() {
 				if free[key] <= h.grant.Return {
 					start = max(start, free[key])
 				}

@@ -102,17 +102,18 @@ func (n *conn) end(cause error) {
 	}
 	at := n.client.pool.now()
 	for _, cl := range n.open {
-		n.settle(cl, outcome, cl.op.Token, at)
+		cl.op.Outcome = outcome
+		n.settle(cl, at)
 	}
 	n.open = nil
 	close(n.ended)
 }
 
-// settle holds mu.
-func (n *conn) settle(cl *call, outcome history.Outcome, token uint64, at int64) {
-	cl.op.Outcome, cl.op.Token, cl.op.Return = outcome, token, at
+// settle ends a call that has its outcome. It holds mu.
+func (n *conn) settle(cl *call, at int64) {
+	cl.op.Return = at
 	n.client.pool.recorder.settled(cl.place, cl.op)
-	if outcome == history.Unknown || cl.op.Rejection != "" || cl.op.WaitTime() == 0 && at-cl.op.Call > int64(lateAnswer) {
+	if cl.op.Outcome == history.Unknown || cl.op.Rejection != "" || cl.op.WaitTime() == 0 && at-cl.op.Call > int64(lateAnswer) {
 		n.client.pool.troubled.Add(1)
 	}
 	close(cl.done)
@@ -215,17 +216,11 @@ func (n *conn) reply(h *serverFrame, at int64) error {
 			continue
 		}
 		n.open = append(n.open[:i:i], n.open[i+1:]...)
-		token := cl.op.Token
-		if h.Outcome() == history.Granted {
-			token = h.Token
-		}
-		if h.HasPlace {
-			cl.op.Place = new(int(h.Place))
-		}
-		cl.op.Holders, cl.op.Rejection = h.Holders, string(h.refusal)
+		h.Record(&cl.op.Op)
+		cl.op.Rejection = string(h.refusal)
 		cl.op.Indeterminate = h.Outcome() == history.Unknown
 		n.away, n.lost = n.away || h.away, n.lost || cl.op.Indeterminate
-		n.settle(cl, h.Outcome(), token, at)
+		n.settle(cl, at)
 		return nil
 	}
 	return n.noteUnexpected(h.String() + " matches no request")

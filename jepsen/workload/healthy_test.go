@@ -143,6 +143,22 @@ var purposes = map[string][]shown{
 			return count(r.Ops, func(o *record.Op) bool { return o.Outcome == history.Inspected && o.Holders == 1 })
 		}},
 	},
+	Pools: {
+		{"grants of some devices", 20, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.Workload == Pools && o.Got != nil && len(o.Got) < len(o.Set) })
+		}},
+		{"releases", 20, answered(Pools, history.Released)},
+	},
+	HolderIDs: {
+		{"holders that entered again", 5, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.Outcome == history.Granted && o.Pinned })
+		}},
+		{"renewals by ID", 2, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.ByID() && o.Outcome == history.Kept })
+		}},
+		{"releases by ID", 10, answered(HolderIDs, history.Found)},
+		{"superseded waiters", 2, answered(HolderIDs, history.Superseded)},
+	},
 	"waits": {
 		{"grants", 2, answered("waits", history.Granted)},
 		{"waits that timed out", 4, func(r *Result) int {

@@ -102,6 +102,15 @@ var (
 	sharingWait  = span{20 * time.Millisecond, 6 * time.Second}
 	sharingLease = span{50 * time.Millisecond, 2 * time.Second}
 
+	// No lease of a job is longer than the lowest --max-lease that a run accepts.
+	jobsLease  = span{50 * time.Millisecond, 2 * time.Second}
+	poolsThink = span{10 * time.Millisecond, 60 * time.Millisecond}
+	// poolsWait is longer than calm may take to hand a key on.
+	poolsWait = span{6 * time.Second, 8 * time.Second}
+	idsThink  = span{5 * time.Millisecond, 40 * time.Millisecond}
+	idsHold   = span{0, 40 * time.Millisecond}
+	idsWait   = span{20 * time.Millisecond, 500 * time.Millisecond}
+
 	laterDelay = span{time.Millisecond, 300 * time.Millisecond}
 
 	httpThink = span{20 * time.Millisecond, 100 * time.Millisecond}
@@ -134,6 +143,27 @@ const (
 	httpClients  = 3 // see deal
 	soakKeys     = 256
 	soakAtOnce   = 8
+)
+
+// The sizes of the workloads with pools and holder IDs.
+const (
+	poolsClients  = 4 // see deal
+	poolsDevices  = 5
+	poolsTakeMost = 4
+	idsClients    = 6 // see deal
+	idsJobs       = 3 // for each kind of lock
+)
+
+// How often their clients do something, in percent of the turns that get so far.
+const (
+	jobsTryPercent      = 15 // do not wait
+	jobsWithdrawPercent = 10
+	poolsPartPercent    = 25 // name only some of the devices
+	idsStrangerPercent  = 10 // acquire without a holder ID
+	idsReleasePercent   = 25
+	idsRenewPercent     = 20
+	idsConflictPercent  = 5  // ask for a semaphore as if it were a lock
+	idsLeavePercent     = 40 // end with the lock still held
 )
 
 // A client of the workload inspect holds a key for inspectHeld turns, which outlasts a pause of a node.

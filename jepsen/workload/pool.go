@@ -10,7 +10,7 @@
 //
 // Start reading at pool.go, then client.go (how one finds a leader, asks and
 // waits), conn.go (one connection) and protocol.go (what differs between wire 2
-// and wire 3). The workloads are in workloads.go, register.go, sharing.go, http.go and inspect.go.
+// and wire 3). The workloads are in workloads.go, register.go, sharing.go, http.go, inspect.go and jobs.go.
 package workload
 
 import (
@@ -79,7 +79,7 @@ type Options struct {
 }
 
 // Names are all workloads. Those that need the most clients come first.
-var Names = []string{"contend", "handoff", "sets", Sharing, "waits", "short-leases", "register", "soak", HTTP, Inspect}
+var Names = []string{"contend", "handoff", "sets", Sharing, "waits", "short-leases", "register", "soak", HTTP, Inspect, Pools, HolderIDs}
 
 // workload is one turn of what its clients do repeatedly. An error means that the turn
 // was cut short.
@@ -97,6 +97,8 @@ var makers = map[string]func(pool *ClientPool, name string) workload{
 	"soak":         onKeys(soakKeys, soak),
 	HTTP:           onKeys(httpKeys, overHTTP),
 	Inspect:        onKeys(1, inspects),
+	Pools:          newPools,
+	HolderIDs:      onKeys(1, holderIDs),
 }
 
 // ClientPool is clients at work. Any goroutine may call its methods.
@@ -175,7 +177,7 @@ func Start(g Cluster, o Options) *ClientPool {
 
 // extraClients are the workloads that get clients of their own beside others, which need all of
 // theirs to fill queues and semaphores.
-var extraClients = map[string]int{HTTP: httpClients, Inspect: inspectClients}
+var extraClients = map[string]int{HTTP: httpClients, Inspect: inspectClients, Pools: poolsClients, HolderIDs: idsClients}
 
 // deal returns the workload of each client.
 func deal(names []string, clients int) (dealt []string) {
@@ -195,7 +197,7 @@ func deal(names []string, clients int) (dealt []string) {
 // versionOf alternates wire 2 and wire 3 among a workload's clients, so that both
 // compete for the same keys.
 func (c *ClientPool) versionOf(workload string, place int) rawclient.Version {
-	if c.onlyVersion2 || workload == Sharing || workload == Inspect {
+	if c.onlyVersion2 || slices.Contains([]string{Sharing, Inspect, Pools, HolderIDs}, workload) {
 		return rawclient.V2
 	}
 	if workload == "sets" && place%setsGroup < setsGroup-1 {

@@ -17,6 +17,9 @@ func (c *client) handshake(nc net.Conn) error {
 	if c.name == Sharing {
 		return handshakeIf(nc, c.pool.secret, func(offer *proto.Challenge) bool { return offer.Detailed() || offer.Extended() && !c.pool.rules4 })
 	}
+	if c.name == Pools || c.name == HolderIDs {
+		return handshakeIf(nc, c.pool.secret, (*proto.Challenge).Jobs)
+	}
 	if c.version == rawclient.V2 {
 		return lockclient.Handshake(nc, c.pool.secret)
 	}

@@ -58,7 +58,8 @@ func TestTimesEncloseWhatTheServerSaw(t *testing.T) {
 func TestConnectionsOwnersAndKeysAreUnique(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 1)
-	names := slices.DeleteFunc(slices.Clone(Names), func(name string) bool { return name == Sharing || name == HTTP || name == Inspect }) // the fake lacks them
+	lacking := []string{Sharing, HTTP, Inspect, Pools, HolderIDs} // in the fake
+	names := slices.DeleteFunc(slices.Clone(Names), func(name string) bool { return slices.Contains(lacking, name) })
 	c := begin(t, f, 12, names...)
 	for k := range len(c.clients) {
 		works(t, c, 100)

@@ -67,6 +67,9 @@ func (w *guarded) hold(c *client, keys []string, token uint64, lease uint16) err
 			return err
 		}
 	}
+	if c.version == rawclient.V2 {
+		keys = keys[:1] // it stands for the whole set
+	}
 	_, err := c.ask(releasing("", token).About(keys))
 	return err
 }

@@ -29,6 +29,8 @@ type command struct {
 	AtLeastMS    int64    `json:"at_least_ms,omitempty"`
 	StopBeforeMS int64    `json:"stop_before_ms,omitempty"`
 	Fixed        bool     `json:"fixed,omitempty"`
+	Take         *int     `json:"take,omitempty"`
+	HolderID     *string  `json:"holder_id,omitempty"`
 	Token        uint64   `json:"token,omitempty,string"`
 	Inner        *command `json:"inner,omitempty"`
 	MS           int64    `json:"ms,omitempty"`
@@ -46,6 +48,7 @@ type event struct {
 	Token      uint64            `json:"token,string"`
 	Place      *int              `json:"place"`
 	Keys       []string          `json:"keys"`
+	Names      []string          `json:"names"`
 	Valid      bool              `json:"valid"`
 	Errors     []string          `json:"errors"`
 	Message    string            `json:"message"`
@@ -60,6 +63,10 @@ type event struct {
 	Holders int    `json:"holders"`
 	Waiters int    `json:"waiters"`
 
+	// The answers to the calls with a holder ID.
+	Receipt  *receipt `json:"receipt"`
+	Released *bool    `json:"released"`
+
 	// What the observer was told.
 	Kind     string  `json:"kind"`
 	Outcome  string  `json:"outcome"`
@@ -68,6 +75,20 @@ type event struct {
 
 	from *adapter
 	at   time.Time
+}
+
+// receipt is what an acquire or a renewal with a holder ID has returned.
+type receipt struct {
+	Token        uint64   `json:"token,string"`
+	Keys         []string `json:"keys"`
+	Names        []string `json:"names"`
+	Place        *int     `json:"place"`
+	RemainingMS  float64  `json:"remaining_ms"`
+	EnteredAgain bool     `json:"entered_again"`
+}
+
+func (r receipt) remaining() time.Duration {
+	return time.Duration(r.RemainingMS * float64(time.Millisecond))
 }
 
 // The driver adds these to an adapter's events.

@@ -23,6 +23,8 @@ type ask struct {
 	atLeast      time.Duration
 	stopBefore   time.Duration
 	fixed        bool // only for a handle
+	take         *int
+	holderID     *string // see acquireAs
 }
 
 // call is one use of the client's one call, of a handle, or of a call that has no work.
@@ -87,7 +89,7 @@ func (a *adapter) newCall(do string, asked ask) (*call, command) {
 	line := command{
 		Do: do, Call: a.calls, Keys: asked.keys, LeaseMS: asked.lease.Milliseconds(),
 		Limit: asked.limit, Shared: asked.shared, AtLeastMS: asked.atLeast.Milliseconds(),
-		StopBeforeMS: asked.stopBefore.Milliseconds(), Fixed: asked.fixed,
+		StopBeforeMS: asked.stopBefore.Milliseconds(), Fixed: asked.fixed, Take: asked.take, HolderID: asked.holderID,
 	}
 	if asked.note != "" || asked.emptyNote {
 		line.Note = &asked.note

@@ -29,7 +29,9 @@ func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
 }
 
 func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
-	for heading, groups := range map[string][]group{"## The contract": rules, "### Recovery": recovery, "### Everyday calls": everydayCalls, "## Features": features} {
+	for heading, groups := range map[string][]group{
+		"## The contract": rules, "### Recovery": recovery, "### Everyday calls": everydayCalls, "## Features": features, "### Holder IDs": jobRules,
+	} {
 		var tested []string
 		for _, g := range groups {
 			if tested = append(tested, g.name); len(g.scenarios) == 0 {
@@ -61,13 +63,13 @@ func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, rule := range slices.Concat(rules, recovery, everydayCalls) {
+	for _, rule := range slices.Concat(rules, recovery, everydayCalls, jobRules) {
 		if !slices.ContainsFunc(bugs, func(b mutation.Bug) bool { return ruleOf(b) == rule.name }) {
 			t.Errorf("%q has no mutation", rule.name)
 		}
 	}
 	for _, bug := range bugs {
-		if ruleOf(bug) != randomSchedules && !slices.ContainsFunc(slices.Concat(rules, recovery, everydayCalls, features), func(g group) bool { return ruleOf(bug) == g.name }) {
+		if ruleOf(bug) != randomSchedules && !slices.ContainsFunc(slices.Concat(rules, recovery, everydayCalls, jobRules, features), func(g group) bool { return ruleOf(bug) == g.name }) {
 			t.Errorf("%s names %q, which is no rule or feature", bug.Name, bug.Check)
 		}
 	}
@@ -139,7 +141,7 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
 		r := worldForTests(t).runJob(job{client: old, scenario: s})
 		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":5.*"cannot"`).MatchString(got) {
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":6.*"cannot"`).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 		if excuse := current.excuse(s); excuse != "" {
@@ -185,8 +187,21 @@ func TestAnAdapterOfRelease150MissesOnlyWhatCameLater(t *testing.T) {
 	}
 }
 
+func TestAnAdapterOfVersion5MissesOnlyPoolsAndHolderIDs(t *testing.T) {
+	old := &client{version: 5}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); (excuse != "") != isAboutJobs(s) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
 func cameAfterRelease150(s scenario) bool {
-	return s.group == namesTheCause || s.group == noSilentChange
+	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s)
+}
+
+func isAboutJobs(s scenario) bool {
+	return s.isOf(jobRules) || s.group == "Pools" || s.group == "Holder IDs"
 }
 
 func TestWhatASampleLeavesOutIsShown(t *testing.T) {

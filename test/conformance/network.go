@@ -157,6 +157,17 @@ func (s *scene) sawOn(conn int, kind proxy.Kind) bool {
 	return slices.ContainsFunc(s.frames(kind), func(f frame) bool { return f.Conn == conn })
 }
 
+// framesFor returns the frames of these kinds whose first key is key.
+func (s *scene) framesFor(key string, kinds ...proxy.Kind) []frame {
+	return find(s.journal, func(f frame) bool { return f.Text == key && slices.Contains(kinds, f.Kind) })
+}
+
+// awaitFrameFor waits for the first of framesFor.
+func (s *scene) awaitFrameFor(key string, kinds ...proxy.Kind) frame {
+	s.await(fmt.Sprintf("a frame %q for %s", kinds, key), func() bool { return len(s.framesFor(key, kinds...)) > 0 })
+	return s.framesFor(key, kinds...)[0]
+}
+
 // awaitFrame waits for the first frame of a kind.
 func (s *scene) awaitFrame(kind proxy.Kind) frame {
 	s.await(fmt.Sprintf("a frame %q", kind), func() bool { return len(s.frames(kind)) > 0 })

@@ -130,6 +130,34 @@ func (s *scene) release(key string, token uint64) {
 	s.must(err)
 }
 
+// actAs acquires a key for a long time as another process with this holder ID would, and returns the token.
+func (s *scene) actAs(id, key string) uint64 {
+	s.journal.remark("the driver acquires %s as %q", key, id)
+	query := url.Values{"key": {key}, "holder_id": {id}, "wait": {"0"}, "lease": {longLease.String()}}
+	token, err := acquire(s.ctx, s.leaderURL("/acquire", query))
+	s.must(err)
+	s.require(token != 0, "the driver was refused %s as %q", key, id)
+	return token
+}
+
+// renewAs renews a lock for a long time as another process with this holder ID would. Its token stays.
+func (s *scene) renewAs(id, key string) {
+	s.journal.remark("the driver renews %s as %q", key, id)
+	query := url.Values{"key": {key}, "holder_id": {id}, "lease": {longLease.String()}}
+	_, err := rivalClient.Ask(s.ctx, http.MethodPost, s.leaderURL("/renew", query))
+	s.must(err)
+}
+
+// expectTokens checks that a key is held with exactly these tokens. Their leases must be long.
+func (s *scene) expectTokens(key string, tokens ...uint64) {
+	var listed []uint64
+	for _, holder := range s.holders(key) {
+		listed = append(listed, holder.Token)
+	}
+	slices.Sort(listed)
+	s.forbid(!slices.Equal(listed, slices.Sorted(slices.Values(tokens))), "%s is held with the tokens %d, want %d", key, listed, tokens)
+}
+
 // holders returns the server's list of a key's holders.
 func (s *scene) holders(key string) (holders []api.Lock) {
 	s.must(rivalClient.GetJSON(s.ctx, s.leaderURL("/locks", url.Values{"key": {key}}), &holders))

@@ -55,11 +55,23 @@ var features = []group{
 	{"Limit and place", limitAndPlace},
 	{"Shared", sharedLocks},
 	{"Key sets", keySets},
+	{"Pools", pools},
+	{"Holder IDs", holderIDs},
 	{"Release later", releasingLater},
 	{limitOnLeases, limitedLeases},
 	{"Environment", environment},
 	{"Secrets folder", secretsFolder},
 	{"TLS", certificates},
+}
+
+// jobRules are the rules of pools and holder IDs.
+var jobRules = []group{
+	{"A receipt is true", aReceiptIsTrue},
+	{"Undone without harm", undoneWithoutHarm},
+	{"No late release", noLateRelease},
+	{"Superseded is final", supersededIsFinal},
+	{"Bad input takes nothing", badInputTakesNothing},
+	{"No restart", noRestart},
 }
 
 type group struct {
@@ -100,6 +112,8 @@ const (
 	hasLimit           ability = "limit"
 	hasShared          ability = "shared"
 	hasKeySets         ability = "key_sets"
+	hasPools           ability = "pools"
+	hasHolderIDs       ability = "holder_ids"
 	hasAtLeast         ability = "at_least"
 	hasTLS             ability = "tls"
 	canRefuseAtLeast   ability = "refuse_at_least"
@@ -109,7 +123,7 @@ func needs(abilities ...ability) []ability { return abilities }
 
 // allScenarios begins with those that wait longest, so that the others run meanwhile.
 func allScenarios() (all []scenario) {
-	for _, g := range slices.Concat(recovery, everydayCalls, rules, features) {
+	for _, g := range slices.Concat(recovery, everydayCalls, jobRules, rules, features) {
 		for _, s := range g.scenarios {
 			s.group = g.name
 			all = append(all, s)
@@ -136,6 +150,8 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
+	case slices.Contains(s.needs, hasPools), slices.Contains(s.needs, hasHolderIDs):
+		return 6
 	case s.group == namesTheCause, s.group == noSilentChange:
 		return 5
 	case s.group == limitedDefault:

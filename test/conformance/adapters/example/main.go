@@ -49,6 +49,8 @@ var cannot = map[string]string{
 	"limit":               leftOut,
 	"shared":              leftOut,
 	"key_sets":            leftOut,
+	"pools":               leftOut,
+	"holder_ids":          leftOut,
 	"tls":                 "an example takes its CA only from a secrets folder, which test/procedures tests",
 
 	"Finds the cluster/one name with a silent address":                    lookups,

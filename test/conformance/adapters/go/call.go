@@ -57,29 +57,47 @@ func (c *call) run(ctx context.Context) {
 		err = c.client.Ping(ctx)
 	case "renew_token", "release_token":
 		err = asLoss(c.byToken(ctx))
+	case "acquire_as":
+		answer, err = describeReceipt(c.client.AcquireAs(ctx, c.HolderID, c.Keys, milliseconds(c.LeaseMS), c.options()...))
+	case "renew_as":
+		answer, err = describeReceipt(c.client.KeepAs(ctx, c.HolderID, c.Keys, milliseconds(c.LeaseMS)))
+	case "release_as":
+		answer, err = c.releaseAs(ctx)
 	}
 	end := describe(err)
 	maps.Copy(end, answer)
 	c.emit("ended", end)
 }
 
+// held is a lock with what its work is told about it.
+type held struct {
+	*client.Lock
+	keys, names []string
+}
+
+func (c *call) heldLock(lock *client.Lock) held { return held{lock, []string{lock.Key()}, c.Keys} }
+
+func heldSet(set *client.Set) held { return held{set.Lock, set.Keys(), set.Names()} }
+
+func (c *call) isForOneKey() bool { return len(c.Keys) == 1 && c.Take == nil }
+
 func (c *call) do(ctx context.Context) error {
-	if len(c.Keys) == 1 {
+	if c.isForOneKey() {
 		return c.client.Do(ctx, c.Keys[0], func(ctx context.Context, lock *client.Lock) error {
-			return c.work(ctx, lock, lock.Key())
+			return c.work(ctx, c.heldLock(lock))
 		}, c.options()...)
 	}
 	return c.client.DoSet(ctx, c.Keys, func(ctx context.Context, set *client.Set) error {
-		return c.work(ctx, set.Lock, set.Keys()...)
+		return c.work(ctx, heldSet(set))
 	}, c.options()...)
 }
 
 func (c *call) useHandle(ctx context.Context) error {
-	lock, keys, err := c.acquire(ctx)
+	lock, err := c.acquire(ctx)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.work(ctx, lock, keys...), asLoss(lock.Release(context.WithoutCancel(ctx))))
+	return errors.Join(c.work(ctx, lock), asLoss(lock.Release(context.WithoutCancel(ctx))))
 }
 
 // asLoss translates the "not held" of a release or a call by token, which in Go is an error of its own.
@@ -90,18 +108,19 @@ func asLoss(err error) error {
 	return err
 }
 
-func (c *call) acquire(ctx context.Context) (lock *client.Lock, keys []string, err error) {
-	if len(c.Keys) == 1 {
-		if lock, err = c.client.Acquire(ctx, c.Keys[0], c.options()...); err != nil {
-			return nil, nil, err
+func (c *call) acquire(ctx context.Context) (held, error) {
+	if c.isForOneKey() {
+		lock, err := c.client.Acquire(ctx, c.Keys[0], c.options()...)
+		if err != nil {
+			return held{}, err
 		}
-		return lock, []string{lock.Key()}, nil
+		return c.heldLock(lock), nil
 	}
 	set, err := c.client.AcquireSet(ctx, c.Keys, c.options()...)
 	if err != nil {
-		return nil, nil, err
+		return held{}, err
 	}
-	return set.Lock, set.Keys(), nil
+	return heldSet(set), nil
 }
 
 func (c *call) inspect(ctx context.Context) (adapter.Fields, error) {
@@ -128,6 +147,24 @@ func (c *call) byToken(ctx context.Context) error {
 	return c.client.ReleaseSet(ctx, c.Keys, c.Token)
 }
 
+func describeReceipt(r client.Receipt, err error) (adapter.Fields, error) {
+	if err != nil {
+		return nil, asLoss(err)
+	}
+	return adapter.Fields{"receipt": adapter.Fields{
+		"token": strconv.FormatUint(r.Token, 10), "keys": r.Keys, "names": r.Names, "place": r.Place,
+		"remaining_ms": r.Remaining.Milliseconds(), "entered_again": r.EnteredAgain,
+	}}, nil
+}
+
+func (c *call) releaseAs(ctx context.Context) (adapter.Fields, error) {
+	released, err := c.client.ReleaseAs(ctx, c.HolderID, c.Keys)
+	if err != nil {
+		return nil, err
+	}
+	return adapter.Fields{"released": released}, nil
+}
+
 func (c *call) options() (options []client.AcquireOption) {
 	add := func(wanted bool, option client.AcquireOption) {
 		if wanted {
@@ -138,9 +175,12 @@ func (c *call) options() (options []client.AcquireOption) {
 		add(*c.WaitMS == 0, client.TryOnce())
 		add(*c.WaitMS > 0, client.WithWait(milliseconds(*c.WaitMS)))
 	}
-	add(c.LeaseMS > 0, client.WithLease(milliseconds(c.LeaseMS)))
+	add(c.LeaseMS > 0 && c.Do != "acquire_as", client.WithLease(milliseconds(c.LeaseMS)))
 	if c.Note != nil {
 		add(true, client.WithNote(*c.Note))
+	}
+	if c.Take != nil {
+		add(true, client.WithTake(*c.Take))
 	}
 	add(c.Limit > 0, client.WithLimit(c.Limit))
 	add(c.Shared, client.Shared())
@@ -150,8 +190,8 @@ func (c *call) options() (options []client.AcquireOption) {
 	return options
 }
 
-func (c *call) work(ctx context.Context, lock *client.Lock, keys ...string) error {
-	c.emit("working", adapter.Fields{"token": strconv.FormatUint(lock.Token(), 10), "place": lock.Place(), "keys": keys})
+func (c *call) work(ctx context.Context, lock held) error {
+	c.emit("working", adapter.Fields{"token": strconv.FormatUint(lock.Token(), 10), "place": lock.Place(), "keys": lock.keys, "names": lock.names})
 	defer context.AfterFunc(ctx, func() { c.emit("interrupted", adapter.Fields{}) })()
 	for {
 		switch order := <-c.orders; order.Do {
@@ -243,6 +283,7 @@ func describe(err error) adapter.Fields {
 	found := matching(err, map[string]error{
 		"held": client.ErrTimeout, "lost": client.ErrLost, "work": errWork, "cancelled": context.Canceled,
 		"unavailable": client.ErrUnavailable, "secret": client.ErrAuth, "unsupported": client.ErrUnsupported,
+		"superseded": client.ErrSuperseded, "holder_conflict": client.ErrHolderConflict,
 	})
 	if end["errors"] = found; found == nil {
 		end["errors"] = []string{"other"}
@@ -255,8 +296,8 @@ func describe(err error) adapter.Fields {
 	case errors.Is(err, client.ErrUnavailable):
 		end["cause"] = "no_answer"
 	}
-	if held, ok := errors.AsType[*client.HeldError](err); ok {
-		end["holder"] = holder(held.Note, held.HeldFor)
+	if refusal, ok := errors.AsType[*client.HeldError](err); ok {
+		end["holder"] = holder(refusal.Note, refusal.HeldFor)
 	}
 	return end
 }

@@ -84,7 +84,7 @@ func main() {
 			return
 		}
 		switch line.Do {
-		case "call", "acquire", "hold_many", "throttle", "inspect", "ping", "renew_token", "release_token":
+		case "call", "acquire", "hold_many", "throttle", "inspect", "ping", "renew_token", "release_token", "acquire_as", "renew_as", "release_as":
 			ctx, cancel := context.WithCancel(context.Background())
 			calls[line.Call] = newCall(c, line)
 			calls[line.Call].cancel = cancel

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"regexp"
@@ -13,59 +15,97 @@ import (
 	"syscall"
 	"time"
 
+	"ticketing/proto"
 	"ticketing/test/conformance/internal/adapter"
 )
 
 // Exit codes. The first two are of our own choosing.
 const (
-	exitWorkFailed  = 9
-	exitHeld        = 10
-	exitNotAcquired = 75
-	exitLost        = 76
-	exitTerminated  = 128 + int(syscall.SIGTERM)
+	exitWorkFailed     = 9
+	exitHeld           = 10
+	exitNotHeld        = 1 // of ticket renew
+	exitNotAcquired    = 75
+	exitLost           = 76
+	exitSuperseded     = 77
+	exitHolderConflict = 78
+	exitTerminated     = 128 + int(syscall.SIGTERM)
 )
 
-// call is one `ticket run`.
+// call is one process of ticket.
 type call struct {
 	ticket *exec.Cmd
 	orders io.Writer // the work's standard input
 	stderr *errorStream
 }
 
-// keysFor returns what `ticket key` prints for the names. It drops repeats, which `ticket run` refuses.
-func keysFor(ticket string, names []string) (keys []string, err error) {
+// namesByKey is what a script must remember of its names, since ticket takes and prints only keys.
+type namesByKey map[string]string
+
+// keysFor asks `ticket key` about the names that are no keys. It drops repeats, which ticket refuses.
+func keysFor(ticket string, names []string) (namesByKey, error) {
+	byKey := namesByKey{}
 	for _, name := range names {
+		if proto.ValidKey([]byte(name)) {
+			byKey[name] = name
+			continue
+		}
 		printed, err := exec.Command(ticket, "key", "--", name).CombinedOutput()
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s", err, printed)
 		}
-		keys = append(keys, strings.TrimSuffix(string(printed), "\n"))
+		byKey[strings.TrimSuffix(string(printed), "\n")] = name
 	}
-	slices.Sort(keys)
-	return slices.Compact(keys), nil
+	return byKey, nil
 }
 
-func startCall(ticket string, line adapter.Command) *call {
+func (n namesByKey) keys() []string { return slices.Sorted(maps.Keys(n)) }
+
+// argument returns the keys as ticket takes them.
+func (n namesByKey) argument() string { return strings.Join(n.keys(), " ") }
+
+// of returns the name of each key. A key that the script has not named is its own name.
+func (n namesByKey) of(keys []string) (names []string) {
+	for _, key := range keys {
+		names = append(names, cmp.Or(n[key], key))
+	}
+	return names
+}
+
+func startRun(ticket string, line adapter.Command, names namesByKey) *call {
 	self, err := os.Executable()
 	adapter.Must(err)
-	args := slices.Concat(arguments(line), []string{"--", self, "work", strconv.Itoa(line.Call)}, line.Keys)
-	c := &call{ticket: exec.Command(ticket, args...), stderr: newErrorStream()}
-	c.ticket.Stdout, c.ticket.Stderr = os.Stdout, c.stderr.writer
-	c.ticket.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	c.orders, err = c.ticket.StdinPipe()
+	args := []string{"run", names.argument(), fmt.Sprint("--conflict-exit-code=", exitHeld)}
+	args = append(args, lockFlags(line)...)
+	args = append(args, "--", self, "work", strconv.Itoa(line.Call))
+	for key, name := range names {
+		args = append(args, key, name)
+	}
+	process := exec.Command(ticket, args...)
+	process.Stdout = os.Stdout
+	return start(process, line.Call, describe)
+}
+
+// start runs ticket. When it has exited, describeEnd returns the fields of the event "ended".
+func start(ticket *exec.Cmd, number int, describeEnd func(code int, lastLine string) adapter.Fields) *call {
+	c := &call{ticket: ticket, stderr: newErrorStream()}
+	ticket.Stderr = c.stderr.writer
+	ticket.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	var err error
+	c.orders, err = ticket.StdinPipe()
 	adapter.Must(err)
-	adapter.Must(c.ticket.Start())
+	adapter.Must(ticket.Start())
 	go func() {
-		_ = c.ticket.Wait() // the exit code says how it went
-		end := describe(c.ticket.ProcessState.ExitCode(), c.stderr.close())
-		end["call"] = line.Call
+		_ = ticket.Wait() // the exit code says how it went
+		end := describeEnd(ticket.ProcessState.ExitCode(), c.stderr.close())
+		end["call"] = number
 		adapter.Emit("ended", end)
 	}()
 	return c
 }
 
-func arguments(line adapter.Command) []string {
-	args := []string{"run", strings.Join(line.Keys, " "), "--wait=forever", fmt.Sprint("--conflict-exit-code=", exitHeld)}
+// lockFlags returns the flags for `ticket run` or `ticket acquire`.
+func lockFlags(line adapter.Command) []string {
+	args := []string{"--wait=forever"}
 	add := func(wanted bool, format string, values ...any) {
 		if wanted {
 			args = append(args, fmt.Sprintf(format, values...))
@@ -77,6 +117,9 @@ func arguments(line adapter.Command) []string {
 	add(line.LeaseMS > 0, "--lease=%dms", line.LeaseMS)
 	if line.Note != nil {
 		add(true, "--note=%s", *line.Note)
+	}
+	if line.Take != nil {
+		add(true, "--take=%d", *line.Take)
 	}
 	add(line.StopBeforeMS > 0, "--stop-before=%dms", line.StopBeforeMS)
 	add(line.Limit > 0, "--limit=%d", line.Limit)
@@ -120,6 +163,12 @@ func describe(code int, lastLine string) adapter.Fields {
 		kinds = []string{"secret"}
 	case code == exitNotAcquired && says("no server answered"):
 		kinds = []string{"unavailable"}
+	case code == exitNotAcquired && says("ticket upgrade"):
+		kinds = []string{"unsupported"}
+	case code == exitSuperseded:
+		kinds = []string{"superseded"}
+	case code == exitHolderConflict:
+		kinds = []string{"holder_conflict"}
 	case code == exitLost:
 		kinds = []string{"lost"}
 		if says(fmt.Sprint("exit status ", exitWorkFailed)) {

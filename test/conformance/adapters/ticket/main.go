@@ -1,6 +1,6 @@
-// Command ticket is the adapter through which the conformance suite drives `ticket run`.
+// Command ticket is the adapter through which the conformance suite drives `ticket`.
 // Its argument is the path of ticket. Each call is one `ticket run`, whose command is this
-// program again (work.go). ../../README.md describes the commands and events.
+// program again (work.go), unless it has a holder ID (holder_id.go). ../../README.md describes the commands and events.
 package main
 
 import (
@@ -10,7 +10,7 @@ import (
 	"ticketing/test/conformance/internal/adapter"
 )
 
-const otherCommands = "this adapter drives ticket run; scripts have ticket acquire, renew, release and locks"
+const otherCommands = "without a holder ID, this adapter drives ticket run; scripts have ticket acquire, renew, release and locks"
 
 var cannot = map[string]string{
 	"check_after_pause": "a command does not ask whether its lock is valid: it is stopped by signals",
@@ -50,13 +50,16 @@ func main() {
 		switch {
 		case !ok, line.Do == "exit":
 			return
-		case line.Do == "call", line.Do == "acquire":
-			var err error
-			if line.Keys, err = keysFor(os.Args[1], line.Keys); err != nil {
+		case line.Do == "call", line.Do == "acquire", hasHolderID(line):
+			names, err := keysFor(os.Args[1], line.Keys)
+			switch {
+			case err != nil:
 				adapter.Emit("ended", adapter.Fields{"call": line.Call, "errors": []string{"other"}, "message": err.Error()})
-				continue
+			case hasHolderID(line):
+				calls[line.Call] = startWithHolderID(os.Args[1], line, names)
+			default:
+				calls[line.Call] = startRun(os.Args[1], line, names)
 			}
-			calls[line.Call] = startCall(os.Args[1], line)
 		case line.Do == "block_log":
 			for _, c := range calls {
 				c.stderr.block()

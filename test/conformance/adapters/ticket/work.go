@@ -6,14 +6,17 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"ticketing/test/conformance/internal/adapter"
 )
 
 // work is the command of `ticket run`. For a command, a lock is valid until SIGTERM arrives.
-func work(number string, keys []string) {
+// In keysAndNames, each key is followed by its name.
+func work(number string, keysAndNames []string) {
 	tell := func(event string, more adapter.Fields) {
 		more["call"] = json.Number(number)
 		adapter.Emit(event, more)
@@ -22,7 +25,15 @@ func work(number string, keys []string) {
 	defer stop()
 	defer context.AfterFunc(interrupted, func() { tell("interrupted", adapter.Fields{}) })()
 
-	started := adapter.Fields{"token": os.Getenv("TICKET_TOKEN"), "keys": keys}
+	names := namesByKey{}
+	for pair := range slices.Chunk(keysAndNames, 2) {
+		names[pair[0]] = pair[1]
+	}
+	keys := names.keys()
+	if granted, isPool := os.LookupEnv("TICKET_KEYS"); isPool {
+		keys = strings.Split(granted, " ")
+	}
+	started := adapter.Fields{"token": os.Getenv("TICKET_TOKEN"), "keys": keys, "names": names.of(keys)}
 	if place, err := strconv.Atoi(os.Getenv("TICKET_PLACE")); err == nil {
 		started["place"] = place
 	}

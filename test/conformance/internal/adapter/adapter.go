@@ -12,7 +12,7 @@ import (
 )
 
 // Version is that of the commands and events, for the event "ready".
-const Version = 5
+const Version = 6
 
 // Command is one line of the input.
 type Command struct {
@@ -27,6 +27,8 @@ type Command struct {
 	AtLeastMS    int64    `json:"at_least_ms"`
 	StopBeforeMS int64    `json:"stop_before_ms"`
 	Fixed        bool     `json:"fixed"`
+	Take         *int     `json:"take"`
+	HolderID     string   `json:"holder_id"`
 	Token        uint64   `json:"token,string"`
 	Inner        *Command `json:"inner"`
 	MS           int64    `json:"ms"`

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ticketing/proto"
 )
 
 // queueMax is how many frames the proxy reads ahead of one that it keeps back.
@@ -51,10 +53,11 @@ func (c *conn) serve(client net.Conn) {
 		client = tls.Server(client, c.proxy.tls)
 	}
 	limit := c.proxy.limit
+	upgraded := c.proxy.upgraded
 	c.proxy.mu.Unlock()
 
 	older := c.proxy.config.Older[c.front]
-	if c.proxy.config.OlderAtFirst && c.number > 1 {
+	if upgraded || c.proxy.config.OlderAtFirst && c.number > 1 {
 		older = nil
 	}
 	var frames codec = &wire2{proxy: c.proxy, older: older, limit: limit}
@@ -78,7 +81,8 @@ func (c *conn) resetAtEnd(socket net.Conn) {
 }
 
 func (c *conn) readRequests(client net.Conn, frames codec, queue chan arrival) {
-	for in := bufio.NewReader(client); ; {
+	const longestFrame = proto.JobLineMaxBytes + len("\n") // readFrame needs all of it in the buffer
+	for in := bufio.NewReaderSize(client, longestFrame); ; {
 		f, err := frames.readRequest(in)
 		if err != nil {
 			c.reportClose()
@@ -192,7 +196,7 @@ func (c *conn) decide(f Frame) (action Action) {
 	f.Front, f.Conn = c.front, c.number
 	if f.Kind == Digest {
 		c.greeted.Store(true)
-	} else if f.Kind == Granted {
+	} else if f.Kind == Granted || f.Kind == Found {
 		p.granted[f.Token] = true
 	} else if (f.Kind == Release || f.Kind == NotHeld) && f.Token != 0 && !p.granted[f.Token] {
 		f.Kind = Probe

@@ -19,6 +19,8 @@ const (
 	ReleaseLater Kind = "release later"
 	Withdraw     Kind = "withdraw"
 	Inspect      Kind = "inspect"
+	RenewByID    Kind = "renew by ID"
+	FindByID     Kind = "find by ID"
 )
 
 // What a server sends.
@@ -31,6 +33,7 @@ const (
 	NotHeld   Kind = "not held"
 	Withdrawn Kind = "withdrawn"
 	Inspected Kind = "inspected"
+	Found     Kind = "found"
 	Redirect  Kind = "redirect"
 )
 
@@ -75,7 +78,7 @@ func (f Frame) String() string {
 	switch f.Kind {
 	case Acquire:
 		text += fmt.Sprintf(" wait %v lease %v", f.Wait, f.Lease)
-	case Renew:
+	case Renew, RenewByID:
 		text += fmt.Sprint(" lease ", f.Lease)
 	case ReleaseLater:
 		text += fmt.Sprint(" delay ", f.Delay)

@@ -48,6 +48,8 @@ type Proxy struct {
 	granted map[uint64]bool // the tokens that have passed
 	conns   []*conn         // all so far
 	limit   time.Duration   // see AnnounceLimit
+
+	upgraded bool // see Upgrade
 }
 
 // codec splits the two directions of one connection into frames.
@@ -95,6 +97,14 @@ func (p *Proxy) AnnounceLimit(limit time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.limit = limit
+}
+
+// Upgrade ends Config.Older for new connections. Those that are open go on as before, as they do when a
+// cluster switches to newer rules.
+func (p *Proxy) Upgrade() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.upgraded = true
 }
 
 // SetCertificate makes new connections use TLS. The proxy is the other end of it, so that

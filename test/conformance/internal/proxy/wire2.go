@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +16,11 @@ var requestKinds = map[proto.Op]Kind{
 	proto.OpAcquire: Acquire, proto.OpAcquireExtended: Acquire, proto.OpAcquireDetailed: Acquire,
 	proto.OpKeep: Renew, proto.OpRenew: Renew,
 	proto.OpRelease: Release, proto.OpReleaseLater: ReleaseLater, proto.OpWithdraw: Withdraw, proto.OpInspect: Inspect,
+	proto.OpAcquireJob: Acquire, proto.OpRenewHolder: RenewByID, proto.OpFindHolder: FindByID,
 }
+
+// receiptKinds says what a receipt means, by the request that it answers.
+var receiptKinds = map[proto.Op]Kind{proto.OpAcquireJob: Granted, proto.OpRenewHolder: Renewed, proto.OpFindHolder: Found}
 
 var replyKinds = map[byte]Kind{
 	proto.ReplyAcquired: Granted, proto.ReplyTimedOut: Refused, proto.ReplyRefused: Refused,
@@ -35,6 +40,7 @@ var (
 	Version100 = &Version{"", proto.ParseRequest}
 	Version110 = &Version{".q", proto.ParseExtendedRequest}
 	Version120 = &Version{".d.q", proto.ParseDetailedRequest}
+	Version150 = &Version{".i.d.q", proto.ParseInspectRequest}
 )
 
 // badFrame is a request that no server knows.
@@ -47,6 +53,7 @@ type wire2 struct {
 	limit                time.Duration // see Proxy.AnnounceLimit
 	challenged, answered bool
 	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.Older
+	receipts             sync.Map               // the Kind of the receipt for each request number
 }
 
 func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
@@ -67,9 +74,12 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	}
 	var r proto.Request
 	raw, err := readFrame(in, func(b []byte) (int, bool) {
-		n, reason := proto.ParseInspectRequest(b, &r)
+		n, reason := proto.ParseJobRequest(b, &r)
 		return n, reason != proto.BadFrame
 	})
+	if kind, isJobRequest := receiptKinds[r.Op]; isJobRequest {
+		w.receipts.Store(r.Owner, kind)
+	}
 	if w.older != nil {
 		if _, reason := w.older.parse(raw, new(proto.Request)); reason == proto.BadFrame {
 			raw = []byte(badFrame)
@@ -96,8 +106,13 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 		return Frame{Kind: Challenge, bytes: line}, err
 	}
 	var r proto.Reply
-	raw, err := readFrame(in, func(b []byte) (int, bool) { return proto.ParseInspectReply(b, &r, new(proto.Inspection)) })
+	raw, err := readFrame(in, func(b []byte) (int, bool) {
+		return proto.ParseJobReply(b, &r, new(proto.Inspection), new(proto.Receipt))
+	})
 	f := Frame{Kind: kindOf(replyKinds, r.Op), Text: string(r.Text), Token: r.Token, bytes: raw}
+	if kind, known := w.receipts.Load(r.Owner); known && r.Op == proto.ReplyReceipt {
+		f.Kind = kind.(Kind)
+	}
 	if f.Kind == Redirect && !w.proxy.config.MappedPorts {
 		if front := slices.IndexFunc(w.proxy.config.Fronts, func(front Front) bool { return front.Server == f.Text }); front >= 0 {
 			f.Text = w.proxy.Addrs()[front]

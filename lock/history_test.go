@@ -251,6 +251,26 @@ func TestTheHistoryIsDatedAcrossOutages(t *testing.T) {
 	}
 }
 
+// The outage before a new leader may have had any length, so its own time has no date until it gives its clock.
+func TestANewLeaderDatesOnlyThePastUntilItGivesItsClock(t *testing.T) {
+	n := newNight(nil)
+	n.pass(second)
+	past, pastDate := n.now, n.wall
+	n.outage(hour)
+	n.Start(n.now+second, n.settings)
+	if got := n.Date(past); got != pastDate {
+		t.Errorf("a time before the outages has the date %d, want %d", got, pastDate)
+	}
+	if got := n.Date(n.now); got != 0 {
+		t.Errorf("the leader's first entry has the date %d before any clock", got)
+	}
+	n.wall += int64(hour)
+	n.do(AppendClock(nil, n.wall))
+	if got := n.Date(n.now); got != n.wall {
+		t.Errorf("the leader's first entry has the date %d, want %d", got, n.wall)
+	}
+}
+
 func TestTheSwitchToRules4KeepsTheHistory(t *testing.T) {
 	n := newNight(func(s *Settings) { s.Version = ExtendedVersion })
 	token := n.try("a:1", "holder", "k")

@@ -151,10 +151,11 @@ func (h *holder) exportGrant() (err error) {
 	return cmp.Or(err, h.exportKeys(), os.Setenv("TICKET_TOKEN", strconv.FormatUint(h.lock.Token(), 10)))
 }
 
-// exportKeys does not pass on the keys of an enclosing ticket run, which do not belong to the new TICKET_TOKEN.
+// exportKeys leaves the variable alone without --take. It may have the devices of an enclosing ticket run,
+// or be the user's own from before there were pools.
 func (h *holder) exportKeys() error {
 	if h.flags.Take == nil {
-		return os.Unsetenv("TICKET_KEYS")
+		return nil
 	}
 	return os.Setenv("TICKET_KEYS", strings.Join(h.keys, " "))
 }

@@ -47,7 +47,7 @@ If the lease cannot be renewed, COMMAND and all processes that it started receiv
 
 Nothing stops COMMAND in time if lock-guard is killed too, if the machine freezes, or if the server runs with --release-on-disconnect and the connection breaks. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should refuse a holder once a later one has claimed it, as docs/FENCING.md shows. ` + guard.Limits + `
 
-With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. With --take, TICKET_KEYS has the keys that were granted, separated by spaces; without it, that variable is unset. The shortest lease for this command is 250ms.
+With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. With --take, TICKET_KEYS has the keys that were granted, separated by spaces. The shortest lease for this command is 250ms.
 
 The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired (see -E), or 76 if the lock was lost or about to expire while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.`
 }

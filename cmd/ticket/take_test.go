@@ -15,7 +15,7 @@ func devices(n int) (keys []string) {
 	return keys
 }
 
-func TestACommandSeesOnlyTheKeysOfItsOwnPool(t *testing.T) {
+func TestACommandSeesTheKeysOfTheInnermostPool(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	take(t, s, "a", patience, time.Hour)
@@ -24,7 +24,9 @@ func TestACommandSeesOnlyTheKeysOfItsOwnPool(t *testing.T) {
 		"ticket run 'd c b a' --take 2" + show:                            "b c\n",
 		"ticket run 'b c' --take 2" + show:                                "b c\n",
 		"ticket run 'b c' --take 1 -- ticket run 'b c d' --take 2" + show: "c d\n",
-		"ticket run 'b c' --take 1 -- ticket run 'x y'" + show:            "unset\n",
+		"ticket run 'b c' --take 1 -- ticket run 'x y'" + show:            "b\n",
+		"ticket run 'x y'" + show:                                         "unset\n",
+		"TICKET_KEYS=mine ticket run x" + show:                            "mine\n",
 	} {
 		if stdout, stderr := wantCode(t, shell(t, s, s.HTTP, line), 0); stdout != want || stderr != "" {
 			t.Errorf("%s printed %q and %q, want %q", line, stdout, stderr, want)

@@ -169,7 +169,7 @@ func (l *Lock) Key() string { return l.keys[0] }
 func (l *Lock) Token() uint64 { return l.state().token }
 
 // Place returns a number from 0 to the limit minus one (see WithLimit) that no other
-// holder of the key has. Use it to pick one of several resources. It is -1 for a
+// holder of the key has. To share devices, prefer WithTake. It is -1 for a
 // shared lock and for several keys.
 func (l *Lock) Place() int { return int(l.state().place) }
 

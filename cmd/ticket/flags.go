@@ -249,7 +249,7 @@ func (f *forceFlags) Validate(parsed *kong.Context) error {
 
 // Help is printed below the flags.
 func (*forceFlags) Help() string {
-	return `The holder is not notified. It may keep working until its next renewal or until its lease expires; only fencing (checking tokens at the protected resource) stops its writes.
+	return `The holder is not notified. It may keep working until its next renewal or until its lease expires; only fencing (checking tokens at the protected resource) stops its writes. A lock with a holder ID belongs to a job, which may still need it even if none of its processes is running.
 
 With --prefix or --secret-name, ticket shows what it would release, and asks. With both, a lock must match both. Locks that are granted after the start stay. It is safe to interrupt the command and run it again. It exits with 1 if the answer is no, or if your secret lacks the right for some of the locks.
 
@@ -278,7 +278,7 @@ type upgradeFlags struct{}
 
 // Help is printed below the flags.
 func (*upgradeFlags) Help() string {
-	return `Without this command the switch happens once all members have run the new program for ten minutes. "ticket status" shows the active version and what the switch is waiting for.
+	return `Without this command the switch happens once all members have run the new program for ten minutes. "ticket status" shows the active version and what the switch is waiting for. A switch cannot be undone: a release that does not know the new rules then refuses the stores, and cannot join the cluster.
 
 Examples:
 

@@ -113,7 +113,7 @@ func printHolds(a *adminClient, out *output, server url.URL, story *api.Story) e
 			at = e.EndedAt.Local().Format(time.RFC3339)
 		}
 		t.add(plain, at, printable(e.Key), strconv.FormatUint(e.Token, 10), fmt.Sprintf("%.1fs", e.HeldS),
-			strconv.Itoa(e.Waiters), fmt.Sprintf("%.1fs", e.WaitedS), strings.ReplaceAll(e.Reason, " ", "-"), clientName(e.Client))
+			strconv.Itoa(e.Waiters), fmt.Sprintf("%.1fs", e.WaitedS), strings.ReplaceAll(e.Reason, " ", "-"), listedClient(e.Client, e.HasHolderID))
 	}
 	return out.print("%s", t.render(false))
 }

@@ -42,12 +42,20 @@ func (l heldLock) holder() string {
 	return who
 }
 
-// listed is holder for a listing, which has no column for a holder that is done.
+// listed is holder for a listing, which has no column for a holder that is done or has an ID.
 func (l heldLock) listed() string {
 	if l.Done {
 		return l.holder() + " (done)"
 	}
-	return l.holder()
+	return listedClient(l.Client, l.HasHolderID)
+}
+
+// listedClient marks a job. Its note is only by default its holder ID, so the mark does not call it that.
+func listedClient(c api.Client, hasHolderID bool) string {
+	if hasHolderID {
+		return clientName(c) + " (has a holder ID)"
+	}
+	return clientName(c)
 }
 
 // inTheWayOf returns the error of a request for keys that l has kept out.

@@ -64,7 +64,8 @@ func storyTable(s *api.Story, withKeys bool) *table {
 func clientName(c api.Client) string { return heldLock{Client: c}.holder() }
 
 func holderLine(h *api.Holding) storyLine {
-	l := storyLine{style: plain, began: h.GrantedAt, key: h.Key, what: "holds", how: "-", seconds: h.HeldS, token: h.Token, who: clientName(h.Client)}
+	l := storyLine{style: plain, began: h.GrantedAt, key: h.Key, what: "holds", how: "-", seconds: h.HeldS, token: h.Token}
+	l.who = listedClient(h.Client, h.HasHolderID)
 	if h.Done {
 		l.how = "done"
 	}
@@ -75,7 +76,7 @@ func holderLine(h *api.Holding) storyLine {
 }
 
 func holdLine(e *api.EndedLock) storyLine {
-	l := storyLine{plain, e.ID, e.GrantedAt, e.EndedAt, e.Key, "held", e.Reason, e.HeldS, e.Token, clientName(e.Client)}
+	l := storyLine{plain, e.ID, e.GrantedAt, e.EndedAt, e.Key, "held", e.Reason, e.HeldS, e.Token, listedClient(e.Client, e.HasHolderID)}
 	if !e.GrantedAt.IsZero() { // HeldS leaves out the time without a leader
 		l.seconds = max(l.seconds, e.EndedAt.Sub(e.GrantedAt).Seconds())
 	}
@@ -92,11 +93,14 @@ func holdLine(e *api.EndedLock) storyLine {
 }
 
 func refusalLine(r *api.Refusal) storyLine {
-	l := storyLine{yellow, r.ID, r.AskedAt, r.EndedAt, r.Key, "asked", r.Reason, r.WaitedS, 0, clientName(r.Client)}
+	l := storyLine{yellow, r.ID, r.AskedAt, r.EndedAt, r.Key, "asked", r.Reason, r.WaitedS, 0, listedClient(r.Client, r.HasHolderID)}
 	if r.WaitedS > 0 {
 		l.what = "waited"
 	}
-	obstacle := describeObstacle(&r.Obstacle, r.AskedAt)
+	if r.Take > 0 {
+		l.who += fmt.Sprintf(" (wanted %d of a pool)", r.Take)
+	}
+	obstacle := describeObstacle(r)
 	if r.Count > 1 {
 		l.who += fmt.Sprintf(", %d times", r.Count)
 		if obstacle != "" {
@@ -109,10 +113,11 @@ func refusalLine(r *api.Refusal) storyLine {
 	return l
 }
 
-func describeObstacle(o *api.Obstacle, asked time.Time) string {
+func describeObstacle(r *api.Refusal) string {
+	o := &r.Obstacle
 	who := clientName(o.Client)
 	if !o.Since.IsZero() {
-		who += " since " + timeBeside(o.Since, asked)
+		who += " since " + timeBeside(o.Since, r.AskedAt)
 	}
 	if o.Holders > 1 && o.Kind != api.ObstacleWaiter {
 		who += fmt.Sprintf(", and by %d more", o.Holders-1)
@@ -125,6 +130,9 @@ func describeObstacle(o *api.Obstacle, asked time.Time) string {
 	case api.ObstacleWaiter:
 		return "behind the waiter " + who
 	case api.ObstacleOtherKey:
+		if r.Take > 0 {
+			return strings.TrimSuffix("kept out by other keys of its pool, such as "+printable(o.Key), ", such as ")
+		}
 		return strings.TrimSuffix("kept out by another key of its set: "+printable(o.Key), ": ")
 	case api.ObstacleWaitingPeriod:
 		return "in the server's waiting period"
@@ -145,7 +153,7 @@ func storyRemarks(s *api.Story, since time.Time) (remarks []string) {
 	}
 	reach := s.CompleteSince
 	if reach.Refusals.IsZero() {
-		remarks = append(remarks, "refusals are recorded only under rules version 4; see ticket status and ticket upgrade")
+		remarks = append(remarks, "refusals are recorded only under rules version 4 or later; see ticket status and ticket upgrade")
 	}
 	if reach.Holds.IsZero() {
 		return remarks

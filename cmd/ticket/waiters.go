@@ -19,6 +19,8 @@ type waitersFlags struct {
 func (*waitersFlags) Help() string {
 	return `LEFT is the time until the waiter gives up. "(away)" marks a position that is kept for a client that has not come back since a change of leader. "(reserves the key)" marks the first waiter of a key that nobody holds, such as a key set that waits for another of its keys. If the holder of that other key is in the same queue, the two are in a deadlock.
 
+"(wants 2 of 8 keys)" marks a waiter for a pool. It stands in the queue of each of its keys, and gets its lock once it is first at enough free ones. So one holder blocks it only if the other keys are too few.
+
 Examples:
 
     ticket waiters
@@ -110,12 +112,15 @@ func waiterTable(waiters []queued) *table {
 	var t table
 	t.add(bold, "KEY", "POSITION", "WAITED", "LEFT", "LIMIT", "KEYS", "WAITER")
 	for _, w := range waiters {
-		style, left, limit, who := plain, "forever", strconv.Itoa(w.Limit), heldLock{Client: w.Client}.holder()
+		style, left, limit, who := plain, "forever", strconv.Itoa(w.Limit), listedClient(w.Client, w.HasHolderID)
 		if w.RemainingS != nil {
 			left = fmt.Sprintf("%.1fs", *w.RemainingS)
 		}
 		if w.Limit == 0 {
 			limit = "shared"
+		}
+		if w.Take > 0 {
+			who += fmt.Sprintf(" (wants %d of %d keys)", w.Take, w.Keys)
 		}
 		if w.Detached {
 			style, who = dim, who+" (away)"

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -108,5 +109,45 @@ func TestAnOlderServersQueuesAreListedWithAWarning(t *testing.T) {
 	stdout, stderr := wantCode(t, ticket(t, s, "waiters", "--http", front.URL), 0)
 	if !strings.HasPrefix(stdout, "KEY") || !strings.Contains(stderr, "only the queues of held keys") {
 		t.Errorf("ticket printed %q and %q", stdout, stderr)
+	}
+}
+
+func TestTheListingsShowJobsAndWhoIsInTheWayOfAPool(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c, err := client.Dial(t.Context(), []string{s.Addr})
+	require.NoError(t, err)
+	defer c.Close()
+	pool := []string{"gpu/0", "gpu/1", "gpu/2"}
+	for range 2 {
+		_, err = c.AcquireAs(t.Context(), "pr-12", pool, time.Hour, client.WithTake(2))
+		require.NoError(t, err)
+		if _, err := c.TryAcquireSet(t.Context(), pool, client.WithTake(2), client.WithNote("impatient")); !errors.Is(err, client.ErrTimeout) {
+			t.Fatalf("a try for two of the three keys: %v", err)
+		}
+	}
+	go c.AcquireAs(t.Context(), "pr-13", pool, time.Hour, client.WithTake(2))
+	require.Eventually(t, "the second job waits", func() bool {
+		stdout, _ := wantCode(t, ticket(t, s, "waiters", "gpu/0"), 0)
+		return strings.Contains(stdout, "pr-13")
+	})
+
+	const holder = `pr-12 \(has a holder ID\)`
+	const waiter = ` 3 +pr-13 \(has a holder ID\) \(wants 2 of 3 keys\)`
+	const refused = ` impatient \(wanted 2 of a pool\), 2 times; the last time, `
+	for args, lines := range map[string][]string{
+		"locks":                 {`gpu/0 .* ` + holder, `gpu/1 .* ` + holder},
+		"watch gpu/0 --count 1": {`.* held by ` + holder + `, token \d+`},
+		"waiters":               {`gpu/0 +1 .*` + waiter, `gpu/2 +1 .*` + waiter + ` \(reserves the key\)`},
+		"history gpu/0":         {`.* replaced +` + holder},
+		"history gpu/0 --story": {`.* holds .* ` + holder, `.* replaced .* ` + holder + `; turned somebody away`, `.*` + refused + `held by pr-12 since .*`},
+		"history gpu/2 --story": {`.*` + refused + `kept out by other keys of its pool, such as gpu/0`},
+	} {
+		stdout, _ := wantCode(t, ticket(t, s, strings.Fields(args)...), 0)
+		for _, line := range lines {
+			if !regexp.MustCompile("(?m)^" + line + "$").MatchString(stdout) {
+				t.Errorf("ticket %s printed no line %s:\n%s", args, line, stdout)
+			}
+		}
 	}
 }

@@ -23,6 +23,8 @@ type EndedLock struct {
 	WaitedS float64 `json:"waited_s"`
 	// InTheWay means that somebody went without the key because of this lock.
 	InTheWay bool `json:"in_the_way"`
+	// HasHolderID is as in a Lock. A holder that was done had no ID any more.
+	HasHolderID bool `json:"has_holder_id,omitzero"`
 	Client
 }
 
@@ -35,6 +37,9 @@ type Refusal struct {
 	AskedAt time.Time `json:"asked_at,omitzero"` // the first time
 	EndedAt time.Time `json:"ended_at,omitzero"` // the last time
 	WaitedS float64   `json:"waited_s"`          // the longest wait
+	// These are as in a Waiter.
+	Take        int  `json:"take,omitzero"`
+	HasHolderID bool `json:"has_holder_id,omitzero"`
 	Client
 	// Obstacle is that of the last time. It is zero if the key itself was to be had.
 	Obstacle Obstacle `json:"obstacle,omitzero"`
@@ -45,7 +50,7 @@ const (
 	ObstacleHolder        = "holder"         // the oldest of them
 	ObstacleDone          = "done holder"    // it had released with a delay
 	ObstacleWaiter        = "waiter"         // the key had room, but this one had asked earlier
-	ObstacleOtherKey      = "other key"      // of the same set
+	ObstacleOtherKey      = "other key"      // of the same set or pool
 	ObstacleWaitingPeriod = "waiting period" // of a new log
 )
 

@@ -33,6 +33,9 @@ type Lock struct {
 	Place *int `json:"place"`
 	// Done means that the holder has finished, and has asked for a release after RemainingS.
 	Done bool `json:"done"`
+	// HasHolderID means that the lock belongs to a job, and outlives the process that has asked for it.
+	// The server does not keep the ID's text, but clients send it as the note by default.
+	HasHolderID bool `json:"has_holder_id,omitzero"`
 	Client
 }
 
@@ -43,10 +46,13 @@ type Waiter struct {
 	RemainingS *float64 `json:"remaining_s"`
 	WaitedS    float64  `json:"waited_s"`
 	Keys       int      `json:"keys"`
-	Limit      int      `json:"limit"`
+	// Take is how many of its keys it wants, if they are a pool. It is 0 if it wants all.
+	Take        int  `json:"take,omitzero"`
+	Limit       int  `json:"limit"`
+	HasHolderID bool `json:"has_holder_id,omitzero"` // see Lock
 	// Detached means that its position is kept for a client that has yet to reconnect.
 	Detached bool `json:"detached"`
-	// Reserves means that the key has no holder, and that nobody else can have it before this waiter.
+	// Reserves means that the key has no holder, and that nobody else can have it while this one waits.
 	Reserves bool `json:"reserves"`
 	Client
 }

@@ -73,6 +73,55 @@ func TestALinkToAKeyInABrowser(t *testing.T) {
 	quiet(t, p, server, "")
 }
 
+// jobsAtAPool has a job and a process that hold a key each, and a job that wants two keys of their pool.
+func jobsAtAPool() *fakeServer {
+	s := standalone()
+	then := time.Now().Add(-time.Hour)
+	holder := api.Client{Note: "pr-12", Address: "192.0.2.1:4001", Name: "ml"}
+	asker := api.Client{Note: "pr-13", Address: "192.0.2.2:4002", Name: "ml"}
+	s.held = []api.Lock{
+		{Key: "gpu/0", Token: 7, Keys: 1, Limit: 1, Waiters: 1, HeldS: 600, RemainingS: 6600, HasHolderID: true, Client: holder},
+		{Key: "gpu/1", Token: 8, Keys: 1, Limit: 1, HeldS: 60, RemainingS: 25, Client: api.Client{Note: "train@gpu-1 pid 7"}},
+	}
+	s.queue = []api.Waiter{{Keys: 8, Take: 2, Limit: 1, WaitedS: 40, HasHolderID: true, Client: asker}}
+	s.story = api.Story{
+		Holds: []api.EndedLock{{Key: "gpu/0", Token: 5, Reason: "replaced", GrantedAt: then, EndedAt: then.Add(time.Minute), HasHolderID: true, Client: holder}},
+		Refusals: []api.Refusal{{
+			Key: "gpu/0", Reason: "refused", Count: 1, AskedAt: then, EndedAt: then, Take: 2, HasHolderID: true, Client: asker,
+			Obstacle: api.Obstacle{Kind: api.ObstacleOtherKey, Key: "gpu/1"},
+		}},
+	}
+	return s
+}
+
+func TestJobsAndPoolsInABrowser(t *testing.T) {
+	for name, v := range map[string]browser.View{"jobs": wide, "phone-jobs": {Width: 320, Height: 1200, Phone: true}} {
+		p, server := open(t, jobsAtAPool(), v)
+		rows(p, 2)
+		click(p, "#locks a[href='#key=gpu/1']")
+		rows(p, 1)
+		click(p, "#locks .release")
+		p.Wait("document.querySelector('#ask').open && !document.querySelector('#ask-job').checkVisibility() && !document.querySelector('#locks .tag')")
+		click(p, "#ask-no")
+
+		click(p, "a[href='#']")
+		rows(p, 2)
+		click(p, "#locks a[href='#key=gpu/0']")
+		rows(p, 1)
+		awaitText(p, "#locks", "pr-12 has a holder ID")
+		awaitText(p, "#queue", "1. pr-13 has a holder ID wants 2 of 8 keys")
+		for _, want := range []string{"pr-12 has a holder ID", "pr-13 has a holder ID wanted 2 of a pool", "kept out by other keys of its pool, such as gpu/1"} {
+			awaitText(p, "#history", want)
+		}
+		p.CheckWidth()
+		picture(p, name)
+		click(p, "#locks .release")
+		p.Wait("document.querySelector('#ask-job').checkVisibility()")
+		picture(p, name+"-question")
+		quiet(t, p, server, "")
+	}
+}
+
 func TestAThumbCannotReleaseInABrowser(t *testing.T) {
 	for _, v := range []browser.View{{Width: 320, Height: 640, Phone: true}, {Width: 844, Height: 390, Phone: true}} {
 		p, server := open(t, sharedKeys(nasty), v)

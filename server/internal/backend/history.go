@@ -106,7 +106,7 @@ func showEnd(table node.TableReader, e *lock.End) api.EndedLock {
 	return api.EndedLock{
 		ID: e.ID, Key: e.Key, Token: e.Token, Owner: e.Owner, Client: showClient(e.Identity), Reason: e.Reason.String(),
 		GrantedAt: date(table, e.GrantedUnixNanos, e.Granted), EndedAt: date(table, e.UnixNanos, e.Ended),
-		HeldS: seconds(e.Ended - e.Granted), Waiters: e.Waiters, WaitedS: seconds(e.Waited), InTheWay: e.InTheWay,
+		HeldS: seconds(e.Ended - e.Granted), Waiters: e.Waiters, WaitedS: seconds(e.Waited), InTheWay: e.InTheWay, HasHolderID: e.HasHolderID,
 	}
 }
 
@@ -118,6 +118,7 @@ func showRefusal(table node.TableReader, r *lock.Refused) api.Refusal {
 	shown := api.Refusal{
 		ID: r.ID, Key: r.Key, Reason: r.How.String(), Count: r.Count, Client: showClient(r.Identity), WaitedS: seconds(r.Waited),
 		AskedAt: date(table, r.AskedUnixNanos, r.Asked), EndedAt: date(table, r.UnixNanos, r.Ended),
+		Take: r.Take, HasHolderID: r.HasHolderID,
 	}
 	switch {
 	case r.OtherKey != "":

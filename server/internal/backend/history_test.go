@@ -1,12 +1,16 @@
 package backend
 
 import (
+	"encoding/json"
+	"regexp"
+	"strings"
 	"testing"
 
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/lock"
 	"ticketing/server/internal/admin"
+	"ticketing/test/require"
 )
 
 // try asks once for keys.
@@ -62,3 +66,56 @@ func TestTheLogGetsNewRecordsAtOnceAndRepeatsOnlyWhenAsked(t *testing.T) {
 		t.Errorf("%d holds are found, and %d missed", len(news.holds), news.missed)
 	}
 }
+
+// askAsJob asks for take of keys, with a holder ID unless that is empty.
+func (m *memoryNode) askAsJob(holderID string, waitMillis uint32, take int, keys ...string) {
+	m.requests++
+	r := lock.Request{Number: m.requests, WaitMillis: waitMillis, LeaseMillis: 600_000, Limit: 1, Take: take}
+	if holderID != "" {
+		r.Holder = lock.HashHolder("", []byte(holderID))
+	}
+	for _, key := range keys {
+		r.Keys = append(r.Keys, []byte(key))
+	}
+	m.submit(lock.AppendRequest(nil, 0, &r))
+	m.settle()
+}
+
+// Scripts may compare whole records, so the two fields must be missing wherever they do not apply.
+func TestOnlyTheRecordsOfJobsAndPoolsSaySo(t *testing.T) {
+	for _, c := range []struct {
+		holder, asker string // their holder IDs
+		take          int
+		wantOfHolder  string
+		wantOfAsker   string
+	}{
+		{"", "", 3, "", ""},
+		{"pr-12", "", 2, `"has_holder_id":true`, `"take":2`},
+		{"", "pr-13", 3, "", `"has_holder_id":true`},
+		{"pr-12", "pr-13", 2, `"has_holder_id":true`, `"take":2 "has_holder_id":true`},
+	} {
+		m := newMemoryNode(t)
+		query := admin.Query{Key: "a", Limit: 1}
+		want := func(fields string, record any) {
+			t.Helper()
+			encoded := string(require.Value(json.Marshal(record)))
+			if got := strings.Join(jobFields.FindAllString(encoded, -1), " "); got != fields || !strings.HasPrefix(encoded, "[{") {
+				t.Errorf("%+v: want %q in %s", c, fields, encoded)
+			}
+		}
+		m.askAsJob(c.holder, 0, 2, "a", "b")
+		m.askAsJob(c.asker, 0, c.take, "a", "b", "c")
+		m.askAsJob(c.asker, 60_000, c.take, "a", "b", "c")
+		holders, _ := listHolding(m.Node, &query)
+		want(c.wantOfHolder, holders)
+		want(c.wantOfAsker, listWaiters(m.Node, &query))
+
+		m.submit(lock.AppendRelease(nil, 0, holders[0].Token, []byte("a")))
+		m.settle()
+		logged := historyCursor{}.news(m.Table(), false)
+		want(c.wantOfHolder, logged.holds[:1])
+		want(c.wantOfAsker, logged.refusals[:1])
+	}
+}
+
+var jobFields = regexp.MustCompile(`"(take|has_holder_id)":\w+`)

@@ -185,7 +185,7 @@ func held(h *lock.LockInfo, now lock.Time) time.Duration { return time.Duration(
 func show(h *lock.LockInfo, now lock.Time) api.Lock {
 	l := api.Lock{
 		Key: h.Key, Token: h.Token, Owner: h.Owner, Client: showClient(h.Identity), HeldS: held(h, now).Seconds(), RemainingS: left(h.Deadline, now),
-		Waiters: h.Waiters, Keys: h.Keys, Holders: h.Holders, Limit: h.Limit, Done: h.Done,
+		Waiters: h.Waiters, Keys: h.Keys, Holders: h.Holders, Limit: h.Limit, Done: h.Done, HasHolderID: h.HasHolderID,
 	}
 	if h.HasPlace {
 		l.Place = new(h.Place)

@@ -63,6 +63,7 @@ func (b *Backend) reservedKeys(ctx context.Context, q admin.Query) ([]api.Reserv
 func showWaiter(w *lock.WaiterInfo, now lock.Time) api.Waiter {
 	waiter := api.Waiter{
 		Owner: w.Owner, Client: showClient(w.Identity), WaitedS: left(now, w.Since), Keys: w.Keys, Limit: w.Limit, Detached: w.Detached,
+		Take: w.Take, HasHolderID: w.HasHolderID,
 	}
 	if w.Limited {
 		waiter.RemainingS = new(left(w.Deadline, now))

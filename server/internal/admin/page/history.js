@@ -34,10 +34,11 @@ function holdRow(e) {
 }
 
 function refusalRow(r) {
-  const obstacle = r.obstacle ? [make("span", "obstacle", r.count > 1 ? "the last time, " : "", ...describe(r.obstacle))] : [];
+  const obstacle = r.obstacle ? [make("span", "obstacle", r.count > 1 ? "the last time, " : "", ...describe(r))] : [];
+  const tags = [r.take && `wanted ${r.take} of a pool`, r.count > 1 && count(r.count) + " times"];
   return row(
     cell("key overview", "", keyLink(r.key)),
-    cell("who", "", ...client({ ...r, owner: "unknown" }, r.count > 1 && count(r.count) + " times"), ...obstacle),
+    cell("who", "", ...client({ ...r, owner: "unknown" }, ...tags), ...obstacle),
     cell("num", "from", when(r.asked_at)),
     cell("num", "to", when(r.ended_at)),
     cell("num without", "how it ended", r.reason),
@@ -45,14 +46,17 @@ function refusalRow(r) {
     cell("num mono soft id", "token", "–"));
 }
 
-function describe(o) {
+// describe says what was in the way of a refusal.
+function describe({ obstacle: o, take }) {
   const who = () => [client({ ...o, owner: "unknown" })[0], o.name ? ` (${o.name})` : "", " since " + when(o.since)];
   const others = o.holders > 1 ? `, and by ${count(o.holders - 1)} more` : "";
   switch (o.kind) {
     case "holder": return ["held by ", ...who(), others];
     case "done holder": return ["held by ", ...who(), others, " (done, and released with a delay)"];
     case "waiter": return ["behind the waiter ", ...who()];
-    case "other key": return ["kept out by another key of its set", ...(o.key ? [": ", keyLink(o.key)] : [])];
+    case "other key":
+      if (take) return ["kept out by other keys of its pool", ...(o.key ? [", such as ", keyLink(o.key)] : [])];
+      return ["kept out by another key of its set", ...(o.key ? [": ", keyLink(o.key)] : [])];
     case "waiting period": return ["in the server's waiting period"];
     default: return [keyText(o.kind)];
   }
@@ -61,7 +65,7 @@ function describe(o) {
 function reach({ refusals, holds_in_the_way: inTheWay, holds }) {
   if (!holds) return "";
   const all = `The records are complete since ${when(holds)}`;
-  if (!refusals) return all + ". Refusals are recorded only under rules 4.";
+  if (!refusals) return all + ". Refusals are recorded only under rules 4 or later.";
   return refusals === holds ? all + "." : `${all}; refusals since ${when(refusals)}, and the holds in their way since ${when(inTheWay)}.`;
 }
 

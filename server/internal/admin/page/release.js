@@ -13,6 +13,7 @@ export function askToRelease(l) {
   one("#ask-held").textContent = duration(l.held_s);
   one("#ask-waiting").textContent = l.waiters ? count(l.waiters) : "none";
   one("#ask-holder").replaceChildren(...client(l, kindOf(l)));
+  one("#ask-job").hidden = !l.has_holder_id;
   one("#ask-set").hidden = l.keys < 2;
   one("#ask-token").textContent = l.token;
   one("#ask-error").textContent = "";

@@ -62,13 +62,15 @@ export const keyText = (key) => escaped("mono", key);
 // name and the address are shown as well.
 export function client(c, ...tags) {
   const details = [c.name, c.note && c.address].filter(Boolean).join(" · ");
+  const allTags = [c.has_holder_id && "has a holder ID", ...tags];
   return [escaped("", c.note || c.address || "owner " + c.owner),
-    ...tags.filter(Boolean).flatMap((tag) => [" ", make("span", "tag", tag)]), escaped("details", details)];
+    ...allTags.filter(Boolean).flatMap((tag) => [" ", make("span", "tag", tag)]), escaped("details", details)];
 }
 
 // kindOf describes what was acquired, unless it is a plain lock.
-export function kindOf({ limit, place, keys }) {
-  const parts = [limit === 0 && "shared", limit > 1 && "limit " + count(limit), Number.isInteger(place) && "place " + place, keys > 1 && `set of ${keys} keys`];
+export function kindOf({ limit, place, keys, take }) {
+  const several = take ? `wants ${take} of ${keys} keys` : `set of ${keys} keys`;
+  const parts = [limit === 0 && "shared", limit > 1 && "limit " + count(limit), Number.isInteger(place) && "place " + place, keys > 1 && several];
   return parts.filter(Boolean).join(", ");
 }
 

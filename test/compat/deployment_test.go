@@ -84,7 +84,9 @@ func (d *deployment) foundAndJoin(addresses []string, versions ...version) {
 			args = []string{"init", "--cluster", n.flag("--cluster")}
 		}
 		succeed(t, exec.Command(versions[i].program(t, "ticketd"), append(args, "--data-dir", n.dir, "--address", addresses[i])...))
-		n.start(versions[i].server(t))
+		// The cluster would otherwise begin with rules that a later joiner does not know.
+		stay := slices.ContainsFunc(versions, func(v version) bool { return v.Rules < versions[i].Rules })
+		n.start(versions[i].server(t, fmt.Sprint("--stay-on-version=", stay)))
 		d.leader()
 	}
 	awaitVoters(d, len(d.nodes))

@@ -14,7 +14,10 @@ import (
 	"ticketing/test/require"
 )
 
-const longestSetLease = 250 * time.Second
+const (
+	longestSetLease = 250 * time.Second
+	jobID           = "job-1"
+)
 
 // load holds a lock and key sets until the test ends, while workers compete for another
 // key and check mutual exclusion and the order of tokens.
@@ -27,6 +30,7 @@ type load struct {
 	places    []*client.Lock    // of semaphores and shared locks, under rules 3
 	forced    []uint64          // tokens that the history must have, under rules 3
 	done      map[string]uint64 // tokens by key, of holders that are done, under rules 4
+	job       client.Receipt    // the latest of the holder ID jobID, under rules 5
 	keysUsed  int
 	lastToken uint64
 }
@@ -101,6 +105,22 @@ func (l *load) useRules4() {
 	l.done[lock.Key()] = lock.Token()
 }
 
+// useRules5 lets a job take the two free keys of a pool that also has the held lock, which may be from before
+// the switch. Each later call must find that job's lock by its holder ID.
+func (l *load) useRules5() {
+	l.t.Helper()
+	pool := []string{l.held.Key(), "pool-a", "pool-b"}
+	before := l.job
+	require.Eventually(l.t, "a lock with a holder ID", func() bool {
+		var err error
+		l.job, err = l.c.AcquireAs(l.t.Context(), jobID, pool, 10*time.Hour, client.WithTake(2), client.TryOnce())
+		return err == nil
+	})
+	if !slices.Equal(l.job.Keys, pool[1:]) || before.Token != 0 && !l.job.EnteredAgain {
+		l.t.Fatalf("the job has got %+v, after %+v", l.job, before)
+	}
+}
+
 // hold acquires a lock for longer than any test, and asks for a key before each attempt.
 func (l *load) hold(key func() string, options ...client.AcquireOption) (lock *client.Lock) {
 	l.t.Helper()
@@ -139,6 +159,9 @@ func (l *load) check() {
 	if rules >= rules4 {
 		l.useRules4()
 	}
+	if rules >= rules5 {
+		l.useRules5()
+	}
 	require.Eventually(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
 		if errors.Is(err, client.ErrLost) {
@@ -164,6 +187,11 @@ func (l *load) check() {
 		}
 		for _, place := range l.places {
 			l.checkHeld(n, tokens, place, place.Key())
+		}
+		for _, key := range l.job.Keys {
+			if !slices.Equal(tokens[key], []uint64{l.job.Token}) {
+				l.t.Fatalf("node %d has tokens %d for %s, want the job's, %d", n.number, tokens[key], key, l.job.Token)
+			}
 		}
 		l.checkHistory(n)
 	}

@@ -27,7 +27,50 @@ func TestAnUpgradedDeploymentChangesItsMembers(t *testing.T) {
 		if d.cluster == nil {
 			growStandalone(l, released)
 		} else {
-			changeCluster(l, released)
+			switchCluster(l)
+			changeCluster(l, today.server(t), func(joined *node) { wantReleaseRefusesNewStore(joined, released) })
+		}
+	})
+}
+
+// The same changes must leave the way back open while the switch is held back.
+func TestMembersChangeUnderRules4AndRollBack(t *testing.T) {
+	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
+		d := newCluster(t, released)
+		d.startNew(released)
+		l := startLoad(d)
+		staying := today.server(t, "--stay-on-version")
+		d.startAll(staying)
+		changeCluster(l, staying, func(*node) {})
+		wantSwitchPending(d, released)
+		d.startAll(released.server(t))
+		changeMembers(d, "lead", "2")
+		l.check()
+	})
+}
+
+// A recovery begins a new log, so it is like the founding of a cluster.
+func TestARecoveryFromRules4HasTheNewestRulesUnlessItStays(t *testing.T) {
+	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
+		for _, stay := range []bool{false, true} {
+			d := newCluster(t, released)
+			d.startNew(released)
+			before := mustGrant(d)
+			d.stopAll(syscall.SIGKILL)
+			d.nodes = d.nodes[:1]
+			succeed(t, exec.Command(today.program(t, "ticketd"), "recover", "--data-dir", d.nodes[0].dir, "--grant-after", "1s", "--ignore-longest-lease"))
+			d.startAll(today.server(t, fmt.Sprint("--stay-on-version=", stay)))
+			if stay {
+				wantSwitchPending(d, released)
+				d.startAll(released.server(t))
+			} else {
+				awaitRules(d, today.Rules)
+			}
+			lock, err := d.client().Acquire(patiently(t), "after")
+			require.NoError(t, err)
+			if lock.Token() <= before {
+				t.Errorf("token %d after %d", lock.Token(), before)
+			}
 		}
 	})
 }
@@ -68,14 +111,14 @@ func TestVersionsJoinEachOtherAndRollBack(t *testing.T) {
 	})
 }
 
-func changeCluster(l *load, released version) {
+// switchCluster upgrades a cluster whose members cannot change before that.
+func switchCluster(l *load) {
 	d, t := l.deployment, l.t
 	c := d.cluster
-	first := d.nodes[0]
-	secret := first.flag("--cluster-secret-file")
+	secret := d.nodes[0].flag("--cluster-secret-file")
 	wantJoinRefused := func() {
 		t.Helper()
-		if r := run(t, joinCommand(d, c.Machine(1).Peer, newMachine(t, c), secret)); r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte("ticket upgrade")) {
+		if r := run(t, today.join(t, c.Machine(1).Peer, newMachine(t, c), secret)); r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte("ticket upgrade")) {
 			t.Fatalf("a join before the switch: %s: %s", r.end, r.stderr)
 		}
 	}
@@ -85,22 +128,31 @@ func changeCluster(l *load, released version) {
 	upgrade(d)
 	awaitRules(d, today.Rules)
 	l.check()
+}
+
+// changeCluster replaces a machine, grows to five and shrinks to three. The new members run serve.
+// beforeStart gets the replacement once it has its store.
+func changeCluster(l *load, serve cluster.Command, beforeStart func(joined *node)) {
+	d, t := l.deployment, l.t
+	c := d.cluster
+	first := d.nodes[0]
+	secret := first.flag("--cluster-secret-file")
 
 	// The load's clients know only the first three addresses, so one of those machines must lead.
 	lost := d.nodes[2]
 	lost.stop(syscall.SIGKILL)
 	require.NoError(t, os.RemoveAll(lost.dir))
-	succeed(t, joinCommand(d, c.Machine(1).Peer, c.Machine(3), secret, "--replaces", "3"))
-	wantReleaseRefusesNewStore(lost, released)
-	lost.start(today.server(t))
+	succeed(t, today.join(t, c.Machine(1).Peer, c.Machine(3), secret, "--replaces", "3"))
+	beforeStart(lost)
+	lost.start(serve)
 	awaitVoters(d, 3)
 	l.check()
 
 	for range 2 {
 		m := newMachine(t, c)
-		succeed(t, joinCommand(d, c.Machine(1).Peer, m, secret))
+		succeed(t, today.join(t, c.Machine(1).Peer, m, secret))
 		d.addNode(m.Dir, first.flags...)
-		d.nodes[len(d.nodes)-1].start(today.server(t))
+		d.nodes[len(d.nodes)-1].start(serve)
 	}
 	awaitVoters(d, 5)
 	changeMembers(d, "lead", "3")
@@ -140,7 +192,7 @@ func growStandalone(l *load, released version) {
 	require.NoError(t, err)
 	for range 2 {
 		m := newMachine(t, machines)
-		succeed(t, joinCommand(d, strings.Split(address, ",")[1], m, secret))
+		succeed(t, today.join(t, strings.Split(address, ",")[1], m, secret))
 		d.addNode(m.Dir, first.flags...)
 		d.nodes[len(d.nodes)-1].start(today.server(t))
 	}
@@ -164,9 +216,9 @@ func newMachine(t *testing.T, c *cluster.Cluster) *cluster.Machine {
 	return m
 }
 
-func joinCommand(d *deployment, via string, m *cluster.Machine, secret string, args ...string) *exec.Cmd {
+func (v version) join(t *testing.T, via string, m *cluster.Machine, secret string, args ...string) *exec.Cmd {
 	join := []string{"join", via, "--data-dir", m.Dir, "--address", m.Flag(), "--cluster-secret-file", secret}
-	return exec.Command(today.program(d.t, "ticketd"), append(join, args...)...)
+	return exec.Command(v.program(t, "ticketd"), append(join, args...)...)
 }
 
 func succeed(t *testing.T, cmd *exec.Cmd) {

@@ -36,7 +36,7 @@ var (
 	release130 = version{cluster.Release130}
 	release140 = version{cluster.Release140}
 	release150 = version{cluster.Release150}
-	today      = version{cluster.Release{Name: "today", Rules: rules4}}
+	today      = version{cluster.Release{Name: "today", Rules: rules5}}
 )
 
 func (v version) String() string { return v.Name }
@@ -57,7 +57,7 @@ func since(first version) []version {
 	return all[slices.Index(all, first):]
 }
 
-// beforeRules4 are the releases whose stores have a switch ahead of them, and whose members cannot change.
+// beforeRules4 are the releases whose members cannot change.
 var beforeRules4 = []version{release100, release110}
 
 // oldestInCI and newestInCI keep CI short. They choose one version for a slow test, unless NIGHTLY=1.

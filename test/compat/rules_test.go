@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ const (
 	rules2 = 2
 	rules3 = 3
 	rules4 = 4
+	rules5 = 5
 	// shortDelay replaces the ten minutes before the automatic switch.
 	shortDelay = 2 * time.Second
 )
@@ -42,15 +44,21 @@ func fromEach(t *testing.T, versions []version, test func(t *testing.T, d *deplo
 }
 
 func runInBothModes(t *testing.T, v version, test func(*testing.T, *deployment)) {
+	onNewStores(t, v, func(t *testing.T, d *deployment) {
+		d.startNew(v)
+		test(t, d)
+	})
+}
+
+// onNewStores runs test on a standalone server and on a cluster with stores from v. It starts neither.
+func onNewStores(t *testing.T, v version, test func(*testing.T, *deployment)) {
 	for mode, deploy := range map[string]func(*testing.T) *deployment{
 		"standalone": func(t *testing.T) *deployment { return newStandalone(t, t.TempDir()) },
 		"cluster":    func(t *testing.T) *deployment { return newCluster(t, v) },
 	} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			d := deploy(t)
-			d.startNew(v)
-			test(t, d)
+			test(t, deploy(t))
 		})
 	}
 }
@@ -173,11 +181,23 @@ func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 
 func TestNewStoreStartsWithNewestRules(t *testing.T) {
 	inBothModes(t, today, func(t *testing.T, d *deployment) {
-		for _, released := range beforeRules4 {
+		for _, released := range slices.Concat(beforeRules4, newestInCI(releases(rules4))) {
 			wantReleaseRefusesStores(d, released)
 		}
+		startLoad(d)
+	})
+}
+
+func TestReleasesCanTakeOverANewStoreThatStaysOnItsVersion(t *testing.T) {
+	t.Parallel()
+	onNewStores(t, today, func(t *testing.T, d *deployment) {
+		for i, n := range d.nodes {
+			n.start(today.server(t, fmt.Sprint("--stay-on-version=", i == 0))) // one member is enough
+		}
+		d.settle()
 		l := startLoad(d)
-		for _, released := range releases(today.Rules) { // these can take over at any time
+		wantSwitchPending(d, release150)
+		for _, released := range releases(rules4) {
 			d.startAll(released.server(t))
 			l.check()
 		}
@@ -185,7 +205,7 @@ func TestNewStoreStartsWithNewestRules(t *testing.T) {
 }
 
 func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
-	forEach(t, newestInCI(beforeRules4), func(t *testing.T, released version) {
+	forEach(t, slices.Concat(newestInCI(beforeRules4), newestInCI(releases(rules4))), func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		d.nodes[0].start(today.server(t))
 		d.nodes[1].start(today.server(t))

@@ -12,18 +12,23 @@ import (
 	"ticketing/test/cluster"
 )
 
+// onRules4 lets today's program make stores that release 1.2.0 can read.
+func onRules4() cluster.Options {
+	return cluster.Options{Args: []string{"--stay-on-version"}, Rules: 4}
+}
+
 func TestMembersOfRelease120StopAReimagedMachine(t *testing.T) {
 	old := cluster.Release120.Program(t, "ticketd")
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, r := range reimagings {
-		runAtOnce(t, &all, r.name, func(t *testing.T) { r.check(t, old) })
+		runAtOnce(t, &all, r.name, func(t *testing.T) { r.check(t, old, onRules4()) })
 	}
 }
 
 func TestRelease120OpensAClaimedStoreAndAClaimEndsOnceThereAreMoreVoters(t *testing.T) {
 	old := cluster.Release120.Program(t, "ticketd")
-	s, held, claim := claimedSoleVoter(t)
+	s, held, claim := claimedSoleVoter(t, onRules4())
 	today := s.Machine(1).Command
 	restart := func(command cluster.Command) {
 		s.SetCommand(1, command)

@@ -89,13 +89,14 @@ func TestAReimagedMachineStopsGrantingForGood(t *testing.T) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, r := range reimagings {
-		runAtOnce(t, &all, r.name, func(t *testing.T) { r.check(t, ticketd(t)) })
+		runAtOnce(t, &all, r.name, func(t *testing.T) { r.check(t, ticketd(t), cluster.Options{}) })
 	}
 }
 
 // check has the members of the real cluster run that program.
-func (r reimaging) check(t *testing.T, program string) {
-	s := runningSite(t, cluster.Options{Nodes: r.founders})
+func (r reimaging) check(t *testing.T, program string, opt cluster.Options) {
+	opt.Nodes = r.founders
+	s := runningSite(t, opt)
 	if r.founders == 1 {
 		s.grow()
 	}
@@ -157,8 +158,9 @@ func (s *site) expectHeld(lock *client.Lock) {
 
 // claimedSoleVoter returns a site whose node 1 holds a lock, and has been stopped by a stray cluster
 // that is gone again.
-func claimedSoleVoter(t *testing.T) (s *site, held *client.Lock, claim *api.Claim) {
-	s = runningSite(t, cluster.Options{Nodes: 1})
+func claimedSoleVoter(t *testing.T, opt cluster.Options) (s *site, held *client.Lock, claim *api.Claim) {
+	opt.Nodes = 1
+	s = runningSite(t, opt)
 	held = s.hold("report")
 	stray, absent := s.newMachine(), s.newMachine()
 	_, err := cluster.Run(ticketd(t), "init", "--data-dir", stray.Dir, "--cluster", cluster.Name, "--node", "2",
@@ -173,7 +175,7 @@ func claimedSoleVoter(t *testing.T) (s *site, held *client.Lock, claim *api.Clai
 
 func TestRecoverRefusesAStoreThatAnotherClusterHasStopped(t *testing.T) {
 	t.Parallel()
-	s, _, claim := claimedSoleVoter(t)
+	s, _, claim := claimedSoleVoter(t, cluster.Options{})
 	s.must(s.Stop(1))
 	args := []string{"recover", "--data-dir", s.Machine(1).Dir, "--grant-after", "1h", "--force"}
 	if _, err := cluster.Run(ticketd(t), args...); err == nil || !strings.Contains(err.Error(), claim.File) {
@@ -186,7 +188,7 @@ func TestRecoverRefusesAStoreThatAnotherClusterHasStopped(t *testing.T) {
 
 func TestASoleVoterThatAStrayClusterHasStoppedComesBackWithItsLocks(t *testing.T) {
 	t.Parallel()
-	s, held, claim := claimedSoleVoter(t)
+	s, held, claim := claimedSoleVoter(t, cluster.Options{})
 	s.awaitLog(1, "remove the file "+claim.File+", and restart this server")
 	s.must(errors.Join(os.Remove(claim.File), s.Stop(1), s.Start(1)))
 	s.expectHeld(held)

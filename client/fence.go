@@ -13,7 +13,7 @@ const (
 	serializationFailure = "40001"
 )
 
-// Held is a *Lock or a *Set.
+// Held is a *Lock, a *Set or a Receipt. That of KeepAs is fenced as a writer's, so fence a shared lock with that of AcquireAs.
 type Held interface{ granted() *grant }
 
 func (l *Lock) granted() *grant {
@@ -28,6 +28,20 @@ func (s *Set) granted() *grant {
 		return nil
 	}
 	return s.Lock.granted()
+}
+
+func (r Receipt) granted() *grant {
+	if len(r.Keys) == 0 {
+		return nil
+	}
+	l := &grant{keys: r.Keys, token: r.Token, place: int32(r.Place), limit: 1}
+	switch {
+	case r.isShared:
+		l.limit = 0
+	case r.isSetWithLimit:
+		l.limit = 2 // the fence refuses any limit above 1 alike
+	}
+	return l
 }
 
 // Database is a *sql.DB or a *sql.Conn.

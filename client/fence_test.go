@@ -15,7 +15,7 @@ func TestTheFenceRefusesBadArguments(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer limited.Release(t.Context())
-	for i, held := range []client.Held{nil, (*client.Lock)(nil), (*client.Set)(nil), &client.Lock{}, &client.Set{}, limited} {
+	for i, held := range []client.Held{nil, (*client.Lock)(nil), (*client.Set)(nil), &client.Lock{}, &client.Set{}, client.Receipt{}, limited} {
 		if err := client.Fenced(t.Context(), nil, held, nil); !errors.Is(err, client.ErrArgument) {
 			t.Errorf("lock %d: got %v", i, err)
 		}

@@ -31,6 +31,9 @@ type Receipt struct {
 	Remaining time.Duration
 	// EnteredAgain means that another call with this ID has got or renewed the lock too. It is false after KeepAs.
 	EnteredAgain bool
+
+	// These are for Fence. Only AcquireAs knows them, because a server's answer does not have the limit.
+	isShared, isSetWithLimit bool
 }
 
 // AcquireAs locks keys for the job that id names, such as "pr-12". The lock lasts until its lease ends or
@@ -70,6 +73,8 @@ func (c *Client) AcquireAs(ctx context.Context, id string, keys []string, lease 
 		return Receipt{}, errNoTimeLeft
 	}
 	receipt.EnteredAgain = got.pinned
+	receipt.isShared = a.limit == 0
+	receipt.isSetWithLimit = a.limit > 1 && len(receipt.Keys) > 1
 	caller.OfferWithdrawal(ctx, withdraw)
 	return receipt, nil
 }

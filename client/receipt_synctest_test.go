@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -80,6 +81,36 @@ func TestAReceiptSaysWhatTheServerHasGranted(t *testing.T) {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
 		pass(2 * time.Hour)
+	})
+}
+
+func TestTheFenceKnowsWhatKindOfLockAReceiptIsFor(t *testing.T) {
+	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			for r, ok := s.next(); ok; r, ok = s.next() {
+				s.send(proto.AppendReceipt(nil, 7, r.Owner, &proto.Receipt{Keys: r.Keys, RemainingMillis: 60_000, HasPlace: r.Limit == 3, Place: 2}))
+			}
+		})
+		for want, tc := range map[string]struct {
+			keys   []string
+			option AcquireOption
+		}{
+			"[a b c] 7 -1 writer": {abc, WithLimit(1)},
+			"[a b c] 7 -1 reader": {abc, Shared()},
+			"[a] 7 2 writer":      {[]string{"a"}, WithLimit(3)},
+			"with a limit":        {abc, WithLimit(2)},
+		} {
+			receipt, err := env.client.AcquireAs(t.Context(), "job", tc.keys, time.Minute, tc.option, TryOnce())
+			wantErrors(t, err)
+			l, err := fenceable(receipt)
+			got := fmt.Sprint(err)
+			if err == nil {
+				got = fmt.Sprintf("%v %d %d %s", l.keys, l.token, l.place, map[bool]string{true: "reader", false: "writer"}[l.limit == 0])
+			}
+			if !strings.HasSuffix(got, want) {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
 	})
 }
 

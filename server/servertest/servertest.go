@@ -47,6 +47,7 @@ const (
 // Servers is a standalone server or a cluster. It is safe for concurrent use.
 type Servers struct {
 	addrs, httpAddrs []string // of all servers, also of stopped ones
+	staysOnVersion   bool     // one of them does, so the newest rules will not become active
 
 	// These are set only for a cluster in memory.
 	machines bootstrap.Machines
@@ -196,6 +197,7 @@ func (s *Servers) add(cfg server.Config) error {
 	if err != nil {
 		return err
 	}
+	s.staysOnVersion = s.staysOnVersion || cfg.StayOnVersion
 	s.running = append(s.running, &runningServer{started, started.Addresses()})
 	s.addrs = append(s.addrs, started.Addresses().Listen)
 	s.httpAddrs = append(s.httpAddrs, started.Addresses().HTTP)
@@ -246,7 +248,7 @@ func (s *Servers) checkAllReady(ctx context.Context) error {
 			return fmt.Errorf("node %d is not ready: %s", status.Node, status.NotReady)
 		case status.Role == "learner":
 			return fmt.Errorf("node %d does not vote yet", status.Node)
-		case status.Rules.Active != status.Rules.Newest:
+		case status.Rules.Active != status.Rules.Newest && !s.staysOnVersion:
 			return fmt.Errorf("node %d does not use the newest rules yet: %s", status.Node, status.Rules.WaitingFor)
 		}
 	}

@@ -36,7 +36,7 @@ type grants struct {
 	byToken   container.List[grantID]           // all; tokens only rise, so appending keeps the order
 	byRequest container.Index[grantID]          // those from a Q, by request number
 	byCall    *callIndex                        // the holds of those with a call ID
-	byHolder  holderIndex[grantID]              // those with a holder ID
+	byHolder  map[holderAtKey]grantID           // see holderindex.go
 	deadlines container.DeadlineQueue[grantID]  // all but those in aside
 	aside     map[grantID]bool                  // expired, and taken out of deadlines; see reclaim.go
 	details   map[uint64]grantDetails           // by token
@@ -52,7 +52,7 @@ func (gs *grants) init() {
 	gs.byRequest = container.NewIndex(gs.requestHash)
 	gs.deadlines = container.NewDeadlineQueue(func(id grantID) *container.Timer[grantID] { return &gs.At(id).lease })
 	gs.byCall = newCallIndex()
-	gs.byHolder = holderIndex[grantID]{}
+	gs.byHolder = map[holderAtKey]grantID{}
 	gs.details = map[uint64]grantDetails{}
 	gs.aside = map[grantID]bool{}
 	gs.due.seen = map[grantID]bool{}
@@ -204,7 +204,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 // indexID makes a grant known by its call ID or its holder ID, and unindexID undoes that.
 func (t *Table) indexID(id grantID, p *profile, keys []keyID) {
 	if p.hasHolder {
-		t.grants.byHolder.add(HolderID(p.id), keys, id)
+		t.indexHolder(id, p, keys)
 	} else {
 		t.indexCall(id, CallID(p.id), keys)
 	}
@@ -212,7 +212,7 @@ func (t *Table) indexID(id grantID, p *profile, keys []keyID) {
 
 func (t *Table) unindexID(id grantID, p *profile, keys []keyID) {
 	if p.hasHolder {
-		t.grants.byHolder.remove(HolderID(p.id), keys, id)
+		t.unindexHolder(id, p, keys)
 	} else {
 		t.unindexCall(id, CallID(p.id), keys)
 	}

@@ -24,6 +24,9 @@ func (l limit) holders() int {
 
 // hasRoom reports whether one more holder of key would exceed neither l nor any holder's limit.
 func (t *Table) hasRoom(key keyID, l limit) bool {
+	if l == exclusive {
+		return t.keys.At(key).holder == 0
+	}
 	return t.holderCount(key) < l.holders() && !t.full(key)
 }
 
@@ -50,6 +53,7 @@ type handOffs struct {
 	changed container.Heap[keyID] // keys whose front waiter may be next, by their bytes; empty between commands
 	sharers int                   // the workOf the waiters that this entry has granted beside other holders
 	paused  *keySet               // keys at which an entry has stopped for SharersPerEntry, RemovalsPerEntry or the waiting period
+	stalled map[waiterID]bool     // see pool.go
 }
 
 type keySet = container.Tree[string, struct{}]
@@ -93,6 +97,7 @@ func (t *Table) serveFront(key keyID) {
 		t.dismiss(front)
 	case t.overdue(front):
 		t.pause(key)
+	case t.anyStalled() && t.handOffs.stalled[front]:
 	default:
 		t.serveIfNext(key, front)
 	}
@@ -107,6 +112,7 @@ func (t *Table) serveIfNext(key keyID, front waiterID) {
 	}
 	switch keys := t.keysDueTo(front, new(keyBuffer)); {
 	case keys == nil:
+		t.stallIfLarge(front)
 	case t.TokensLeft() == 0:
 		t.recordWaiter(front, NoTokenLeft)
 		t.answerWaiter(Busy, w)
@@ -133,7 +139,8 @@ func (t *Table) keysDueTo(id waiterID, buffer *keyBuffer) []keyID {
 			return nil
 		}
 		c := t.waiters.claims.At(next)
-		if t.front(c.key) == id && t.hasRoom(c.key, p.limit) {
+		// A claim with a predecessor is not in front, and that is the cheapest to find out.
+		if c.inQueue.Prev == 0 && t.hasRoom(c.key, p.limit) && t.front(c.key) == id {
 			keys = append(keys, c.key)
 		}
 		next = c.next

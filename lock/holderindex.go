@@ -11,32 +11,49 @@ type holderAtKey struct {
 	key    keyID
 }
 
-// holderIndex finds grants, or waiters, by their holder ID and any of their keys.
+// Waiters are indexed by their holder ID at each of their keys, and so are grants that may share a key. An
+// exclusive grant needs no index, because it is the only holder of its keys.
 //
 // An expired grant keeps its ID, so several grants may have the same holderAtKey. The index then has
 // only the newest. No other can be live, because each was expired before the next was made.
-type holderIndex[I grantID | waiterID] map[holderAtKey]I
 
-func (x holderIndex[I]) add(holder HolderID, keys []keyID, id I) {
+func (t *Table) indexHolder(id grantID, p *profile, keys []keyID) {
+	if p.limit == exclusive {
+		return
+	}
 	for _, key := range keys {
-		x[holderAtKey{holder, key}] = id
+		t.grants.byHolder[holderAtKey{HolderID(p.id), key}] = id
 	}
 }
 
-func (x holderIndex[I]) remove(holder HolderID, keys []keyID, id I) {
+func (t *Table) unindexHolder(id grantID, p *profile, keys []keyID) {
+	if p.limit == exclusive {
+		return
+	}
 	for _, key := range keys {
-		if at := (holderAtKey{holder, key}); x[at] == id {
-			delete(x, at)
+		if at := (holderAtKey{HolderID(p.id), key}); t.grants.byHolder[at] == id {
+			delete(t.grants.byHolder, at)
 		}
 	}
 }
 
-// liveGrantAt returns the grant that has a holder ID at a key and is neither expired nor done, or 0.
+// liveGrantAt returns the grant that has a holder ID at a key and is neither expired nor done, or 0. The key may be 0.
 func (t *Table) liveGrantAt(at holderAtKey) grantID {
-	if id := t.grants.byHolder[at]; id != 0 && !t.expired(id) {
-		return id
+	var id grantID
+	switch t.holderCount(at.key) {
+	case 0:
+	case 1:
+		only := t.keys.At(at.key).holder
+		if p := t.profiles.At(t.grants.At(only).profile); p.hasHolder && HolderID(p.id) == at.holder {
+			id = only
+		}
+	default:
+		id = t.grants.byHolder[at]
 	}
-	return 0
+	if id == 0 || t.expired(id) {
+		return 0
+	}
+	return id
 }
 
 // findings is what has the holder ID of a command at the keys that it names.

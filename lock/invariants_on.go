@@ -210,7 +210,7 @@ func (t *Table) checkGrants(c census) {
 
 func (t *Table) checkWaiters(c census) {
 	var arrival, digest uint64
-	var limited, large int
+	var limited, large, stalled int
 	n := t.checkArrivalList(t.waiters.all, t.waiters.allLinks, func(id waiterID) {
 		w := t.waiters.At(id)
 		keys := t.waiterKeys(w, new(keyBuffer))
@@ -232,12 +232,17 @@ func (t *Table) checkWaiters(c census) {
 		if w.deadline() != never {
 			limited++
 		}
+		if t.handOffs.stalled[id] {
+			assert(t.keysDueTo(id, new(keyBuffer)) == nil, "a stalled pool has too few keys", arrival)
+			stalled++
+		}
 		large += largeKeys(len(keys))
 		c.refs[w.profile]++
 		c.notes[w.note]++
 		digest += t.waiterDigest(w)
 	})
 	assert(n == t.waiters.Len(), "all waiters are listed", uint64(n))
+	assert(stalled == len(t.handOffs.stalled), "only waiters are stalled", uint64(stalled))
 	assert(large == t.waiters.largeKeys && large <= LargeWaiterKeysMax, "the keys of large waiters are counted and bounded", uint64(large))
 	assert(digest == t.waiters.digest, "the digest of the waiters is up to date", digest)
 	assert(t.Detached() <= t.settings.waiterCap() || t.bounded(), "detached waiters are bounded", uint64(t.Detached()))
@@ -421,10 +426,11 @@ func (t *Table) checkProfiles(c census) {
 	}
 	delete(c.refs, 0)
 	assert(digest == ps.clientsDigest, "the digest of the connections is up to date", digest)
-	assert(len(c.refs) == ps.Len() && len(ps.ids) == ps.Len(), "no unused profile is left", uint64(ps.Len()))
+	assert(len(c.refs) == ps.Len(), "no unused profile is left", uint64(ps.Len()))
 	//tidy:unordered only checks
 	for id, refs := range c.refs {
-		assert(ps.At(id).refs == refs && ps.ids[ps.At(id).profile] == id, "a profile counts its references", uint64(id))
+		p := &ps.At(id).profile
+		assert(ps.At(id).refs == refs && ps.find(ps.hash(p), p) == id, "a profile counts its references", uint64(id))
 	}
 }
 

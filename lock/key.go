@@ -193,6 +193,9 @@ func (t *Table) removeHolder(key keyID, id grantID) {
 		k.holder, d.sharers = 0, nil
 	}
 	t.holdersChanged(k)
+	if t.anyStalled() {
+		t.unstallFront(key)
+	}
 	t.markChanged(key)
 }
 

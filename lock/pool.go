@@ -76,3 +76,18 @@ func largeKeys(named int) int {
 func (t *Table) fitsLargeWaiterCap(named int) bool {
 	return t.waiters.largeKeys+largeKeys(named) <= LargeWaiterKeysMax
 }
+
+// Whenever a waiter leaves, the front waiter of each of its keys is looked at. For a large pool that takes
+// 64 steps, and one entry of withdrawals behind such pools would repeat them 200,000 times. So a large pool that
+// has too few keys is stalled: it is not looked at again until it gets nearer to one. No outcome depends on that.
+
+func (t *Table) anyStalled() bool { return len(t.handOffs.stalled) > 0 }
+
+func (t *Table) stallIfLarge(id waiterID) {
+	if t.positionCount(t.waiters.At(id)) > SetMax {
+		t.handOffs.stalled[id] = true
+	}
+}
+
+// unstallFront must be called when a key has lost a holder, or its front waiter.
+func (t *Table) unstallFront(key keyID) { delete(t.handOffs.stalled, t.front(key)) }

@@ -95,7 +95,8 @@ type client struct {
 // profiles is all profiles in use, and the identities of the connections.
 type profiles struct {
 	container.Slab[profileID, profileRecord]
-	ids      map[profile]profileID
+	// ids has no copy of the profiles, as a map would. A grant with a call ID or a holder ID has a profile of its own.
+	ids      container.Index[profileID]
 	accounts accounts
 
 	clients       map[Conn]*client
@@ -108,8 +109,18 @@ type profiles struct {
 	recent     *client
 }
 
-func newProfiles() profiles {
-	return profiles{ids: map[profile]profileID{}, accounts: newAccounts(), clients: map[Conn]*client{}, unnamed: new(client)}
+func (ps *profiles) init() {
+	ps.ids = container.NewIndex(func(id profileID) uint64 { return ps.hash(&ps.At(id).profile) })
+	ps.accounts = newAccounts()
+	ps.clients = map[Conn]*client{}
+	ps.unnamed = new(client)
+}
+
+func (ps *profiles) hash(p *profile) uint64 { return container.HashValue(&ps.ids, *p) }
+
+// find returns the record of p, which has that hash, or 0.
+func (ps *profiles) find(hash uint64, p *profile) profileID {
+	return ps.ids.Find(hash, func(id profileID) bool { return ps.At(id).profile == *p })
 }
 
 // of returns a new reference to the profile of an acquire.
@@ -141,13 +152,14 @@ func (ps *profiles) of(c *command, o origin) profileID {
 
 // intern returns a new reference to p.
 func (ps *profiles) intern(p profile) profileID {
-	id := ps.ids[p]
+	hash := ps.hash(&p)
+	id := ps.find(hash, &p)
 	if id == 0 {
 		var record *profileRecord
 		id, record = ps.Add()
 		record.profile, record.digest = p, profileDigest(&p, nil)
 		record.account = ps.accounts.open(UserOf(p.secretName, p.address))
-		ps.ids[p] = id
+		ps.ids.Add(hash, id)
 	}
 	ps.retain(id)
 	return id
@@ -167,7 +179,7 @@ func (ps *profiles) release(id profileID) {
 	p := ps.At(id)
 	p.refs--
 	if p.refs == 0 {
-		delete(ps.ids, p.profile)
+		ps.ids.Remove(ps.hash(&p.profile), id)
 		ps.accounts.release(p.account)
 		ps.Remove(id)
 	}

@@ -67,6 +67,7 @@ func (t *Table) joinQueue(id claimID) {
 		q.inOrder.Push(id, t.waiters.queueLinks)
 		return
 	}
+	c.inQueue = container.Links[claimID]{} // they may be left over from an earlier term
 	if q.resumed == nil {
 		q.resumed = container.NewTree[uint64, waiterID](cmp.Compare[uint64])
 	}
@@ -76,6 +77,7 @@ func (t *Table) joinQueue(id claimID) {
 func (t *Table) leaveQueue(id claimID) {
 	key := t.waiters.claims.At(id).key
 	q := t.queueOf(key)
+	mayUnstall := t.anyStalled() && t.front(key) == t.waiters.claims.At(id).waiter
 	if q.resumed != nil && q.resumed.Has(t.waiters.arrivalOf(id)) {
 		q.resumed.Delete(t.waiters.arrivalOf(id))
 	} else {
@@ -90,6 +92,9 @@ func (t *Table) leaveQueue(id claimID) {
 		if t.inWaitingPeriod() {
 			t.unpause(key) // or the paused keys would pile up for as long as it lasts
 		}
+	}
+	if mayUnstall {
+		t.unstallFront(key)
 	}
 	t.markChanged(key)
 }

@@ -142,7 +142,7 @@ type Renewal struct {
 }
 
 // PeekRenewal describes the first command of batch as of now, and returns its length. That is 0 unless the
-// command renews a grant whose lease is running.
+// command renews, by its token, a grant whose lease is running. A caller always waits for a renewal by holder ID.
 func (t *Table) PeekRenewal(batch []byte, now Time) (r Renewal, size int) {
 	if op := batch[0]; op != opKeep && op != opRenew {
 		return Renewal{}, 0

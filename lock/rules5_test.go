@@ -2,6 +2,7 @@ package lock
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +32,27 @@ func jobCommands() [][]byte {
 		AppendRequest(nil, 1, &Request{Number: 3, WaitMillis: 9, Limit: 1, Keys: pool[:SetMax+1], Take: 2, Holder: holder}),
 		AppendRenewHolder(nil, 1, 4, 5, holder, keysOf("key", "other")),
 		AppendFindHolder(nil, 1, 5, holder, pool),
+	}
+}
+
+// The sum covers outcomes, digests and snapshots. Members that disagree about any of them cannot form
+// a cluster, so a change that alters the sum needs a new Version, not a new sum.
+func TestRules5AreUnchanged(t *testing.T) {
+	sum := sha256.New()
+	for seed := range uint64(20) {
+		w := newPinnedWalk(seed)
+		for i := range 120 {
+			e := w.pinnedEntry(i, func(s *Settings) {
+				s.Version = JobsVersion
+				s.MaxKeys *= 4 // so that a large pool can wait
+				s.MaxWaiters *= 4
+				s.GrantAfter = Time(seed%3) * 5 * second
+			})
+			applyAndSum(sum, w.table, e)
+		}
+	}
+	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "a12fd19ae6f6d6dc060c252a399a014f"; got != want {
+		t.Errorf("the sum is %s, want %s", got, want)
 	}
 }
 
@@ -180,6 +202,32 @@ func TestLargeWaitersHaveACapOfTheirOwn(t *testing.T) {
 	}
 	if !strings.Contains(fmt.Sprint(refusalsOf(table, "0/00")), TooManyWaiters.String()) {
 		t.Errorf("the history is %v", refusalsOf(table, "0/00"))
+	}
+}
+
+func TestALargePoolThatHasStalledIsGrantedOnceItHasEnoughKeys(t *testing.T) {
+	keys := poolOf(0, SetMax+1)
+	wait := func(b []byte, number uint64, keys [][]byte, take int) []byte {
+		return AppendRequest(b, 1, &Request{Number: number, WaitMillis: WaitForever, Limit: 1, Keys: keys, Take: take})
+	}
+	for name, last := range map[string][]byte{
+		"a holder goes":            AppendRelease(nil, 1, 1, keys[2]),
+		"the waiter in front goes": AppendWithdraw(nil, 1, 1, keys[1]),
+	} {
+		table := tableOfRules5()
+		b := AppendAcquireSet(nil, 1, 0, 0, 60, keys[2:])
+		b = AppendAcquire(b, 1, 0, 0, 60, []byte("other"))
+		b = wait(b, 1, [][]byte{keys[1], []byte("other")}, 2)
+		b = wait(b, 2, keys, 2) // it reserves keys[0]
+		b = wait(b, 3, keys[:1], 1)
+		table.Apply(0, AppendWithdraw(b, 1, 3, keys[0]), &discard{})
+		if !table.anyStalled() {
+			t.Fatalf("%s: the pool has not stalled", name)
+		}
+		table.Apply(0, last, &discard{})
+		if h, _ := table.Find(string(keys[0])); h.Keys != 2 || table.anyStalled() {
+			t.Errorf("%s: the first key has the holder %+v", name, h)
+		}
 	}
 }
 

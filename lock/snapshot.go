@@ -55,7 +55,8 @@ func (s *Snapshot) Next(max int) (chunk []byte, last bool) {
 	if s.table == nil {
 		panic("BUG: lock: Next of a snapshot that has ended")
 	}
-	chunk = make([]byte, 0, min(max, s.recordsLeft()*recordMax)+recordMax)
+	const usualRecordBytes = 256 // few are longer, and the chunk then grows
+	chunk = make([]byte, 0, min(max, s.recordsLeft()*usualRecordBytes)+min(max, recordMax))
 	for ; len(s.preamble) > 0 && len(chunk) < max; s.preamble = s.preamble[1:] {
 		chunk = append(chunk, s.preamble[0]...)
 	}

@@ -41,12 +41,14 @@ type Table struct {
 
 // New returns an empty table. Until Start gives it settings all its caps are 0.
 func New() *Table {
-	t := &Table{term: firstTerm, profiles: newProfiles(), notes: newNotes(), bindings: newBindings()}
+	t := &Table{term: firstTerm, notes: newNotes(), bindings: newBindings()}
 	t.grants.init()
 	t.keys.init()
+	t.profiles.init()
 	t.waiters.init()
 	t.handOffs.changed.Less = func(a, b keyID) bool { return bytes.Compare(t.keys.Bytes(a), t.keys.Bytes(b)) < 0 }
 	t.handOffs.paused = newKeySet()
+	t.handOffs.stalled = map[waiterID]bool{}
 	t.observers.watchers = map[string][]*watcher{}
 	return t
 }

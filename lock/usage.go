@@ -13,7 +13,7 @@ import (
 type Usage struct {
 	// Holds counts a grant once for each of its keys, as Table.Keys does: also if it is expired or done.
 	Holds int
-	// Waiters counts a waiter once for each of its keys, attached or not. So a hand-off moves as much
+	// Waiters counts a waiter once for each of its keys, attached or not. So a hand-off moves at most as much
 	// to Holds as it takes from here, and a change of leader or a resumed waiter adds nothing.
 	Waiters int
 }

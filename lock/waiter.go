@@ -36,7 +36,7 @@ type claim struct {
 	key     keyID
 	next    claimID                  // the same waiter's claim on its next key, or 0
 	ofKey   container.Links[claimID] // in keyDetails.claims
-	inQueue container.Links[claimID] // in queue.inOrder, if it is attached and joined at the end
+	inQueue container.Links[claimID] // in queue.inOrder, if it is attached and joined at the end; zero if it joined elsewhere
 }
 
 // waiters is all waiters, and the ways to find one.
@@ -52,7 +52,7 @@ type waiters struct {
 	byRequest map[uint64]waiterID        // from a Q or an S, by request number
 	transient container.List[waiterID]   // cannot be resumed; the detached ones come first, and are about to go
 
-	byHolder holderIndex[waiterID] // those with a holder ID
+	byHolder map[holderAtKey]waiterID // those with a holder ID, at each of their keys
 
 	queued    int    // claims of attached waiters
 	largeKeys int    // claims of those that name more than SetMax keys
@@ -78,7 +78,7 @@ const burstMin = 8192
 
 func (ws *waiters) resetMaps() {
 	ws.byOwner, ws.byRequest, ws.peak = map[ownerAtKey]arrivalList{}, map[uint64]waiterID{}, 0
-	ws.byHolder = holderIndex[waiterID]{}
+	ws.byHolder = map[holderAtKey]waiterID{}
 }
 
 func (ws *waiters) allLinks(id waiterID) *container.Links[waiterID]    { return &ws.At(id).all }
@@ -150,7 +150,9 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 	ws.largeKeys += largeKeys(len(keys))
 	p := t.profiles.At(w.profile)
 	if p.hasHolder {
-		ws.byHolder.add(HolderID(p.id), keys, id)
+		for _, key := range keys {
+			ws.byHolder[holderAtKey{HolderID(p.id), key}] = id
+		}
 	}
 	switch p.origin {
 	case fromAcquire:
@@ -174,7 +176,9 @@ func (t *Table) removeWaiter(id waiterID) {
 	p := t.profiles.At(w.profile)
 	ws.largeKeys -= largeKeys(int(p.keys))
 	if p.hasHolder {
-		ws.byHolder.remove(HolderID(p.id), t.waiterKeys(w, new(keyBuffer)), id)
+		for _, key := range t.waiterKeys(w, new(keyBuffer)) {
+			delete(ws.byHolder, holderAtKey{HolderID(p.id), key})
+		}
 	}
 	switch p.origin {
 	case fromAcquire:
@@ -266,5 +270,8 @@ func (t *Table) unlinkWaiter(id waiterID) {
 		}
 	} else if w.term == noTerm {
 		t.forgetDetached(w)
+	}
+	if t.anyStalled() {
+		delete(t.handOffs.stalled, id)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func TestARequestCostsNoAllocation(t *testing.T) {
 	const requests = 100
 	r := newReplica(t, func(c *Config) { c.MaxInflight = 10 * requests })
-	two, three := r.open(detailed), r.open(edge.V3{})
+	two, three := r.open(jobs), r.open(edge.V3{})
 	key := []byte("some-key-of-some-length")
 	buf := make([]byte, 0, 100)
 	set := [][]byte{[]byte("set-a"), []byte("set-b"), []byte("set-c")}

@@ -43,13 +43,19 @@ func newBenchReplica(b *testing.B, count int) (r *replica, keys [][]byte) {
 
 // BenchmarkPairs measures an acquire and its release from frames to frames.
 func BenchmarkPairs(b *testing.B) {
+	note := []byte("worker pid 4711")
 	for _, tc := range []struct {
 		name             string
 		codec            edge.Codec
 		acquire, release func(b []byte, token uint64, key []byte) []byte
 	}{
-		{"wire2", edge.V2{},
+		{"wire2", jobs,
 			func(b []byte, n uint64, key []byte) []byte { return proto.AppendAcquire(b, 0, 30, n, key) },
+			proto.AppendRelease},
+		{"detailed", jobs,
+			func(b []byte, n uint64, key []byte) []byte {
+				return proto.AppendAcquireDetailed(b, &proto.Request{LeaseMillis: 30_000, Owner: n, Limit: 1, Keys: key, Note: note})
+			},
 			proto.AppendRelease},
 		{"wire3", edge.V3{},
 			func(b []byte, n uint64, key []byte) []byte { return wire3.AppendAcquire(b, n, 0, 30, key) },

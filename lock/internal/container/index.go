@@ -34,6 +34,11 @@ func (x *Index[I]) HashBytes(key []byte) uint64 { return maphash.Bytes(x.seed, k
 // HashNumber returns this index's hash of a numeric key.
 func (x *Index[I]) HashNumber(key uint64) uint64 { return maphash.Comparable(x.seed, key) }
 
+// HashValue is HashBytes for a key of any other type.
+func HashValue[I ~uint32, K comparable](x *Index[I], key K) uint64 {
+	return maphash.Comparable(x.seed, key)
+}
+
 func (x *Index[I]) segment(hash uint64) *segment {
 	return x.segments[hash>>(64-x.depth)] // a shift by 64 gives 0
 }

@@ -85,7 +85,7 @@ var firstKey, otherKey = numberedKey(0), []byte("other")
 
 // applyingJobs are the commands, and what else entries cause.
 func applyingJobs() (all []job) {
-	for _, group := range [][]job{commandJobs(), crowdJobs(), tableJobs(), slicedJobs(), growingJobs()} {
+	for _, group := range [][]job{commandJobs(), rules5Jobs(), crowdJobs(), tableJobs(), slicedJobs(), growingJobs()} {
 		all = append(all, group...)
 	}
 	return all
@@ -130,6 +130,37 @@ func commandJobs() []job {
 			refuse := func() { t.expect(lock.Busy, t.request(otherKey, 1, 0)) }
 			refuse() // the first sets them aside
 			w.repeat(refuse)
+		}},
+	}
+}
+
+// rules5Jobs are the commands for pools and holder IDs.
+func rules5Jobs() []job {
+	asHolder := func(t *bareTable, holder int, limit uint16, keys ...[]byte) []byte {
+		t.requests++
+		return lock.AppendRequest(nil, 1, &lock.Request{
+			Number: t.requests, WaitMillis: 3_600_000, LeaseMillis: 60_000, Limit: limit, Keys: keys, Take: 1, Holder: numberedHolder(holder),
+		})
+	}
+	first, pool := [][]byte{firstKey}, [][]byte{firstKey, otherKey}
+	return []job{
+		{"every command of a holder ID in a semaphore", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
+			const limit = 1<<16 - 1
+			t := newBareTable(b)
+			t.times(n, func(i int) []byte { return asHolder(t, i, limit, firstKey) })
+			w.repeat(func() {
+				t.expect(lock.Granted, asHolder(t, n/2, limit, firstKey))
+				t.expect(lock.Kept, lock.AppendRenewHolder(nil, 1, 0, 70_000, numberedHolder(n/2), first))
+				t.expect(lock.Found, lock.AppendFindHolder(nil, 1, 0, numberedHolder(n/2), first))
+			})
+		}},
+		{"supersession and hand-off among many pools", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
+			t := newBareTable(b)
+			t.times(n, func(i int) []byte { return asHolder(t, i, 1, pool...) })
+			w.repeat(func() {
+				t.expect(lock.TimedOut, asHolder(t, n/2, 1, pool...))
+				t.expect(lock.Granted, lock.AppendRelease(nil, 1, t.LastToken(), otherKey))
+			})
 		}},
 	}
 }

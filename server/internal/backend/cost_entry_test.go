@@ -1,0 +1,235 @@
+package backend
+
+import (
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"ticketing/lock"
+)
+
+// fullEntryBytes is where the leader closes an entry.
+const fullEntryBytes = 256 << 10
+
+// slowestEntryBound is how many times as long as the slowest entry of rules 4 one of rules 5 may take.
+const slowestEntryBound = 1.5
+
+// BenchmarkSequencerCostsOfFullEntries fails if pools or holder IDs let one entry take much longer than
+// it could before them. Each entry is the worst of its kind that is known, under the default caps.
+func BenchmarkSequencerCostsOfFullEntries(b *testing.B) {
+	var slowest time.Duration
+	for _, e := range entriesOfRules4() {
+		b.Run(e.name, func(b *testing.B) { slowest = max(slowest, e.measure(b)) })
+	}
+	for _, e := range entriesOfRules5() {
+		b.Run(e.name, func(b *testing.B) {
+			if slowest == 0 {
+				b.Fatal("the pattern selects no entry of rules 4 to compare with")
+			}
+			ratio := float64(e.measure(b)) / float64(slowest)
+			b.ReportMetric(ratio, "ratio")
+			if ratio > slowestEntryBound {
+				b.Errorf("it takes %.2f times as long as the slowest entry of rules 4, and the bound is %v", ratio, slowestEntryBound)
+			}
+		})
+	}
+}
+
+// fullEntry is a kind of entry. prepare fills a table, and returns the commands of the entry by their
+// index, or nil behind the last. The entry must give the result at least so many times.
+type fullEntry struct {
+	name    string
+	prepare func(t *bareTable) (command func(i int) []byte)
+	result  lock.Result
+	times   int
+}
+
+func (e *fullEntry) measure(b *testing.B) time.Duration {
+	j := job{run: func(b *testing.B, _ int, w *stopwatch) {
+		t := newBareTable(b, func(s *lock.Settings) {
+			s.MaxKeys = 1_000_000
+			s.MaxWaiters = 1_000_000
+			s.TakeOverExpired = false
+		})
+		t.apply(lock.AppendIdentify(nil, 1, "192.0.2.1:50000", "team"))
+		t.times(lock.PoolMax, func(i int) []byte { return lock.AppendAcquire(nil, 1, 0, 0, 60, shortKey(i)) })
+		command := e.prepare(t)
+		var batch []byte
+		for i := 0; len(batch) < fullEntryBytes && command(i) != nil; i++ {
+			batch = append(batch, command(i)...)
+		}
+		var results resultCounts
+		w.time(func() { t.Apply(t.now, batch, &results) })
+		if results[e.result] < e.times {
+			b.Fatalf("the entry has the result %d only %d times, want %d", e.result, results[e.result], e.times)
+		}
+	}}
+	var w stopwatch
+	for range 3 * b.N {
+		j.measure(b, 0, &w)
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(w.best[0].Seconds()*1e3, "ms")
+	return w.best[0]
+}
+
+type resultCounts [math.MaxUint8]int
+
+func (r *resultCounts) Outcome(o *lock.Outcome) { r[o.Result]++ }
+
+// shortKey is one of 64 keys that are held from the start. A command that names only such keys is as
+// short as can be, so that most fit into an entry.
+func shortKey(i int) []byte { return []byte{byte('!' + i%lock.PoolMax)} }
+
+func shortKeys() (keys [][]byte) {
+	for i := range lock.PoolMax {
+		keys = append(keys, shortKey(i))
+	}
+	return keys
+}
+
+// ownKey is key i of those that only this number has.
+func ownKey(number, i int) []byte { return fmt.Appendf(nil, "~%07d/%02d", number, i) }
+
+// withOwnKeys appends such keys until there are count.
+func withOwnKeys(keys [][]byte, number, count int) [][]byte {
+	for i := len(keys); i < count; i++ {
+		keys = append(keys, ownKey(number, i))
+	}
+	return keys
+}
+
+// shape completes a request for an exclusive key set.
+type shape func(r *lock.Request)
+
+func asKeySet(*lock.Request) {}
+
+// asHolder gives the requests 0 to 63 one holder ID, the next 64 another, and so on.
+func asHolder(r *lock.Request) {
+	r.Take = lock.SetMax
+	r.Holder = numberedHolder(int(r.Number / lock.PoolMax))
+}
+
+// asOwnHolder gives each request another holder ID.
+func asOwnHolder(r *lock.Request) {
+	r.Take = lock.SetMax
+	r.Holder = numberedHolder(int(r.Number))
+}
+
+func numberedHolder(i int) lock.HolderID { return lock.HashHolder("team", fmt.Append(nil, i)) }
+
+// waitFor returns a request with a note of its own, so that its refusals share no record in the history.
+func waitFor(number int, keys [][]byte, as shape) []byte {
+	r := lock.Request{
+		Number: uint64(number), WaitMillis: 10_000, LeaseMillis: 60_000, Limit: 1, Keys: keys, Note: fmt.Append(nil, "job ", number),
+	}
+	as(&r)
+	return lock.AppendRequest(nil, 1, &r)
+}
+
+const (
+	// waitersPerEntry is more than an entry can withdraw, and than it can time out besides.
+	waitersPerEntry = 14_400
+	largeWaiters    = lock.LargeWaiterKeysMax / lock.PoolMax
+)
+
+// waitingSets lets sets wait, each for a short key and 15 of its own.
+func (t *bareTable) waitingSets(as shape) {
+	t.times(waitersPerEntry, func(i int) []byte { return waitFor(i, withOwnKeys([][]byte{shortKey(i)}, i, lock.SetMax), as) })
+}
+
+func withdrawal(number int) []byte {
+	return lock.AppendWithdraw(nil, 1, uint64(number), shortKey(number))
+}
+
+// handOffs holds as many sets as the caps allow, with a waiting set at each key of each. It returns their releases.
+func handOffs(as shape) func(t *bareTable) func(int) []byte {
+	const sets = 3900
+	heldKeys := func(set int) [][]byte { return withOwnKeys(nil, set, lock.SetMax) }
+	return func(t *bareTable) func(int) []byte {
+		before := t.LastToken()
+		t.times(sets, func(i int) []byte { return waitFor(i, heldKeys(i), as) })
+		t.times(sets*lock.SetMax, func(i int) []byte {
+			wanted := heldKeys(i / lock.SetMax)[i%lock.SetMax]
+			return waitFor(sets+i, withOwnKeys([][]byte{wanted}, sets+i, lock.SetMax), as)
+		})
+		t.pass(2 * time.Second) // so that the history records each release
+		return func(i int) []byte {
+			if i == sets {
+				return nil
+			}
+			return lock.AppendRelease(nil, 1, before+1+uint64(i), heldKeys(i)[0])
+		}
+	}
+}
+
+func entriesOfRules4() []fullEntry {
+	return []fullEntry{
+		{"withdrawals of sets", func(t *bareTable) func(int) []byte {
+			t.waitingSets(asKeySet)
+			return withdrawal
+		}, lock.TimedOut, 13_000},
+		{"hand-offs to sets", handOffs(asKeySet), lock.Granted, 62_400},
+	}
+}
+
+func entriesOfRules5() []fullEntry {
+	return []fullEntry{
+		{"hand-offs to sets with holder IDs", handOffs(asHolder), lock.Granted, 62_400},
+		{"withdrawals behind and of large pools", withdrawalsWithLargePools, lock.TimedOut, 13_000},
+		{"tries of large pools", func(*bareTable) func(int) []byte {
+			return func(i int) []byte {
+				return lock.AppendRequest(nil, 1, &lock.Request{Number: uint64(i), Limit: 1, Keys: shortKeys(), Note: fmt.Append(nil, i), Take: 1})
+			}
+		}, lock.TimedOut, 1400},
+		{"retries of a large pool that reserves keys", func(t *bareTable) func(int) []byte {
+			t.times(lock.SetMax-1, func(i int) []byte { return lock.AppendRelease(nil, 1, uint64(1+i), shortKey(i)) })
+			return func(i int) []byte {
+				return lock.AppendRequest(nil, 1, &lock.Request{WaitMillis: 10_000, Limit: 1, Try: uint16(i), Keys: shortKeys(), Take: lock.SetMax})
+			}
+		}, lock.TimedOut, 1400},
+		{"releases by ID that each end 64 waiters", func(t *bareTable) func(int) []byte {
+			t.waitingSets(asHolder)
+			return func(i int) []byte { return lock.AppendFindHolder(nil, 1, 0, numberedHolder(i), shortKeys()) }
+		}, lock.TimedOut, 13_000},
+		{"acquires that each meet 64 overdue waiters", func(t *bareTable) func(int) []byte {
+			t.waitingSets(asHolder)
+			t.pass(10 * time.Second)
+			const timedOutFirst = lock.TimeoutsPerEntry / lock.SetMax / lock.PoolMax
+			return func(i int) []byte {
+				return lock.AppendRequest(nil, 1, &lock.Request{
+					Number: math.MaxUint64, Limit: 1, Keys: shortKeys(), Take: 1, Holder: numberedHolder(timedOutFirst + i),
+				})
+			}
+		}, lock.TimedOut, 13_000},
+		{"renewals by ID that each meet 64 waiters", func(t *bareTable) func(int) []byte {
+			t.waitingSets(asHolder)
+			return func(i int) []byte { return lock.AppendRenewHolder(nil, 1, 0, 1000, numberedHolder(i%200), shortKeys()) }
+		}, lock.TimedOut, 1500},
+	}
+}
+
+// withdrawalsWithLargePools lets as many large pools wait as may, each one key short of its take. Sets wait
+// behind them at the keys that they reserve. Whenever such a set leaves, 15 pools of 64 keys are looked
+// at. The entry withdraws the sets, and in the end the pools.
+func withdrawalsWithLargePools(t *bareTable) func(int) []byte {
+	const reserved = lock.SetMax - 1
+	const sets = fullEntryBytes/19 - largeWaiters // a withdrawal has 19 bytes
+	t.times(largeWaiters, func(i int) (batch []byte) {
+		keys := withOwnKeys([][]byte{shortKey(sets + i)}, i, lock.PoolMax)
+		for _, key := range keys[1+reserved:] {
+			batch = lock.AppendAcquire(batch, 1, 0, 0, 60, key)
+		}
+		return append(batch, waitFor(sets+i, keys, asOwnHolder)...)
+	})
+	t.times(sets, func(i int) []byte {
+		keys := [][]byte{shortKey(i)}
+		firstPool := i * reserved % (largeWaiters - reserved)
+		for pool := firstPool; pool < firstPool+reserved; pool++ {
+			keys = append(keys, ownKey(pool, 1+i%reserved))
+		}
+		return waitFor(i, keys, asOwnHolder)
+	})
+	return withdrawal
+}

@@ -140,7 +140,8 @@ func (c *call) renew(ctx context.Context) error {
 	if left <= 0 {
 		return errLeaseOver
 	}
-	c.respond(http.StatusOK, grant{Key: c.key, Keys: c.keys, Token: c.token, LeaseS: left})
+	// The server has seen only the first key. To echo the others could tell a caller that it holds a whole pool.
+	c.respond(http.StatusOK, grant{Key: c.key, Token: c.token, LeaseS: left})
 	return nil
 }
 

@@ -154,6 +154,19 @@ func TestAJobRequestNeedsTheRightToEachOfItsKeys(t *testing.T) {
 	}
 }
 
+func TestAReleaseByIDIsDeniedIfItsSecondStepWouldBe(t *testing.T) {
+	r := newReplica(t)
+	rights := &team{"A", "ab"}
+	holder := r.edge.Open(jobs, edge.Client{Rights: rights})
+	cleanUp := r.edge.Open(jobs, edge.Client{Rights: rights})
+	r.sendS(holder, job{number: 1, holderID: "p", keys: "a b", take: 2})
+	r.settle()
+	rights.letters = "b"
+	r.sendO(cleanUp, 2, "p", "b")
+	r.settle()
+	r.expect(cleanUp, "H 2 a denied by 0 for 0 left 0")
+}
+
 func TestAJobsLeaseAboveTheLimitIsBusy(t *testing.T) {
 	r := newReplica(t, func(c *Config) { c.MaxInflight = 1000 })
 	r.edge.MaxLeaseMillis = 60_000

@@ -40,11 +40,14 @@ func (e *Edge) routeReceipt(a *exchange.Answer, firstKey []byte, receipt exchang
 	e.markDirty(c)
 }
 
-// denyForbiddenReceipt takes a grant back if c, which has Rights, lost the right to one of its keys
-// while it waited. It reports whether it has done so, and has then answered the acquire.
+// denyForbiddenReceipt reports whether c, which has Rights, must not get the receipt with these keys. It has then answered the request.
 func (e *Edge) denyForbiddenReceipt(c *Conn, a *exchange.Answer, keys []string) bool {
-	for _, key := range keys {
-		if key := []byte(key); e.takeBackForbiddenGrant(c, a, key) {
+	for i, name := range keys {
+		key := []byte(name)
+		// A release by ID goes on with the grant's first key, which it need not have named. Without the right
+		// to that key it would get "not held", and its client would report that the lock is released.
+		cannotRelease := a.Result == lock.Found && i == 0 && !c.client.Rights.MayWrite(key)
+		if cannotRelease || e.takeBackForbiddenGrant(c, a, key) {
 			if !e.dismissInsteadOfDenying(c) {
 				e.respondDenied(c, a.ID, key)
 			}

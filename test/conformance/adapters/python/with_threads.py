@@ -36,7 +36,7 @@ def settle(outcome: Future[Any], acquire: Callable[[], Any]) -> None:
 
 def suits_main_thread(command: Command) -> bool:
     """It must be free. It must not hold one of the keys either, since only a nested call may wait for itself."""
-    keys = set(command.get("keys", []))
+    keys = set() if "take" in command else set(command.get("keys", []))  # the calls of a pool all name the same keys
     served = (call for call in calls.values() if call.acquirer is on_main_thread and not call.has_ended)
     return all(call.is_working and keys.isdisjoint(call.keys) for call in served)
 

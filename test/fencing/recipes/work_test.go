@@ -69,7 +69,7 @@ var helpers = []helper{
 	}, shipped},
 	{"Node", newPostgreSQL, nodeDriver("work.mjs"), shipped | untyped | takesJobs},
 	{"Prisma", newNightlyPostgreSQL, nodeDriver("work.mjs", "prisma"), onPostgreSQL | takesOptions},
-	{"Java", newPostgreSQL, javaDriver, onPostgreSQL},
+	{"Java", newPostgreSQL, javaDriver, onPostgreSQL | takesJobs},
 	{"cron", newPostgreSQL, runs("sh", "cron/work"), onPostgreSQL},
 	{"MariaDB", newMariaDB, runs("python", "work.py", "mysql"), withPyMySQL},
 	{"MariaDB with autocommit", newMariaDB, runs("python", "work.py", "mysql", "autocommit"), withPyMySQL},
@@ -81,12 +81,13 @@ var helpers = []helper{
 func javaDriver(t *testing.T, _ files, dir string) []string {
 	client, err := filepath.Abs("../../../client/java")
 	require.NoError(t, err)
-	const script = `jars=$("$0/classpath" org.postgresql:postgresql:42.7.8)
+	const script = `jars=$("$0/classpath" org.postgresql:postgresql:42.7.8 com.google.code.gson:gson:2.13.2)
 		"$0/compile" "$1/classes" "$jars" "$1/Work.java"
-		cp "${jars%/*}"/postgresql-*.jar postgresql.jar`
+		cp "${jars%/*}"/postgresql-*.jar postgresql.jar
+		cp "${jars%/*}"/gson-*.jar gson.jar`
 	_, err = output(command(dir, nil, "sh", "-ec", script, client, dir))
 	require.NoError(t, err)
-	return []string{"java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "classes:postgresql.jar", "Work"}
+	return []string{"java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "classes:postgresql.jar:gson.jar", "Work"}
 }
 
 const (

@@ -33,7 +33,7 @@ final class Adapter extends Handler {
         }
         Client client = newClient();
         JsonObject ready = event("ready");
-        ready.addProperty("version", 5);
+        ready.addProperty("version", 6);
         send(ready);
         adapter.serve(client);
     }
@@ -81,7 +81,8 @@ final class Adapter extends Handler {
             JsonObject command = JsonParser.parseString(line).getAsJsonObject();
             int call = command.has("call") ? command.get("call").getAsInt() : 0;
             switch (command.get("do").getAsString()) {
-                case "call", "acquire", "hold_many", "throttle", "inspect", "ping", "renew_token", "release_token" -> {
+                case "call", "acquire", "hold_many", "throttle", "inspect", "ping", "renew_token", "release_token",
+                        "acquire_as", "renew_as", "release_as" -> {
                     calls.put(call, new Work(client, command));
                     calls.get(call).start();
                 }

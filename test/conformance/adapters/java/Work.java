@@ -11,11 +11,14 @@ import ticketlock.AuthenticationException;
 import ticketlock.Client;
 import ticketlock.Held;
 import ticketlock.Holder;
+import ticketlock.HolderConflictException;
 import ticketlock.Inspection;
 import ticketlock.LockHeldException;
 import ticketlock.LockLostException;
 import ticketlock.LockRequest;
+import ticketlock.Receipt;
 import ticketlock.ServerTooOldException;
+import ticketlock.SupersededException;
 import ticketlock.UnavailableException;
 
 /** One call of the driver, on a thread of its own unless it is nested in another. */
@@ -75,8 +78,11 @@ final class Work {
                 case "throttle" -> throttle();
                 case "inspect" -> inspect(ended);
                 case "ping" -> client.ping();
-                case "renew_token" -> client.renew(keys(), token(), Duration.ofMillis(call.get("lease_ms").getAsLong()));
+                case "renew_token" -> client.renew(keys(), token(), lease());
                 case "release_token" -> client.release(keys(), token());
+                case "acquire_as" -> addReceipt(request(keys()).acquireAs(holderId()), ended);
+                case "renew_as" -> addReceipt(client.renewAs(holderId(), keys(), lease()), ended);
+                case "release_as" -> ended.addProperty("released", client.releaseAs(holderId(), keys()));
                 default -> hold(request(keys()).interruptOnLoss().acquire());
             }
         } catch (InterruptedException | Failure | Refusal | RuntimeException e) {
@@ -98,6 +104,25 @@ final class Work {
         return Long.parseUnsignedLong(call.get("token").getAsString());
     }
 
+    private Duration lease() {
+        return Duration.ofMillis(call.has("lease_ms") ? call.get("lease_ms").getAsLong() : 0);
+    }
+
+    private String holderId() {
+        return call.get("holder_id").getAsString();
+    }
+
+    private static void addReceipt(Receipt receipt, JsonObject ended) {
+        JsonObject fields = new JsonObject();
+        fields.addProperty("token", Long.toUnsignedString(receipt.token()));
+        fields.add("keys", Adapter.array(receipt.keys()));
+        fields.add("names", Adapter.array(receipt.names()));
+        fields.addProperty("place", receipt.place());
+        fields.addProperty("remaining_ms", receipt.remaining().toMillis());
+        fields.addProperty("entered_again", receipt.enteredAgain());
+        ended.add("receipt", fields);
+    }
+
     private void holdHandle() throws InterruptedException, Failure, Refusal {
         LockRequest request = request(keys());
         boolean triesOnce = call.has("wait_ms") && call.get("wait_ms").getAsLong() == 0;
@@ -110,6 +135,7 @@ final class Work {
             working.addProperty("token", Long.toUnsignedString(held.token()));
             working.addProperty("place", held.place());
             working.add("keys", Adapter.array(held.keys()));
+            working.add("names", Adapter.array(held.names()));
             Adapter.send(working);
             try {
                 obey(held);
@@ -159,7 +185,7 @@ final class Work {
     }
 
     private LockRequest request(List<String> keys) {
-        LockRequest request = client.lock(keys);
+        LockRequest request = call.has("take") ? client.pool(keys) : client.lock(keys);
         for (String field : call.keySet()) {
             JsonElement value = call.get(field);
             request = switch (field) {
@@ -170,6 +196,7 @@ final class Work {
                 case "fixed" -> value.getAsBoolean() ? request.renewOnlyOnRequest() : request;
                 case "note" -> request.note(value.getAsString());
                 case "limit" -> request.limit(value.getAsInt());
+                case "take" -> request.take(value.getAsInt());
                 case "shared" -> value.getAsBoolean() ? request.shared() : request;
                 default -> request;
             };
@@ -262,6 +289,10 @@ final class Work {
             return "unavailable";
         } else if (error instanceof AuthenticationException) {
             return "secret";
+        } else if (error instanceof SupersededException) {
+            return "superseded";
+        } else if (error instanceof HolderConflictException) {
+            return "holder_conflict";
         }
         return error instanceof ServerTooOldException ? "unsupported" : "other";
     }

@@ -28,6 +28,11 @@ final class Call {
         lease = request.nextLease(connection, sentAt, sentAtWall);
     }
 
+    /** Returns the time since it was sent, by the clock that has moved further. The monotonic one misses a suspend. */
+    long age(long now, long wall) {
+        return Math.max(now - sentAt, wall - sentAtWall);
+    }
+
     /** Reports whether it keeps its connection from being idle. Of late tries only the first does, so that a stall piles up none. */
     boolean isOpen() {
         return !request.ended && request.kind != Request.Kind.PROBE && (request.call == this || request.firstLate == this);

@@ -90,7 +90,7 @@ public final class Client implements AutoCloseable {
 
     /**
      * Begins a request for one name, or for up to 16 that are granted together or not at all. A name that is given twice counts once.
-     * Nothing is sent yet.
+     * Nothing is sent yet. To take some of more than 16 names, use {@link #pool(String...)}.
      *
      * @throws IllegalArgumentException if {@link #keyFor} refuses a name, or if there are none or too many
      */
@@ -101,6 +101,20 @@ public final class Client implements AutoCloseable {
     /** Is like {@link #lock(String...)}. */
     public LockRequest lock(Collection<String> names) {
         return lock(names.toArray(new String[0]));
+    }
+
+    /**
+     * Begins a request for any one of up to 64 names, or for as many of them as {@link LockRequest#take} says. Nothing is sent yet.
+     *
+     * @throws IllegalArgumentException if {@link #keyFor} refuses a name, or if there are none or too many
+     */
+    public LockRequest pool(String... names) {
+        return new LockRequest(router, new Options(Keys.ofPool(names), router.settings.note())).take(1);
+    }
+
+    /** Is like {@link #pool(String...)}. */
+    public LockRequest pool(Collection<String> names) {
+        return pool(names.toArray(new String[0]));
     }
 
     /**
@@ -142,12 +156,54 @@ public final class Client implements AutoCloseable {
     public void release(Collection<String> names, long token) {
         Keys keys = new Keys(names.toArray(new String[0]));
         Request release = new Request(Request.Kind.RELEASE, keys, checked(token), deadline());
-        release.waiter = Thread.currentThread();
-        router.loop.runLocked(() -> router.submit(release));
-        Router.awaitUninterruptibly(release);
-        if (release.result().op() == Reply.NOT_HELD && !release.repeated) {
+        if (router.askUninterruptibly(release).op() == Reply.NOT_HELD && !release.repeated) {
             throw new LockLostException(keys, LockLostException.Reason.NOT_HELD, null);
         }
+    }
+
+    /**
+     * Makes the lock that a {@linkplain LockRequest#acquireAs holder ID} has last for at least this long from now. Its token stays.
+     *
+     * @throws LockLostException if the ID does not hold the key, or if the answer took so long that no time is left
+     * @throws HolderConflictException if the ID has several locks at the keys; none is renewed then
+     * @throws UnavailableException if no server answered; the renewal may have taken effect
+     * @throws LeaseTooLongException if the lease is above the server's limit
+     * @throws ServerTooOldException if the servers are older than release 1.6.0, or have not yet switched to its rules
+     */
+    public Receipt renewAs(String holderId, String name, Duration lease) throws InterruptedException {
+        return renewAs(holderId, List.of(name), lease);
+    }
+
+    /** Is like {@link #renewAs(String, String, Duration)}. Pass any of the lock's names, or its whole pool. */
+    public Receipt renewAs(String holderId, Collection<String> names, Duration lease) throws InterruptedException {
+        Request renewal = byHolderId(Request.Kind.RENEW_HOLDER, holderId, names);
+        renewal.lease = Limits.checked("the lease", lease, Limits.LEASE_MIN);
+        return new HolderCalls(router).renew(renewal);
+    }
+
+    /**
+     * Releases the lock that a {@linkplain LockRequest#acquireAs holder ID} has, and waits for the answer even if the thread is
+     * interrupted. That ends the lock for everybody who uses the ID, so stop a job before its clean-up. Calls that wait for the key with
+     * this ID throw {@link SupersededException}.
+     *
+     * @return whether there was a lock. It is no error if there was none
+     * @throws HolderConflictException if the ID has several locks at the keys; nothing has changed then
+     * @throws UnavailableException if no server answered; the release may have taken effect, and is not repeated in the background
+     * @throws ServerTooOldException if the servers are older than release 1.6.0, or have not yet switched to its rules
+     */
+    public boolean releaseAs(String holderId, String name) {
+        return releaseAs(holderId, List.of(name));
+    }
+
+    /** Is like {@link #releaseAs(String, String)}. Pass any of the lock's names, or its whole pool. */
+    public boolean releaseAs(String holderId, Collection<String> names) {
+        return new HolderCalls(router).release(byHolderId(Request.Kind.FIND_HOLDER, holderId, names));
+    }
+
+    private Request byHolderId(Request.Kind kind, String holderId, Collection<String> names) {
+        Request request = new Request(kind, Keys.ofPool(names.toArray(new String[0])), Request.NO_NUMBER, deadline());
+        request.holderId = Names.encodedHolderId(holderId);
+        return request;
     }
 
     private static long checked(long token) {

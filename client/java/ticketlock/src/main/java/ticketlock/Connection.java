@@ -228,7 +228,7 @@ final class Connection {
         Request request = call.request;
         makeRoom();
         call.serial = nextSerial++;
-        Call last = callsLike(request.kind).putIfAbsent(request.id, call);
+        Call last = callsLike(request).putIfAbsent(request.id, call);
         if (last != null) {
             while (last.next != null) {
                 last = last.next;
@@ -423,7 +423,7 @@ final class Connection {
             before = call;
             call = call.next;
         }
-        if (call == null || !reply.answers(call.request.kind)) {
+        if (call == null || !reply.answers(call.request)) {
             throw LockException.protocol("the response " + reply.op() + " for " + Quoting.quote(reply.text()) + " matches no request");
         }
         if (before != null) {
@@ -455,13 +455,13 @@ final class Connection {
         }
     }
 
-    private Map<Long, Call> callsLike(Request.Kind kind) {
-        if (kind == Request.Kind.ACQUIRE) {
+    private Map<Long, Call> callsLike(Request request) {
+        if (request.kind == Request.Kind.ACQUIRE || request.findsByHolder()) { // their answers look alike
             return acquires;
-        } else if (kind == Request.Kind.INSPECT) {
+        } else if (request.kind == Request.Kind.INSPECT) {
             return inspections;
         }
-        return kind == Request.Kind.WITHDRAW ? withdrawals : byToken;
+        return request.kind == Request.Kind.WITHDRAW ? withdrawals : byToken;
     }
 
     private void makeRoom() {

@@ -9,7 +9,9 @@ enum Features {
     /** Release later, and refusals that say why. */
     DETAILED(Limits.MILLISECOND, Limits.LEASE_MAX - Limits.MILLISECOND),
     /** Inspect. */
-    INSPECTING(Limits.MILLISECOND, Limits.LEASE_MAX - Limits.MILLISECOND);
+    INSPECTING(Limits.MILLISECOND, Limits.LEASE_MAX - Limits.MILLISECOND),
+    /** Pools and holder IDs. */
+    JOBS(Limits.MILLISECOND, Limits.LEASE_MAX - Limits.MILLISECOND);
 
     /** Waits and leases are multiples of this. */
     final long unit;
@@ -22,7 +24,10 @@ enum Features {
 
     static Features of(String nonce) {
         if (nonce.endsWith(".d.q")) {
-            return hasLetter(nonce, 'i') ? INSPECTING : DETAILED;
+            if (!hasLetter(nonce, 'i')) {
+                return DETAILED;
+            }
+            return hasLetter(nonce, 'j') ? JOBS : INSPECTING;
         }
         return nonce.endsWith(".q") ? EXTENDED : BASIC;
     }
@@ -58,7 +63,9 @@ enum Features {
 
     /** Returns what the request needs beyond these features, or null if it can be sent. A note is simply left out. */
     String missing(Request request) {
-        if (this != INSPECTING && request.kind == Request.Kind.INSPECT) {
+        if (!includes(JOBS) && request.isJobRequest()) {
+            return request.holderId == null ? "a pool" : "a holder ID";
+        } else if (!includes(INSPECTING) && request.kind == Request.Kind.INSPECT) {
             return "inspecting a key";
         } else if (!includes(DETAILED) && (request.kind == Request.Kind.RELEASE_LATER || request.atLeast > 0)) {
             return "a release after a delay";

@@ -4,11 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Objects;
 
 /**
  * Makes PostgreSQL refuse a holder whose lock has passed to somebody else. The database needs the function {@code ticket_fence}, and
- * docs/FENCING.md has the rules. It covers locks, read locks, semaphores, and sets of names without a limit.
+ * docs/FENCING.md has the rules. It covers locks, read locks, semaphores, and sets of names without a limit. For a pool, it claims
+ * the keys that were granted.
  *
  * <p>The fence does not ask whether the lock is still valid. If it has been lost but no successor has claimed the key, the transaction
  * may commit, which is harmless. So the commit tells whether the work was done, even if closing the lock then reports a loss.
@@ -24,6 +26,17 @@ public final class Fence {
         T run() throws SQLException;
     }
 
+    /** What the fence needs to know of a Held or a Receipt. */
+    private record Grant(List<String> keys, long token, int place, int limit, Object source) {
+        static Grant of(Held held) {
+            return new Grant(held.keys(), held.token(), held.place(), held.limit(), held);
+        }
+
+        static Grant of(Receipt receipt) {
+            return new Grant(receipt.keys(), receipt.token(), receipt.place(), receipt.limit(), receipt);
+        }
+    }
+
     private Fence() {
     }
 
@@ -35,23 +48,35 @@ public final class Fence {
      * @throws IllegalArgumentException if the lock has several names and a limit
      */
     public static void fence(Connection connection, Held held) throws SQLException {
-        if (held.limit() > 1 && held.keys().size() > 1) {
-            throw new IllegalArgumentException("the fence does not cover several names with a limit, as in the " + held);
+        claim(connection, Grant.of(held));
+    }
+
+    /**
+     * Is like {@link #fence(Connection, Held)}, for a lock with a holder ID. Once a holder that has entered again has passed the fence, its
+     * earlier receipts are refused. Fence a read lock with the receipt of its acquire: that of a renewal counts as a writer's.
+     */
+    public static void fence(Connection connection, Receipt receipt) throws SQLException {
+        claim(connection, Grant.of(receipt));
+    }
+
+    private static void claim(Connection connection, Grant grant) throws SQLException {
+        if (grant.limit() > 1 && grant.keys().size() > 1) {
+            throw new IllegalArgumentException("the fence does not cover several names with a limit, as in the " + grant.source());
         }
         if (connection.getAutoCommit()) {
             throw new IllegalStateException("the fence does not work in autocommit mode: begin a transaction, or use Fence.fenced");
         }
         try (var claim = connection.prepareStatement("SELECT ticket_fence(?, ?, ?, ?)")) {
-            for (String key : held.keys()) { // they are in byte order, so two sets cannot deadlock
+            for (String key : grant.keys()) { // they are in byte order, so two sets cannot deadlock
                 claim.setBytes(1, key.getBytes(UTF_8));
-                claim.setLong(2, held.token());
-                claim.setInt(3, Math.max(held.place(), 0));
-                claim.setBoolean(4, held.limit() == 0);
+                claim.setLong(2, grant.token());
+                claim.setInt(3, Math.max(grant.place(), 0));
+                claim.setBoolean(4, grant.limit() == 0);
                 claim.execute();
             }
         } catch (SQLException e) {
             if (STALE_TOKEN.equals(e.getSQLState())) {
-                throw new FencedOffException(held, e);
+                throw new FencedOffException(grant.source().toString(), e);
             }
             throw e;
         }
@@ -62,6 +87,11 @@ public final class Fence {
         fenced(connection, held, () -> null);
     }
 
+    /** Is like {@link #fenced(Connection, Held)}, for a receipt. */
+    public static void fenced(Connection connection, Receipt receipt) throws SQLException {
+        fenced(connection, receipt, () -> null);
+    }
+
     /**
      * Runs the work in a fenced transaction of its own, and returns its result only if that transaction was committed. After a
      * serialization failure it runs the work again. The connection must be in autocommit mode, and is so again afterwards.
@@ -70,6 +100,15 @@ public final class Fence {
      * @throws IllegalStateException if a transaction may be open already, or the work has ended the fenced one
      */
     public static <T> T fenced(Connection connection, Held held, Work<T> work) throws SQLException {
+        return inOwnTransaction(connection, Grant.of(held), work);
+    }
+
+    /** Is like {@link #fenced(Connection, Held, Work)}, for a receipt. See {@link #fence(Connection, Receipt)}. */
+    public static <T> T fenced(Connection connection, Receipt receipt, Work<T> work) throws SQLException {
+        return inOwnTransaction(connection, Grant.of(receipt), work);
+    }
+
+    private static <T> T inOwnTransaction(Connection connection, Grant grant, Work<T> work) throws SQLException {
         Objects.requireNonNull(work, "work");
         if (!connection.getAutoCommit()) {
             throw new IllegalStateException("the fence must come first, but autocommit is off, so a transaction may be open already;"
@@ -78,7 +117,7 @@ public final class Fence {
         connection.setAutoCommit(false);
         T result;
         try {
-            result = commit(connection, held, work);
+            result = commit(connection, grant, work);
         } catch (Throwable e) {
             try {
                 connection.rollback(); // or turning autocommit on would commit half of the work
@@ -96,10 +135,10 @@ public final class Fence {
         return result;
     }
 
-    private static <T> T commit(Connection connection, Held held, Work<T> work) throws SQLException {
+    private static <T> T commit(Connection connection, Grant grant, Work<T> work) throws SQLException {
         while (true) {
             try {
-                fence(connection, held);
+                claim(connection, grant);
                 long began = transactionId(connection);
                 T result = work.run();
                 if (transactionId(connection) != began) {

@@ -11,6 +11,10 @@ public final class FencedOffException extends LockException {
 
     /** Makes the exception for a fence that has called the database itself, and got this refusal. */
     public FencedOffException(Held held, SQLException refusal) {
-        super("the " + held + " is fenced off: a newer holder has claimed it in the database", refusal);
+        this(String.valueOf(held), refusal);
+    }
+
+    FencedOffException(String lock, SQLException refusal) {
+        super("the " + lock + " is fenced off: a newer holder has claimed it in the database", refusal);
     }
 }

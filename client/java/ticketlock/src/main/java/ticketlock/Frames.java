@@ -8,15 +8,18 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.List;
 import java.util.regex.Pattern;
 
 /** The bytes of wire 2, which docs/PROTOCOL.md describes. */
 final class Frames {
-    static final int REQUEST_BYTES_MAX = 2301;
+    static final int REQUEST_BYTES_MAX = 8601;
     static final int REPLY_BYTES_MAX = 193;
     static final byte NEWLINE = '\n';
 
     private static final int REFUSAL_BYTES_MAX = 512;
+    private static final int RECEIPT_BYTES_MAX = 2100;
+    private static final int RECEIPT_WITHOUT_PLACE = 0xFFFF;
     private static final int NOTE_BYTES_MAX = 120;
     private static final Pattern KEY_AND_PLACE = Pattern.compile("[^ ]+ [0-9]{1,5}");
 
@@ -83,6 +86,10 @@ final class Frames {
                     out.put((byte) 'P').putLong(request.id).putInt(millis(time));
                 }
             }
+            case RENEW_HOLDER, FIND_HOLDER -> {
+                writeHolderRequest(out, request);
+                return;
+            }
             case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(time));
             case WITHDRAW -> out.put((byte) 'W').putLong(request.id);
             case INSPECT -> out.put((byte) 'I').putLong(request.id);
@@ -92,15 +99,38 @@ final class Frames {
     }
 
     private static void writeExtendedAcquire(ByteBuffer out, Request request, long wait, long lease, Features features) {
-        out.put((byte) (features == Features.EXTENDED ? 'Q' : 'X')).putInt(millis(wait)).putInt(millis(lease)).putLong(request.id);
-        out.putShort((short) request.limit).putShort((short) request.tries).put((byte) request.keys.count()).put(request.keys.get(0));
-        for (int i = 1; i < request.keys.count(); i++) {
-            out.put((byte) ' ').put(request.keys.get(i));
+        char ordinary = features == Features.EXTENDED ? 'Q' : 'X';
+        out.put((byte) (request.isJobRequest() ? 'S' : ordinary)).putInt(millis(wait)).putInt(millis(lease)).putLong(request.id);
+        out.putShort((short) request.limit).putShort((short) request.tries).put((byte) request.keys.count());
+        if (request.isJobRequest()) {
+            out.put((byte) request.keysToTake()).put((byte) (request.holderId == null ? 0 : 1));
         }
+        writeHolderAndKeys(out, request);
         if (request.note.length > 0) {
             out.put((byte) ' ').put(request.note);
         }
         out.put(NEWLINE);
+    }
+
+    private static void writeHolderRequest(ByteBuffer out, Request request) {
+        if (request.kind == Request.Kind.RENEW_HOLDER) {
+            out.put((byte) 'U').putLong(request.id).putInt(millis(request.lease));
+        } else {
+            out.put((byte) 'O').putLong(request.id);
+        }
+        out.put((byte) request.keys.count());
+        writeHolderAndKeys(out, request);
+        out.put(NEWLINE);
+    }
+
+    private static void writeHolderAndKeys(ByteBuffer out, Request request) {
+        if (request.holderId != null) {
+            out.put(request.holderId).put((byte) ' ');
+        }
+        out.put(request.keys.get(0));
+        for (int i = 1; i < request.keys.count(); i++) {
+            out.put((byte) ' ').put(request.keys.get(i));
+        }
     }
 
     private static short seconds(long time) {
@@ -123,7 +153,7 @@ final class Frames {
         int start = in.position();
         char op = (char) (in.get(start) & 0xFF);
         int textStart = start + 1 + headerBytes(op);
-        int limit = start + (describesKey(op) ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX);
+        int limit = start + bytesMax(op);
         for (int end = textStart; end < in.limit(); end++) {
             if (end >= limit) {
                 throw LockException.protocol("a frame is too long");
@@ -141,9 +171,17 @@ final class Frames {
         return op == Reply.REFUSED || op == Reply.INSPECTED;
     }
 
+    private static int bytesMax(char op) {
+        if (op == Reply.RECEIPT) {
+            return RECEIPT_BYTES_MAX;
+        }
+        return describesKey(op) ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX;
+    }
+
     private static int headerBytes(char op) {
         return switch (op) {
             case Reply.ACQUIRED -> 16;
+            case Reply.RECEIPT -> 23;
             case Reply.REFUSED -> 25;
             case Reply.INSPECTED -> 29;
             case Reply.TIMED_OUT, Reply.BUSY, Reply.RELEASED, Reply.NOT_HELD, Reply.RENEWED, Reply.WITHDRAWN -> 8;
@@ -159,10 +197,34 @@ final class Frames {
             }
             return new Reply(op, in.getLong(header + 8), in.getLong(header), text, 0, null, 0, 0);
         }
+        if (op == Reply.RECEIPT) {
+            return decodeReceipt(in.slice(header, headerBytes(op)), text);
+        }
         if (describesKey(op)) {
             return decodeDescription(op, in.slice(header, headerBytes(op)), text.split(" ", 3));
         }
         return new Reply(op, headerBytes(op) == 0 ? 0 : in.getLong(header), 0, text, 0, null, 0, 0);
+    }
+
+    private static Reply decodeReceipt(ByteBuffer header, String keys) {
+        if (!isKeySet(keys.split(" ", -1))) {
+            throw LockException.protocol("a receipt has malformed keys");
+        }
+        long token = header.getLong();
+        long id = header.getLong();
+        long remainingMillis = Integer.toUnsignedLong(header.getInt());
+        int sentPlace = Short.toUnsignedInt(header.getShort());
+        int place = sentPlace == RECEIPT_WITHOUT_PLACE ? Reply.NO_PLACE : sentPlace;
+        return new Reply(Reply.RECEIPT, id, token, keys, 0, null, 0, remainingMillis, place, header.get() != 0);
+    }
+
+    /** Reports whether these are valid keys of one lock, in ascending order. */
+    private static boolean isKeySet(String[] words) {
+        try {
+            return new Keys(words).names().equals(List.of(words));
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
     }
 
     private static Reply decodeDescription(char op, ByteBuffer header, String[] words) {

@@ -86,6 +86,11 @@ public final class Held implements AutoCloseable {
         return lease.keys.names();
     }
 
+    /** Returns the caller's own name for each of {@link #keys}, in the same order. For a pool, these are the names that it has granted. */
+    public List<String> names() {
+        return lease.keys.givenNames();
+    }
+
     /** Returns a number below the limit that no other holder of the key has, or -1 for a shared lock and for several keys. */
     public int place() {
         return place;
@@ -265,7 +270,7 @@ public final class Held implements AutoCloseable {
     public void releaseAfter(Duration delay) {
         long nanos = Limits.checked("the delay", delay, 0);
         if (nanos > 0 && !grantedOn.features.includes(Features.DETAILED)) {
-            throw new ServerTooOldException("a release after a delay", Request.Kind.RELEASE_LATER);
+            throw new ServerTooOldException("a release after a delay", "1.2.0");
         }
         if (nanos > grantedOn.maxLease && loop.getLocked(() -> lease.ending() == null && !grantedOn.hasEnded())) {
             throw LeaseTooLongException.ofDelay(nanos, grantedOn.maxLease); // after a restart, the limit may be another

@@ -77,7 +77,7 @@ final class Lease {
         automatic = options.automatic;
         exposed = options.exposed;
         clock = router.loop.clock;
-        keys = confirmed.request.keys;
+        keys = options.keys;
         length = confirmed.lease;
         lengthCountsFrom = confirmed.sentAt;
         alarm = router.loop.newAlarm(this::advance);

@@ -8,7 +8,7 @@ import java.util.Optional;
  * Tells an {@linkplain Client.Builder#observer observer} how an acquiring call or a lock has ended.
  *
  * @param kind which of the two has ended
- * @param keys the lock's keys, in byte order
+ * @param keys the lock's keys, in byte order; for a pool, those that were granted, if any
  * @param outcome how it has ended
  * @param waited how long the acquiring call took
  * @param held how long the caller had the lock; zero in an event of the kind {@code ACQUIRE}
@@ -17,7 +17,7 @@ import java.util.Optional;
 public record LockEvent(Kind kind, List<String> keys, Outcome outcome, Duration waited, Duration held, Optional<Throwable> error) {
     /** What an event is about. */
     public enum Kind {
-        /** A call of {@code acquire} or {@code tryAcquire} is about to return or throw. */
+        /** A call of {@code acquire}, {@code tryAcquire} or {@code acquireAs} is about to return or throw. */
         ACQUIRE,
         /** A lock that was acquired has ended. */
         END

@@ -5,8 +5,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Says which lock to acquire, and how. Get one from {@link Client#lock}. It is immutable: each option returns a new one, so it can be
- * kept in a field and used by many threads. An option throws {@link IllegalArgumentException} for a value that is out of range.
+ * Says which lock to acquire, and how. Get one from {@link Client#lock} or {@link Client#pool}. It is immutable: each option returns a
+ * new one, so it can be kept in a field and used by many threads. An option throws {@link IllegalArgumentException} for a value that is
+ * out of range.
  *
  * <p>Locks are not re-entrant, except through {@link #asLock}. A thread that asks for a key that it holds waits behind itself, and logs a
  * warning after 10 s.
@@ -59,7 +60,10 @@ public final class LockRequest {
      * the host is left out unless {@code COMPUTERNAME} or {@code HOSTNAME} is set.
      */
     public LockRequest note(String note) {
-        return with(o -> o.note = Frames.note(note));
+        return with(o -> {
+            o.note = Frames.note(note);
+            o.choseNote = true;
+        });
     }
 
     /** Makes the key a semaphore that at most this many may hold at once, from 1 to 65535. {@link Held#place} tells them apart. */
@@ -73,6 +77,23 @@ public final class LockRequest {
     /** Asks for a read lock. A request without this option or a limit is the matching write lock. */
     public LockRequest shared() {
         return with(o -> o.limit = 0);
+    }
+
+    /**
+     * Makes the names a pool: the request locks any this many of them, from 1 to 16, all at once. {@link Held#names} says which it has
+     * got. It cannot be combined with {@link #shared} or a {@link #limit}, and needs servers of release 1.6.0. For more than 16 names,
+     * begin with {@link Client#pool}.
+     *
+     * <p>Requests are served in the order of their arrival, and one that waits reserves the free keys that it could have. So one that
+     * needs more keys than can become free blocks its whole pool until its wait ends.
+     */
+    public LockRequest take(int count) {
+        int most = Math.min(options.keys.count(), Keys.SET_KEYS_MAX);
+        if (count < 1 || count > most) {
+            throw new IllegalArgumentException("take must be from 1 to " + most + " for " + options.keys.count() + " different keys,"
+                    + " but is " + count);
+        }
+        return with(o -> o.take = count);
     }
 
     /**
@@ -148,9 +169,35 @@ public final class LockRequest {
     }
 
     /**
+     * Acquires the lock for the job that the ID names, such as {@code pr-12}. It lasts until its lease ends, whatever becomes of this
+     * process, and any process can {@linkplain Client#renewAs(String, String, Duration) renew} or
+     * {@linkplain Client#releaseAs(String, String) release} it by the ID. An ID is any text that could be a name, and is the default note.
+     *
+     * <p>If the ID holds the lock already, this succeeds at once, with a new token, the same keys and place, and the later of the two
+     * deadlines. So two live processes with one ID are both let in. If the ID waits for the lock, this call takes over that position.
+     *
+     * <p>It waits and fails as {@link #acquire} does. A call that fails or is interrupted is withdrawn, which does not end a lock that
+     * another call with the ID relies on. The observer gets no event for the end of the lock.
+     *
+     * @throws IllegalArgumentException if the ID is empty, the request has no {@link #lease}, or it has an option that needs a {@link Held}
+     * @throws SupersededException if a later acquire or a release with this ID has ended the wait
+     * @throws HolderConflictException if the ID holds or waits for any of the keys with other keys, another limit or another take
+     * @throws ServerTooOldException if the servers are older than release 1.6.0, or have not yet switched to its rules
+     */
+    public Receipt acquireAs(String holderId) throws InterruptedException {
+        Options forHolder = new Options(options);
+        forHolder.holderId = Names.encodedHolderId(holderId);
+        if (!options.choseNote) {
+            forHolder.note = Frames.note(holderId);
+        }
+        forHolder.checkForHolder();
+        return new HolderCalls(router).acquire(forHolder, options.wait == Options.UNSET ? Limits.FOREVER : options.wait);
+    }
+
+    /**
      * Returns this lock as a {@link java.util.concurrent.locks.Lock}, which is re-entrant for each thread. Nothing is sent yet.
      *
-     * @throws IllegalArgumentException if the request has several names, {@link #shared} or a {@link #limit}
+     * @throws IllegalArgumentException if the request has several names, a {@link #take}, {@link #shared} or a {@link #limit}
      */
     public LockView asLock() {
         return new LockView(router, options, false);

@@ -39,6 +39,9 @@ public final class LockView implements Lock {
             throw new IllegalArgumentException("a Lock has one name, and neither shared() nor limit(); for a read lock, use"
                     + " asReadWriteLock().readLock()");
         }
+        if (request.take > 0) {
+            throw new IllegalArgumentException("a Lock has one name, and is no pool");
+        }
         request.check();
         this.router = router;
         this.shared = shared;

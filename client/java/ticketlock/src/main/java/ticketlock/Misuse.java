@@ -6,6 +6,7 @@ import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -91,17 +92,25 @@ final class Misuse {
     }
 
     private void warnIfInTheWay(Request call, List<Lease> own) {
+        Map<String, List<Lease>> inTheWay = new LinkedHashMap<>();
         for (int i = 0; i < call.keys.count(); i++) {
             byte[] key = call.keys.get(i);
             List<Lease> holders = own.stream().filter(lease -> lease.keys.contains(key)).toList();
             boolean hasRoom = hasRoom(call.limit, holders) && holders.stream().allMatch(lease -> hasRoom(lease.options.limit, holders));
-            if (!hasRoom && holders.stream().anyMatch(lease -> !lease.warnedOfSelfWait)) {
-                holders.forEach(lease -> lease.warnedOfSelfWait = true);
-                router.log.write("the thread " + Quoting.quote(call.waiter.getName()) + " may be waiting for itself: it has waited 10 s"
-                        + " for " + Quoting.quote(call.keys.names().get(i)) + ", which it has acquired before and not released; locks are"
-                        + " not re-entrant");
+            if (!hasRoom) {
+                inTheWay.put(call.keys.names().get(i), holders);
             }
         }
+        if (call.keys.count() - inTheWay.size() >= call.keysToTake()) { // the acquire of a pool can do without some keys
+            return;
+        }
+        inTheWay.forEach((key, holders) -> {
+            if (holders.stream().anyMatch(lease -> !lease.warnedOfSelfWait)) {
+                holders.forEach(lease -> lease.warnedOfSelfWait = true);
+                router.log.write("the thread " + Quoting.quote(call.waiter.getName()) + " may be waiting for itself: it has waited 10 s"
+                        + " for " + Quoting.quote(key) + ", which it has acquired before and not released; locks are not re-entrant");
+            }
+        });
     }
 
     private static boolean hasRoom(int limit, List<Lease> holders) {

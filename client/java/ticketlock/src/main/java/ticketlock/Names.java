@@ -44,6 +44,18 @@ public final class Names {
         return key.getBytes(UTF_8);
     }
 
+    /** Returns the form in which a holder ID is sent, or throws IllegalArgumentException. */
+    static byte[] encodedHolderId(String id) {
+        if (id == null || id.isEmpty()) {
+            throw new IllegalArgumentException("the holder ID is " + (id == null ? "null" : "empty") + ": is its variable set?");
+        }
+        try {
+            return encodedKeyFor(id);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException("a holder ID has the rules of a name, and " + e.getMessage(), e);
+        }
+    }
+
     private static String keyFor(String name, byte[] bytes) {
         if (isKey(name, bytes)) {
             return name;

@@ -9,10 +9,10 @@ import ticketlock.LockEvent.Outcome;
 /** Reports one acquiring call, and the end of its lock, to the application's observer. Its callers do not hold the loop's mutex. */
 final class Observation {
     private final Router router;
-    private final Keys keys;
     private final long beganAt;
     /** A thread that closes a lost lock races with the callback thread. */
     private final AtomicBoolean endReported = new AtomicBoolean();
+    private Keys keys;
     /** When the acquiring call ended, or -1. */
     private long returnedAt = -1;
 
@@ -20,6 +20,12 @@ final class Observation {
         this.router = router;
         this.keys = keys;
         this.beganAt = beganAt;
+    }
+
+    /** Reports that the call has got these keys, which for a pool are only some of those that it has named. */
+    void acquired(Keys granted) {
+        keys = granted;
+        callEnded(Outcome.ACQUIRED, null);
     }
 
     /** Does nothing the second time. Error may be null. */

@@ -15,7 +15,12 @@ final class Options {
     double stopBeforeFraction;
     /** 0 stands for a shared lock. */
     int limit = 1;
+    /** How many of the keys to lock, or 0 if they are no pool. */
+    int take;
+    /** It is null except in a call of acquireAs. */
+    byte[] holderId;
     byte[] note;
+    boolean choseNote;
     boolean automatic = true;
     boolean interrupts;
     /** A view does not wait: Spring's leader election announces that it has stepped down only when its unlock has returned. */
@@ -29,7 +34,12 @@ final class Options {
     }
 
     Options(Options other) {
-        keys = other.keys;
+        this(other, other.keys);
+    }
+
+    /** Copies the options for other keys, such as those that a pool has granted. */
+    Options(Options other, Keys keys) {
+        this.keys = keys;
         lease = other.lease;
         choseLease = other.choseLease;
         wait = other.wait;
@@ -37,7 +47,10 @@ final class Options {
         stopBefore = other.stopBefore;
         stopBeforeFraction = other.stopBeforeFraction;
         limit = other.limit;
+        take = other.take;
+        holderId = other.holderId;
         note = other.note;
+        choseNote = other.choseNote;
         automatic = other.automatic;
         interrupts = other.interrupts;
         awaitsReleaseAfterStop = other.awaitsReleaseAfterStop;
@@ -56,10 +69,25 @@ final class Options {
 
     /** Checks what depends on several options, which may be set in any order. */
     void check() {
+        if (take > 0 && limit != 1) {
+            throw new IllegalArgumentException("a pool cannot be combined with shared() or limit(): each of its keys has one holder");
+        }
         // A renewal is due after a third of the lease, and needs time for its answer.
         if (automatic ? stopBefore > lease / 2 : stopBefore >= lease) {
             throw new IllegalArgumentException("stopBefore must be " + (automatic ? "at most half of" : "shorter than") + " the lease of "
                     + Clock.describe(lease / Limits.MILLISECOND) + ", but is " + Clock.describe(stopBefore / Limits.MILLISECOND));
         }
+    }
+
+    /** Is like check, for an acquire with a holder ID. */
+    void checkForHolder() {
+        if (!choseLease) {
+            throw new IllegalArgumentException("acquireAs needs lease(), because nothing renews a lock with a holder ID");
+        }
+        if (atLeast > 0 || stopBefore > 0 || stopBeforeFraction > 0 || interrupts || !automatic) {
+            throw new IllegalArgumentException("atLeast, stopBefore, interruptOnLoss and renewOnlyOnRequest need a Held, and acquireAs"
+                    + " returns only a Receipt");
+        }
+        check();
     }
 }

@@ -5,14 +5,20 @@ package ticketlock;
  *
  * @param id the request number or token by which it names its request
  * @param token the token of a grant
- * @param text the key, address or reason
+ * @param text the key, address or reason; in a receipt, all keys with spaces between them
  * @param obstacle why an acquire was refused, or the state of an inspected key
  * @param holder who was in its way or holds the key, or null
  * @param waiters how many wait for an inspected key
  * @param remainingMillis the rest of the holder's lease, or of the waiting period
+ * @param receiptPlace the place in a receipt, or NO_PLACE
+ * @param pinned whether a receipt says that a second call with the holder ID relies on the grant
  */
-record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis) {
+record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis, int receiptPlace,
+        boolean pinned) {
+    static final int NO_PLACE = -1;
+
     static final char ACQUIRED = 'A';
+    static final char RECEIPT = 'G';
     static final char TIMED_OUT = 'T';
     static final char REFUSED = 'H';
     static final char INSPECTED = 'I';
@@ -30,21 +36,46 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     static final int OBSTACLE_RESERVED = 3;
     static final int OBSTACLE_DENIED = 4;
     static final int OBSTACLE_WAITING_PERIOD = 5;
+    static final int OBSTACLE_SUPERSEDED = 6;
+    static final int OBSTACLE_HOLDER_CONFLICT = 7;
+    static final int OBSTACLE_NOTHING_HELD = 8;
 
-    /** Returns the place that a grant names after its key, or 0. */
+    /** Makes any frame but a receipt. */
+    Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis) {
+        this(op, id, token, text, obstacle, holder, waiters, remainingMillis, NO_PLACE, false);
+    }
+
+    /** Returns the keys of a receipt. */
+    Keys grantedKeys() {
+        return new Keys(text.split(" ", -1));
+    }
+
+    /** Returns the place that a grant names, or 0. */
     int place() {
+        if (op == RECEIPT) {
+            return Math.max(receiptPlace, 0);
+        }
         int space = text.indexOf(' ');
         return space < 0 ? 0 : Integer.parseInt(text, space + 1, text.length(), 10);
     }
 
-    /** Reports whether this is a possible answer to that kind of request. */
-    boolean answers(Request.Kind kind) {
-        return switch (kind) {
-            case ACQUIRE -> op == ACQUIRED || op == TIMED_OUT || op == REFUSED || op == BUSY;
+    /** Reports whether this is a possible answer to the request. */
+    boolean answers(Request request) {
+        return switch (request.kind) {
+            case ACQUIRE -> grants(request) || op == TIMED_OUT || op == REFUSED || op == BUSY;
+            case RENEW_HOLDER, FIND_HOLDER -> op == RECEIPT || op == REFUSED || op == BUSY;
             case RENEW -> op == RENEWED || op == NOT_HELD;
             case RELEASE, RELEASE_LATER, PROBE, PING -> op == RELEASED || op == NOT_HELD;
             case WITHDRAW -> op == WITHDRAWN;
             case INSPECT -> op == INSPECTED;
         };
+    }
+
+    /** A caller must never work on keys that it has not named, or on fewer than it needs. */
+    private boolean grants(Request acquire) {
+        if (!acquire.isJobRequest()) {
+            return op == ACQUIRED;
+        }
+        return op == RECEIPT && grantedKeys().count() == acquire.keysToTake() && acquire.keys.containsAll(grantedKeys());
     }
 }

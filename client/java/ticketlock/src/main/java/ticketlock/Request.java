@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 
 /** One thing to ask of the leader, however many tries that takes. The loop's mutex guards it, except for its result. */
 final class Request {
-    enum Kind { ACQUIRE, RENEW, RELEASE, RELEASE_LATER, WITHDRAW, PROBE, PING, INSPECT }
+    enum Kind { ACQUIRE, RENEW, RELEASE, RELEASE_LATER, WITHDRAW, PROBE, PING, INSPECT, RENEW_HOLDER, FIND_HOLDER }
 
     static final long NO_NUMBER = 0;
     /** This never holds a lock: tokens start far above it. */
@@ -14,8 +14,10 @@ final class Request {
 
     final Kind kind;
     final Keys keys;
-    /** The request number of an acquire, withdrawal or inspection, and otherwise the token. It may be NO_NUMBER until it is sent. */
+    /** The token of a renewal or release by token, and otherwise the request number. That may be NO_NUMBER until it is sent. */
     long id;
+    /** It is null without a holder ID. */
+    byte[] holderId;
     long lease;
     /** Unless this is 0, each try asks for the limit of its connection, if that is below the lease and no lower than this. */
     long lowestLimit;
@@ -36,6 +38,8 @@ final class Request {
 
     // Only for an acquire.
     int limit = 1;
+    /** It is 0 unless the keys are a pool. */
+    int take;
     byte[] note;
     long wait;
     long waitEndsAt;
@@ -86,7 +90,27 @@ final class Request {
     }
 
     boolean isForHeldLock() {
-        return kind == Kind.RENEW || kind == Kind.RELEASE || kind == Kind.RELEASE_LATER;
+        return kind == Kind.RENEW || kind == Kind.RELEASE || kind == Kind.RELEASE_LATER || findsByHolder();
+    }
+
+    /** Reports whether it is a renewal by holder ID, or the first step of a release by ID. */
+    boolean findsByHolder() {
+        return kind == Kind.RENEW_HOLDER || kind == Kind.FIND_HOLDER;
+    }
+
+    /** Reports whether it has a pool or a holder ID, and so needs rules 5. */
+    boolean isJobRequest() {
+        return take > 0 || holderId != null;
+    }
+
+    /** Returns how many keys an acquire locks. */
+    int keysToTake() {
+        return take > 0 ? take : keys.count();
+    }
+
+    /** Reports whether it is an acquire, and this is its grant. */
+    boolean isGrantedBy(Reply reply) {
+        return kind == Kind.ACQUIRE && (reply.op() == Reply.ACQUIRED || reply.op() == Reply.RECEIPT);
     }
 
     /** Reports whether a server takes it for a probe. Unlike the kind PROBE, that includes a ping and a caller's release of NO_TOKEN. */
@@ -118,6 +142,14 @@ final class Request {
         Request request = new Request(Kind.WITHDRAW, acquire.keys, acquire.id, now + Timers.RETRY_TIME);
         request.backlogEndsAt = now + acquire.lease;
         return request;
+    }
+
+    /**
+     * Returns the request that gives back the grant of this acquire. One with a holder ID is never released by its token, because another
+     * process may rely on the same grant. Only the server knows that, and then ignores a withdrawal.
+     */
+    Request undoingOfGrant(long now) {
+        return holderId == null ? release(keys.grantedBy(answer), answer.token(), lease, 0, now) : withdrawal(this, now);
     }
 
     static Request renewal(Keys keys, long token, long lease, long deadline) {
@@ -171,7 +203,7 @@ final class Request {
 
     /** Reports whether the next try needs a new number. Servers list that of a basic try, and an extended one must be private. */
     boolean needsNumber(Features features) {
-        if (kind == Kind.INSPECT) {
+        if (kind == Kind.INSPECT || findsByHolder()) {
             return id == NO_NUMBER;
         }
         return kind == Kind.ACQUIRE && tries == 0 && (id == NO_NUMBER || features != Features.BASIC);

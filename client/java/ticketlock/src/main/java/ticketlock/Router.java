@@ -96,6 +96,14 @@ final class Router implements Loop.Owner {
         }
     }
 
+    /** Is like ask, but keeps an interrupt for later. */
+    Reply askUninterruptibly(Request request) {
+        request.waiter = Thread.currentThread();
+        loop.runLocked(() -> submit(request));
+        awaitUninterruptibly(request);
+        return request.result();
+    }
+
     /** Returns why the loop cannot be started, or null. */
     private IOException trySubmit(Request request) {
         loop.lock();
@@ -175,12 +183,12 @@ final class Router implements Loop.Owner {
             giveUp(request);
             forget(request);
         } else if (foreground.contains(request)) {
-            submit(Request.release(request.keys, request.answer.token(), request.lease, 0, loop.clock.now()));
+            submit(request.undoingOfGrant(loop.clock.now()));
             grantTaken(request);
         }
     }
 
-    /** Records that a grant has become a lock, which its holder will release. */
+    /** Records that a grant has become a lock or a receipt, and so is its holder's to release. */
     void grantTaken(Request acquire) {
         foreground.remove(acquire);
         if (closing) {
@@ -316,7 +324,7 @@ final class Router implements Loop.Owner {
             routing.setNoLaterThan(pool.checkFeatures(now));
         } else {
             request.backlogEndsAt = 0; // trying again cannot help
-            fail(request, new ServerTooOldException(missing, request.kind));
+            fail(request, ServerTooOldException.of(missing, request));
         }
     }
 
@@ -357,9 +365,10 @@ final class Router implements Loop.Owner {
         if (!unsent.isEmpty() || !backlog.unsent.isEmpty() || probe != null) {
             routeSoon();
         }
-        boolean granted = reply.op() == Reply.ACQUIRED;
-        if (granted && !request.ended) {
-            call.connection.addGrant(reply.token(), request.keys, leases.size() + foreground.size() + backlog.entries.size());
+        boolean granted = request.isGrantedBy(reply);
+        if (granted && !request.ended && request.holderId == null) { // a grant with a holder ID needs no connection
+            int lookedAfter = leases.size() + foreground.size() + backlog.entries.size();
+            call.connection.addGrant(reply.token(), request.keys.grantedBy(reply), lookedAfter);
         } else if (granted && call.connection.features == Features.BASIC) {
             submit(Request.release(request.keys, reply.token(), request.lease, 0, now));
         } else if (reply.op() == Reply.RELEASED || reply.op() == Reply.NOT_HELD && LeaseTooLongException.of(call) == null) {
@@ -459,7 +468,7 @@ final class Router implements Loop.Owner {
     }
 
     private void finish(Request request, Reply answer, LockException failure) {
-        request.granted = answer != null && answer.op() == Reply.ACQUIRED;
+        request.granted = answer != null && request.isGrantedBy(answer);
         try {
             forget(request);
         } finally { // nothing would wake the caller of a request that has been forgotten

@@ -106,6 +106,35 @@ class ArgumentsTest {
     }
 
     @Test
+    void aPoolHasItsOwnLimits() {
+        try (Client client = Client.builder().build()) {
+            List<String> names = IntStream.range(0, 65).mapToObj(String::valueOf).toList();
+            assertRefused("1 to 16", () -> client.lock(names.subList(0, 17)));
+            assertRefused("1 to 64", () -> client.pool(names));
+            assertRefused("1 to 16", () -> client.pool(names.subList(0, 64)).take(17));
+            assertRefused("1 to 2", () -> client.lock("a", "b", "a").take(3));
+            assertRefused("shared()", client.lock("a", "b").shared().take(1)::acquire);
+            assertRefused("no pool", client.pool("a")::asLock);
+        }
+    }
+
+    @Test
+    void aHolderIdNeedsALeaseAndNoOptionOfAHandle() {
+        try (Client client = Client.builder().build()) {
+            Duration second = Duration.ofSeconds(1);
+            LockRequest request = client.lock("k").lease(Duration.ofHours(1));
+            assertRefused("lease()", () -> client.lock("k").acquireAs("job"));
+            assertRefused("holder ID is null", () -> request.acquireAs(null));
+            assertRefused("holder ID is empty", () -> client.releaseAs("", "k"));
+            assertRefused("holder ID", () -> client.renewAs("a" + (char) 0xD83D, "k", second));
+            for (LockRequest forHandle : List.of(request.atLeast(second), request.stopBefore(second), request.stopBeforeFraction(0.1),
+                    request.interruptOnLoss(), request.renewOnlyOnRequest())) {
+                assertRefused("need a Held", () -> forHandle.acquireAs("job"));
+            }
+        }
+    }
+
+    @Test
     void aNoteIsCleanedAndCutBetweenCharacters() {
         assertEquals("a b" + "é".repeat(58), new String(Frames.note("a\nb" + "é".repeat(100)), UTF_8));
     }

@@ -12,6 +12,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import javax.net.ServerSocketFactory;
 
 /** A server that the test plays by hand, one frame at a time. */
@@ -88,16 +89,19 @@ final class FakeServer implements AutoCloseable {
         }
         char op = (char) got;
         ByteBuffer header = ByteBuffer.wrap(in.readNBytes(switch (op) {
+            case 'S' -> 23;
             case 'Q', 'X' -> 21;
+            case 'U' -> 13;
             case 'A', 'P', 'D' -> 12;
             case 'K' -> 10;
+            case 'O' -> 9;
             default -> 8;
         }));
         StringBuilder text = new StringBuilder();
         for (int next = in.readUnsignedByte(); next != '\n'; next = in.readUnsignedByte()) {
             text.append((char) next);
         }
-        return new Frame(op, header, header.getLong(op == 'Q' || op == 'X' ? 8 : op == 'A' ? 4 : 0), text.toString());
+        return new Frame(op, header, header.getLong(op == 'Q' || op == 'X' || op == 'S' ? 8 : op == 'A' ? 4 : 0), text.toString());
     }
 
     void awaitConnection() throws IOException {
@@ -140,6 +144,13 @@ final class FakeServer implements AutoCloseable {
             frame.putLong(token);
         }
         frame.putLong(request.id).put((request.key() + "\n").getBytes(UTF_8));
+        socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
+    /** Answers with a G that has TOKEN and no place. */
+    void receipt(Frame request, String keys, Duration remaining) throws IOException {
+        ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'G').putLong(TOKEN).putLong(request.id);
+        frame.putInt((int) remaining.toMillis()).putShort((short) -1).put((byte) 0).put((keys + "\n").getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 

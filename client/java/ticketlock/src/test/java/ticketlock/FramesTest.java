@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -28,10 +29,12 @@ class FramesTest {
 
     @BeforeAll
     static void readVectors() throws IOException {
-        for (String line : Files.readAllLines(Path.of("../../../proto/testdata/frames.txt"))) {
-            if (!line.isBlank() && !line.startsWith("#")) {
-                String[] columns = line.split("\\|");
-                VECTORS.put(columns[0].strip(), HexFormat.of().parseHex(columns[1].replace(" ", "")));
+        for (String file : List.of("frames.txt", "jobs.txt")) {
+            for (String line : Files.readAllLines(Path.of("../../../proto/testdata", file))) {
+                if (!line.isBlank() && !line.startsWith("#")) {
+                    String[] columns = line.split("\\|");
+                    VECTORS.put(columns[0].strip(), HexFormat.of().parseHex(columns[1].replace(" ", "")));
+                }
             }
         }
     }
@@ -73,6 +76,35 @@ class FramesTest {
         assertArrayEquals(VECTORS.get("c digest"), Frames.digest("secret", "aB3dEf_g"));
     }
 
+    private static Request jobRequest(Kind kind, int take, String holderId, String note, String... keys) {
+        Request request = request(kind, 7, 30 * SECOND, keys);
+        request.take = take;
+        request.holderId = holderId == null ? null : Names.encodedHolderId(holderId);
+        request.note = Frames.note(note);
+        return request;
+    }
+
+    @Test
+    void writesJobRequests() {
+        assertWrites("c pool", jobRequest(Kind.ACQUIRE, 2, null, "", "c", "a", "b"), 1500 * MILLISECOND, Features.JOBS);
+        Request semaphore = jobRequest(Kind.ACQUIRE, 0, "j1", "x y", "a");
+        semaphore.limit = 3;
+        semaphore.tries = 10;
+        assertWrites("c holder", semaphore, 0, Features.JOBS);
+        assertWrites("c pool and holder", jobRequest(Kind.ACQUIRE, 1, "j1", "j1", "a", "b"), Limits.FOREVER, Features.JOBS);
+        assertWrites("c renew by holder", jobRequest(Kind.RENEW_HOLDER, 0, "j1", "", "a", "b"), 0, Features.JOBS);
+        assertWrites("c find by holder", jobRequest(Kind.FIND_HOLDER, 0, "j1", "", "a"), 0, Features.JOBS);
+    }
+
+    @Test
+    void readsJobReplies() {
+        assertEquals(new Reply('G', 7, 42, "a c", 0, null, 0, 30_000, Reply.NO_PLACE, false), read("s receipt"));
+        assertEquals(new Reply('G', 7, 42, "a", 0, null, 0, 2570, 10, true), read("s receipt, pinned place"));
+        assertEquals(Reply.OBSTACLE_SUPERSEDED, read("s superseded").obstacle());
+        assertEquals(Reply.OBSTACLE_HOLDER_CONFLICT, read("s holder conflict").obstacle());
+        assertEquals(Reply.OBSTACLE_NOTHING_HELD, read("s nothing held").obstacle());
+    }
+
     @Test
     void readsEveryReplyOnlyOnceItIsWhole() {
         VECTORS.forEach((name, bytes) -> {
@@ -108,7 +140,8 @@ class FramesTest {
     @Test
     void readsTheLettersOfANonce() {
         Map.of("if", Features.BASIC, "if.f", Features.BASIC, "if.i.q", Features.EXTENDED, "if.d.q", Features.DETAILED,
-                "if.f.d.q", Features.DETAILED, "if.i.d.q", Features.INSPECTING, "if.zfi.d.q", Features.INSPECTING)
+                "if.f.d.q", Features.DETAILED, "if.i.d.q", Features.INSPECTING, "if.zfi.d.q", Features.INSPECTING,
+                "j.i.d.q", Features.INSPECTING, "if.j.d.q", Features.DETAILED, "if.ijm50.d.q", Features.JOBS)
                 .forEach((nonce, features) -> assertEquals(features, Features.of(nonce), nonce));
         Map.of("if", false, "is-full-x.d.q", false, "if.i.d.q", false, "x.f", true, "x.f.q", true, "x.if.d.q", true)
                 .forEach((nonce, full) -> assertEquals(full, Features.hasLetter(nonce, 'f'), nonce));

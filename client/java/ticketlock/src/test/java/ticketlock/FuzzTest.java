@@ -1,6 +1,7 @@
 package ticketlock;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
@@ -33,7 +35,7 @@ import net.jqwik.api.Provide;
 class FuzzTest {
     /** The replies of docs/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
     private static final Pattern REPLY =
-            Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");
+            Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");
 
     private record Patch(int at, int length, String text) {
         String applyTo(String data) {
@@ -62,7 +64,9 @@ class FuzzTest {
     }
 
     private static List<String> vectors() throws IOException {
-        return Files.readAllLines(Path.of("../../../proto/testdata/frames.txt")).stream().filter(line -> line.startsWith("s "))
+        List<String> lines = new ArrayList<>(Files.readAllLines(Path.of("../../../proto/testdata/frames.txt")));
+        lines.addAll(Files.readAllLines(Path.of("../../../proto/testdata/jobs.txt")));
+        return lines.stream().filter(line -> line.startsWith("s "))
                 .map(line -> new String(HexFormat.of().parseHex(line.split("\\|")[1].replace(" ", "")), ISO_8859_1)).toList();
     }
 
@@ -147,6 +151,24 @@ class FuzzTest {
         return new Reading(replies, false);
     }
 
+    /** Reports whether a frame that matches REPLY is no receipt, or has 1 to 16 keys in ascending order. */
+    private static boolean hasValidKeys(String frame) {
+        if (frame.charAt(0) != Reply.RECEIPT) {
+            return true;
+        }
+        String text = new String(frame.substring(24, frame.length() - 1).getBytes(ISO_8859_1), UTF_8);
+        String[] keys = text.split(" ", -1);
+        byte[] last = {};
+        for (String key : keys) {
+            byte[] bytes = key.getBytes(UTF_8);
+            if (bytes.length > 128 || key.contains("\r") || Arrays.compareUnsigned(last, bytes) >= 0) {
+                return false;
+            }
+            last = bytes;
+        }
+        return keys.length <= 16;
+    }
+
     @Example
     void readsRecordedReplies() throws IOException {
         vectors().forEach(this::readsRepliesAsTheProtocolSays);
@@ -159,16 +181,19 @@ class FuzzTest {
         assertEquals(whole, read(data, 7));
         Matcher frame = REPLY.matcher(data);
         for (Reply reply : whole.replies) {
-            assertTrue(frame.lookingAt(), "a malformed reply was accepted");
+            assertTrue(frame.lookingAt() && hasValidKeys(frame.group(1)), "a malformed reply was accepted");
             assertEquals(frame.group(1).charAt(0), reply.op());
-            if (reply.op() == Reply.ACQUIRED) {
+            if (reply.op() == Reply.ACQUIRED || reply.op() == Reply.RECEIPT) {
                 ByteBuffer bytes = ByteBuffer.wrap(frame.group(1).getBytes(ISO_8859_1));
                 assertEquals(List.of(bytes.getLong(1), bytes.getLong(9)), List.of(reply.token(), reply.id()));
+            }
+            if (reply.op() == Reply.ACQUIRED) {
                 assertEquals(frame.group(2) == null ? 0 : Integer.parseInt(frame.group(2)), reply.place());
             }
             frame.region(frame.end(), data.length());
         }
-        assertFalse(frame.lookingAt() && frame.group(1).length() <= Frames.REPLY_BYTES_MAX, "a valid reply was left");
+        boolean isValid = frame.lookingAt() && frame.group(1).length() <= Frames.REPLY_BYTES_MAX && hasValidKeys(frame.group(1));
+        assertFalse(isValid, "a valid reply was left");
     }
 
     @Property

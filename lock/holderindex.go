@@ -11,8 +11,9 @@ type holderAtKey struct {
 	key    keyID
 }
 
-// Waiters are indexed by their holder ID at each of their keys, and so are grants that may share a key. An
-// exclusive grant needs no index, because it is the only holder of its keys.
+// Grants and waiters are indexed by their holder ID at each of their keys. A change of a large map costs as much as
+// the rest of a hand-off, so the two indexes leave out what the key itself leads to: an exclusive grant, and the
+// key's first claim.
 //
 // An expired grant keeps its ID, so several grants may have the same holderAtKey. The index then has
 // only the newest. No other can be live, because each was expired before the next was made.
@@ -56,6 +57,39 @@ func (t *Table) liveGrantAt(at holderAtKey) grantID {
 	return id
 }
 
+// holderOfClaim returns the holder ID of a claim's waiter at the claim's key, if it has one.
+func (t *Table) holderOfClaim(id claimID) (at holderAtKey, ok bool) {
+	c := t.waiters.claims.At(id)
+	p := t.profiles.At(t.waiters.At(c.waiter).profile)
+	return holderAtKey{HolderID(p.id), c.key}, p.hasHolder
+}
+
+// unindexClaim must be called before a claim leaves the list of its key. If it is the first, the next
+// one leaves the index in its place.
+func (t *Table) unindexClaim(id claimID) {
+	if links := t.waiters.keyLinks(id); links.Prev == 0 {
+		id = links.Next
+	}
+	if id == 0 {
+		return
+	}
+	if at, ok := t.holderOfClaim(id); ok {
+		delete(t.waiters.byHolder, at)
+	}
+}
+
+// waiterAt returns the waiter that has a holder ID at a key, or 0. The key may be 0.
+func (t *Table) waiterAt(at holderAtKey) waiterID {
+	d := t.detailsOf(at.key)
+	if d == nil || d.claims.First == 0 {
+		return 0
+	}
+	if first, ok := t.holderOfClaim(d.claims.First); ok && first == at {
+		return t.waiters.claims.At(d.claims.First).waiter
+	}
+	return t.waiters.byHolder[at]
+}
+
 // findings is what has the holder ID of a command at the keys that it names.
 type findings struct {
 	grants  []grantID  // the live ones
@@ -74,7 +108,7 @@ func (t *Table) findByHolder(c *command) (f findings) {
 			f.grants = appendIfNew(f.grants, id)
 			f.firstKey = cmp.Or(f.firstKey, key)
 			f.firstHeldKey = cmp.Or(f.firstHeldKey, key)
-		} else if id := t.waiters.byHolder[at]; id != 0 {
+		} else if id := t.waiterAt(at); id != 0 {
 			f.waiters = appendIfNew(f.waiters, id)
 			f.firstKey = cmp.Or(f.firstKey, key)
 		}

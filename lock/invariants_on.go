@@ -323,8 +323,10 @@ func (t *Table) checkHolderIDs() {
 		if p := t.profiles.At(t.waiters.At(c.waiter).profile); p.hasHolder {
 			at := holderAtKey{HolderID(p.id), c.key}
 			take(at)
-			assert(t.waiters.byHolder[at] == c.waiter, "a waiter is found by its holder ID", uint64(c.waiter))
-			waiters++
+			assert(t.waiterAt(at) == c.waiter, "a waiter is found by its holder ID", uint64(c.waiter))
+			if c.ofKey.Prev != 0 {
+				waiters++
+			}
 		}
 	})
 	assert(grants == len(t.grants.byHolder) && waiters == len(t.waiters.byHolder), "holder IDs belong to grants and waiters", uint64(grants))

@@ -293,7 +293,7 @@ func (r *Restorer) admit(p *profile, owner uint64, names keyList, buffer *keyBuf
 			return nil, fmt.Errorf("lock: snapshot with more than %d keys", CountMax)
 		}
 		key := t.keys.findOrAdd(name)
-		if at := (holderAtKey{HolderID(p.id), key}); p.hasHolder && (t.liveGrantAt(at) != 0 || t.waiters.byHolder[at] != 0) {
+		if at := (holderAtKey{HolderID(p.id), key}); p.hasHolder && (t.liveGrantAt(at) != 0 || t.waiterAt(at) != 0) {
 			return nil, fmt.Errorf("lock: snapshot with a holder ID at key %q twice", name)
 		}
 		keys = append(keys, key)

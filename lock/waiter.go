@@ -52,7 +52,7 @@ type waiters struct {
 	byRequest map[uint64]waiterID        // from a Q or an S, by request number
 	transient container.List[waiterID]   // cannot be resumed; the detached ones come first, and are about to go
 
-	byHolder map[holderAtKey]waiterID // those with a holder ID, at each of their keys
+	byHolder map[holderAtKey]waiterID // see holderindex.go
 
 	queued    int    // claims of attached waiters
 	largeKeys int    // claims of those that name more than SetMax keys
@@ -138,22 +138,20 @@ func (t *Table) waitDeadline(c *command) Time {
 func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 	ws := &t.waiters
 	w := ws.At(id)
+	p := t.profiles.At(w.profile)
 	link := &w.firstClaim
 	for _, key := range keys {
 		added, c := ws.claims.Add()
 		c.waiter, c.key = id, key
 		t.ensureDetails(key).claims.Push(added, ws.keyLinks)
+		if p.hasHolder && c.ofKey.Prev != 0 {
+			ws.byHolder[holderAtKey{HolderID(p.id), key}] = id
+		}
 		*link, link = added, &c.next
 	}
 	ws.all.Push(id, ws.allLinks)
 	ws.peak = max(ws.peak, ws.Len())
 	ws.largeKeys += largeKeys(len(keys))
-	p := t.profiles.At(w.profile)
-	if p.hasHolder {
-		for _, key := range keys {
-			ws.byHolder[holderAtKey{HolderID(p.id), key}] = id
-		}
-	}
 	switch p.origin {
 	case fromAcquire:
 		owner, l := ws.ownerList(w)
@@ -175,11 +173,6 @@ func (t *Table) removeWaiter(id waiterID) {
 	t.unlinkWaiter(id)
 	p := t.profiles.At(w.profile)
 	ws.largeKeys -= largeKeys(int(p.keys))
-	if p.hasHolder {
-		for _, key := range t.waiterKeys(w, new(keyBuffer)) {
-			delete(ws.byHolder, holderAtKey{HolderID(p.id), key})
-		}
-	}
 	switch p.origin {
 	case fromAcquire:
 		owner, l := ws.ownerList(w)
@@ -193,6 +186,9 @@ func (t *Table) removeWaiter(id waiterID) {
 	ws.all.remove(id, ws.allLinks)
 	for next := w.firstClaim; next != 0; {
 		c := *ws.claims.At(next)
+		if len(ws.byHolder) > 0 {
+			t.unindexClaim(next)
+		}
 		t.detailsOf(c.key).claims.Remove(next, ws.keyLinks)
 		ws.claims.Remove(next)
 		t.dropIfUnused(c.key)

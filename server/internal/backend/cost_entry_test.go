@@ -170,6 +170,7 @@ func entriesOfRules4() []fullEntry {
 			t.waitingSets(asKeySet)
 			return withdrawal
 		}, lock.TimedOut, 13_000},
+		{"withdrawals behind and of sets", withdrawalsBehind(lock.SetMax, asKeySet), lock.TimedOut, 13_000},
 		{"hand-offs to sets", handOffs(asKeySet), lock.Granted, 62_400},
 	}
 }
@@ -177,7 +178,7 @@ func entriesOfRules4() []fullEntry {
 func entriesOfRules5() []fullEntry {
 	return []fullEntry{
 		{"hand-offs to sets with holder IDs", handOffs(asHolder), lock.Granted, 62_400},
-		{"withdrawals behind and of large pools", withdrawalsWithLargePools, lock.TimedOut, 13_000},
+		{"withdrawals behind and of large pools", withdrawalsBehind(lock.PoolMax, asOwnHolder), lock.TimedOut, 13_000},
 		{"tries of large pools", func(*bareTable) func(int) []byte {
 			return func(i int) []byte {
 				return lock.AppendRequest(nil, 1, &lock.Request{Number: uint64(i), Limit: 1, Keys: shortKeys(), Note: fmt.Append(nil, i), Take: 1})
@@ -210,26 +211,28 @@ func entriesOfRules5() []fullEntry {
 	}
 }
 
-// withdrawalsWithLargePools lets as many large pools wait as may, each one key short of its take. Sets wait
-// behind them at the keys that they reserve. Whenever such a set leaves, 15 pools of 64 keys are looked
-// at. The entry withdraws the sets, and in the end the pools.
-func withdrawalsWithLargePools(t *bareTable) func(int) []byte {
+// withdrawalsBehind lets as many waiters of a size wait as large pools may, each one key short of 16. Sets wait
+// behind them at the keys that they reserve, so whenever such a set leaves, 15 of them are looked at. The
+// entry withdraws the sets, and in the end those in front.
+func withdrawalsBehind(size int, as shape) func(t *bareTable) func(int) []byte {
 	const reserved = lock.SetMax - 1
 	const sets = fullEntryBytes/19 - largeWaiters // a withdrawal has 19 bytes
-	t.times(largeWaiters, func(i int) (batch []byte) {
-		keys := withOwnKeys([][]byte{shortKey(sets + i)}, i, lock.PoolMax)
-		for _, key := range keys[1+reserved:] {
-			batch = lock.AppendAcquire(batch, 1, 0, 0, 60, key)
-		}
-		return append(batch, waitFor(sets+i, keys, asOwnHolder)...)
-	})
-	t.times(sets, func(i int) []byte {
-		keys := [][]byte{shortKey(i)}
-		firstPool := i * reserved % (largeWaiters - reserved)
-		for pool := firstPool; pool < firstPool+reserved; pool++ {
-			keys = append(keys, ownKey(pool, 1+i%reserved))
-		}
-		return waitFor(i, keys, asOwnHolder)
-	})
-	return withdrawal
+	return func(t *bareTable) func(int) []byte {
+		t.times(largeWaiters, func(i int) (batch []byte) {
+			keys := withOwnKeys([][]byte{shortKey(sets + i)}, i, size)
+			for _, key := range keys[1+reserved:] {
+				batch = lock.AppendAcquire(batch, 1, 0, 0, 60, key)
+			}
+			return append(batch, waitFor(sets+i, keys, as)...)
+		})
+		t.times(sets, func(i int) []byte {
+			keys := [][]byte{shortKey(i)}
+			first := i * reserved % (largeWaiters - reserved)
+			for inFront := first; inFront < first+reserved; inFront++ {
+				keys = append(keys, ownKey(inFront, 1+i%reserved))
+			}
+			return waitFor(i, keys, as)
+		})
+		return withdrawal
+	}
 }

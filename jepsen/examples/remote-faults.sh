@@ -34,14 +34,14 @@ fail() {
   exit 1
 }
 
-# The port tells the member from any other ticketd on its machine.
+# listening_pids PORT tells the member from any other ticketd on its machine.
 listening_pids() {
-  ss -Hltnp "sport = :$port" | grep -o '"ticketd",pid=[0-9]*' | cut -d = -f 2 | sort -u
+  ss -Hltnp "sport = :$1" | grep -o '"ticketd",pid=[0-9]*' | cut -d = -f 2 | sort -u
 }
 
 inject() {
   command -v ss >/dev/null || fail "ss is not installed (Debian: apt-get install iproute2)"
-  pid=$(listening_pids)
+  pid=$(listening_pids "$port")
   case $pid in
   '') fail "no ticketd listens on port $port, or this shell is not root's" ;;
   *[!0-9]*) fail "several ticketd listen on port $port, but each member needs a machine of its own" ;;
@@ -51,6 +51,12 @@ inject() {
   fi
   if [ "$kind" = cut ]; then
     command -v nft >/dev/null || fail "nft is not installed (Debian: apt-get install nftables)"
+    # A cut goes by port, so it would hit every member on this machine.
+    for peer_port in $(echo "$peer_ports" | tr , ' '); do
+      if listening_pids "$peer_port" | grep -qvx "$pid"; then
+        fail "another ticketd listens on port $peer_port, but each member needs a machine of its own"
+      fi
+    done
   fi
 
   # The timer comes before the fault, so that nothing stays broken if the caller dies or loses its connection.
@@ -77,7 +83,7 @@ drop_peer_packets() {
 restart() {
   sh -c "${start:-systemctl start ticketd}" </dev/null
   for _ in $(seq 300); do
-    [ -z "$(listening_pids)" ] || return 0
+    [ -z "$(listening_pids "$port")" ] || return 0
     sleep 0.1
   done
   fail "ticketd does not listen on port $port again"

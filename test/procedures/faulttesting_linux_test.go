@@ -154,6 +154,23 @@ func (r *reader) expectBroken(hosts ...string) {
 	}
 }
 
+func TestACutHitsNoSecondMemberOnTheSameMachine(t *testing.T) {
+	t.Parallel()
+	r := newFaultSite(t)
+	r.startAsService()
+	// A standalone server stands in for a member that has other ports.
+	r.machine("a").run(root, `setsid -f ticketd serve --memory --max-lease 2s --listen 127.0.0.1:6226 --http 127.0.0.1:6280 >second.log 2>&1
+		timeout 60 sh -c 'until ss -Hltn "sport = :6226" | grep .; do sleep 0.1; done'`)
+	cut := strings.Replace(callScript("FAULT_KINDS=cut", "inject 1"), "b.example:5226", "a.example:6226", 1)
+	if out, err := r.network.try(operator, cut); err == nil || !strings.Contains(out, "a machine of its own") {
+		t.Errorf("got %v and %q", err, out)
+	}
+	r.expectBroken()
+
+	r.network.run(operator, "%s", callScript("FAULT_KINDS=cut", "inject 1"))
+	r.expectBroken("a")
+}
+
 func TestNoFaultOutlastsItsRun(t *testing.T) {
 	t.Parallel()
 	r := newFaultSite(t)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -98,6 +99,10 @@ func credentialsHint(err error) string {
 		return "give the CA certificate that signed it in --secrets-dir or with --tls-ca"
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return "--tls needs the server's TLS port in --addr"
+	case errors.Is(err, errRedisPassword):
+		return "give the password of Redis with --auth-token-file"
+	case err != nil && strings.Contains(err.Error(), "tls: certificate required"): // crypto/tls does not export its alerts
+		return "give a certificate that the server trusts with --tls-cert and --tls-key"
 	}
 	return ""
 }

@@ -3,12 +3,15 @@ package benchmarks
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strconv"
 	"strings"
 )
+
+var errRedisPassword = errors.New("the password is missing or wrong")
 
 // redisCaller makes one call at a time on a blocking connection, outside the load.
 type redisCaller struct {
@@ -67,6 +70,8 @@ func (r *redisCaller) read() (text string, elements int, err error) {
 		value := make([]byte, size+len("\r\n"))
 		_, err := io.ReadFull(r.in, value)
 		return string(value[:size]), 0, err
+	case kind == '-' && (strings.HasPrefix(rest, "NOAUTH") || strings.HasPrefix(rest, "WRONGPASS")):
+		return "", 0, errRedisPassword
 	}
 	return "", 0, fmt.Errorf("%q", strings.TrimSpace(string(raw)))
 }

@@ -136,3 +136,23 @@ func TestRedisWithTLSAndAReplicaThroughAFailover(t *testing.T) {
 		t.Errorf("got %#v, error %v", r, err)
 	}
 }
+
+func TestRefusedCredentialsNameTheirFlag(t *testing.T) {
+	cfg := securedRedis(t)
+	cfg.RedisWait = 0
+	cfg.For = time.Second
+	for name, c := range map[string]struct {
+		spoil func(*Config)
+		flag  string
+	}{
+		"no password":    {func(c *Config) { c.Secret = nil }, "--auth-token-file"},
+		"wrong password": {func(c *Config) { c.Secret = []byte("wrong") }, "--auth-token-file"},
+		"no certificate": {func(c *Config) { c.TLS = &tls.Config{RootCAs: c.TLS.RootCAs} }, "--tls-cert"},
+	} {
+		spoiled := cfg
+		c.spoil(&spoiled)
+		if _, err := Run(t.Context(), spoiled); err == nil || !strings.Contains(err.Error(), c.flag) {
+			t.Errorf("%s: error %v", name, err)
+		}
+	}
+}

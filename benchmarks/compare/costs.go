@@ -30,6 +30,9 @@ func medianCosts(rounds []costs) costs {
 	return costs{benchmarks.Median(p50), benchmarks.Median(p99), benchmarks.Median(cpu), benchmarks.Median(switches)}
 }
 
+// PairsPerLeaderSecond is the rate at which the leader would use one whole processor. It is for report.tmpl.
+func (c costs) PairsPerLeaderSecond() float64 { return 1e6 / c.LeaderCPU }
+
 // costsLine is for the terminal.
 func (p pairing) costsLine() string {
 	return fmt.Sprintf("acquire: p50 %.0f / %.0f µs, p99 %.0f / %.0f µs; for a pair: %.1f / %.1f µs on the leader, %.1f / %.1f context switches",

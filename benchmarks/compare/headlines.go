@@ -1,27 +1,123 @@
 package main
 
-// headlines are the rows of README.md. They are few, so that a newcomer reads them all, and of one part, so that they
-// share their rounds. The loads at which ticketd is slower belong here as much as the others.
-var headlines = []matchup{
-	{rivalsGo, membersOnDisk, goAlone, syncedReplicas},
-	{rivalsGo, membersOnDisk, goSeparate, syncedReplicas},
-	{rivalsGo, membersOnDisk, goSeparate, redislock},
-	{rivalsGo, membersOnDisk, goMany, etcdMutex},
-	{rivalsGo, membersInMemory, goAlone, memoryReplicas},
-	{rivalsGo, membersInMemory, goMany, rueidis},
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// equalMatchup describes a row in which both sides have the same security.
+type equalMatchup struct {
+	part string
+	load load
+	// rival has no TLS. withTLS is the target of the same rival with TLS, if that is measured too.
+	rival   rival
+	withTLS string
 }
 
-// headlineTable has the headlines that were measured. README.md names the dropped ones without their figures.
-type headlineTable struct{ Shown, Dropped []rivalRow }
+var (
+	plainSyncedReplicas = rival{threeRedisWithoutTLS, syncedReplicas.title}
+	plainMemoryReplicas = rival{threeRedisWithoutTLS, memoryReplicas.title}
+)
 
-// Headlines drops a lead that the rounds do not bear out. A row in which ticketd is behind always stays, so that noise cannot hide a loss.
-func (r *report) Headlines() (table headlineTable) {
-	for _, row := range r.all.rivalRows(headlines) {
-		if row.Inconclusive() && row.Ratio() >= 1 {
-			table.Dropped = append(table.Dropped, row)
-		} else {
-			table.Shown = append(table.Shown, row)
+// headlines are the rows of README.md. They are few, so that a newcomer reads them all.
+// Each is shown whatever its outcome.
+var headlines = []equalMatchup{
+	{equalDisk, goAlone, plainSyncedReplicas, threeRedisWithTLS},
+	{equalDisk, goSeparate, plainSyncedReplicas, threeRedisWithTLS},
+	{equalMemory, goAlone, plainMemoryReplicas, threeRedisWithTLS},
+	{equalMemory, goSeparate, plainMemoryReplicas, threeRedisWithTLS},
+	{equalDisk, goMany, etcdMutex, ""},
+	{equalDisk, goAlone, redislock, ""},
+	{equalDisk, goSeparate, redislock, ""},
+	{equalMemory, goMany, rueidis, ""},
+}
+
+// equalMatchups are the rows of benchmarks/RESULTS.md.
+var equalMatchups = slices.Concat(headlines, []equalMatchup{
+	{equalFiles, goAlone, plainSyncedReplicas, threeRedisWithTLS},
+	{equalFiles, goSeparate, plainSyncedReplicas, threeRedisWithTLS},
+})
+
+var storeTitles = map[string]string{equalDisk: "On disk", equalMemory: "In memory", equalFiles: "In memory files"}
+
+// equalLoadsOf returns the loads that the rows of a part need of one target.
+func equalLoadsOf(part, target string) (loads []load) {
+	for _, m := range equalMatchups {
+		sides := []string{membersWithoutTLS, m.rival.target}
+		if m.withTLS != "" {
+			sides = append(sides, membersWithTLS, m.withTLS)
+		}
+		if m.part == part && slices.Contains(sides, target) && !slices.Contains(loads, m.load) {
+			loads = append(loads, m.load)
 		}
 	}
-	return table
+	return loads
+}
+
+// equalRow is an equalMatchup with its figures.
+type equalRow struct {
+	Title, Rival string
+	WithTLS      *equalPairing // nil if it is not measured
+	WithoutTLS   *equalPairing
+}
+
+// equalRows has the latest figures of those matchups that were measured.
+func (all results) equalRows(matchups []equalMatchup) (rows []equalRow) {
+	for _, m := range matchups {
+		of := func(ours, theirs, security string) *equalPairing {
+			sides := all.latest(key{m.part, m.load.name, ours, 0}, key{m.part, m.load.name, theirs, 0})
+			if sides == nil {
+				return nil
+			}
+			return &equalPairing{pairing{sides[0], sides[1]}, security}
+		}
+		row := equalRow{
+			Title: storeTitles[m.part] + ", " + m.load.name, Rival: m.rival.title,
+			WithTLS: of(membersWithTLS, m.withTLS, "both"), WithoutTLS: of(membersWithoutTLS, m.rival.target, "neither"),
+		}
+		if row.WithoutTLS != nil {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+// Pairings are those of the two that were measured.
+func (r equalRow) Pairings() []*equalPairing {
+	return slices.DeleteFunc([]*equalPairing{r.WithTLS, r.WithoutTLS}, func(p *equalPairing) bool { return p == nil })
+}
+
+// equalPairing is a pairing from many short rounds.
+type equalPairing struct {
+	pairing
+	TLS string // on which sides
+}
+
+// levelPercent is how far a ratio may be from 1 for two servers to count as level.
+const levelPercent = 10
+
+// percent is the ratio of the rates as they are printed, so that a reader who divides those gets the same.
+func (p equalPairing) percent() float64 {
+	return math.Round(100 * math.Round(p.Ours.PairsPerSec) / math.Round(p.Peer.PairsPerSec))
+}
+
+// MiddleHalf leaves out the lowest and the highest quarter of the rounds' ratios. Of many short rounds,
+// the extremes show only the machine's hiccups.
+func (p equalPairing) MiddleHalf() spread {
+	each := slices.Sorted(slices.Values(ratios(p.Ours.Runs, p.Peer.Runs)))
+	quarter := len(each) / 4
+	return spreadOf(each[quarter : len(each)-quarter])
+}
+
+// Verdict is the ratio, and a word if it shows no winner.
+func (p equalPairing) Verdict() string {
+	text := fmt.Sprintf("%.2f×", p.percent()/100)
+	switch middle := p.MiddleHalf(); {
+	case math.Abs(p.percent()-100) <= levelPercent:
+		return text + ", level"
+	case middle.Low < 1 && middle.High > 1:
+		return text + ", inconclusive"
+	}
+	return text
 }

@@ -1,52 +1,71 @@
 package main
 
 import (
-	"slices"
+	"math"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
 	"ticketing/benchmarks"
+	"ticketing/test/require"
 )
 
-func TestTheSummaryHasSixRowsThatTheReportHasToo(t *testing.T) {
+func TestTheSummaryShowsEveryRowThatIsLost(t *testing.T) {
 	summary := generated(t, updateSummary, rivalsRun("1", 50), summaryBegin+summaryEnd)
-	if strings.Count(summary, "| 50 / 100 | 0.50× (0.50 to 0.50) | 2.0 / 0.80 |\n") != 6 {
+	const lost = " 50 / 100 = **0.50×** |"
+	if strings.Count(summary, "|"+lost+lost+"\n") != 4 || strings.Count(summary, "|  |"+lost+"\n") != len(headlines)-4 {
 		t.Errorf("got\n%s", summary)
 	}
-	for _, m := range headlines {
-		if m.part != rivalsGo || !slices.Contains(allMatchups, m) {
-			t.Errorf("%v is no row of %s", m, rivalsGo)
+}
+
+func TestTheVerdictOnARatio(t *testing.T) {
+	for want, ours := range map[string][]float64{ // against 100 in each round
+		"1.10×, level":        {110, 110, 110, 110, 110},
+		"0.90×, level":        {50, 80, 90, 130, 200},
+		"1.11×":               {20, 105, 111, 120, 130},
+		"0.89×":               {80, 85, 89, 95, 300},
+		"1.40×, inconclusive": {80, 90, 140, 150, 160},
+		"0.52×, inconclusive": {40, 44, 52, 150, 160},
+	} {
+		p := equalPairing{pairing: pairing{
+			record{Runs: ours, PairsPerSec: benchmarks.Median(ours)},
+			record{Runs: []float64{100, 100, 100, 100, 100}, PairsPerSec: 100},
+		}}
+		if got := p.Verdict(); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }
 
-func TestTheSummaryDropsOnlyAnInconclusiveLead(t *testing.T) {
-	for _, test := range []struct {
-		name         string
-		ours         []float64 // against 100 in each round
-		inconclusive bool
-		dropped      bool
-	}{
-		{name: "a noisy lead in every round", ours: []float64{110, 200, 400}},
-		{name: "a noisy loss in every round", ours: []float64{20, 50, 90}},
-		{name: "level within a narrow range", ours: []float64{90, 105, 115}},
-		{name: "a lead that one round contradicts", ours: []float64{80, 140, 150}, inconclusive: true, dropped: true},
-		{name: "a loss that one round contradicts", ours: []float64{44, 52, 150}, inconclusive: true},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			all := results{
-				{Part: rivalsGo, Load: goAlone.name, Target: membersOnDisk, Runs: test.ours, PairsPerSec: benchmarks.Median(test.ours)},
-				{Part: rivalsGo, Load: goAlone.name, Target: threeRedisSynced, Runs: []float64{100, 100, 100}, PairsPerSec: 100},
-			}
-			const row = "| On disk, one caller | three Redis, synced |"
-			summary := generated(t, updateSummary, all, summaryBegin+summaryEnd)
-			if strings.Contains(summary, row) == test.dropped || strings.Contains(summary, "inconclusive") != test.inconclusive {
-				t.Errorf("the summary is\n%s", summary)
-			}
-			page := generated(t, writeReport, all, "")
-			if !strings.Contains(page, row) || strings.Contains(page, "), inconclusive |") != test.inconclusive {
-				t.Errorf("the report is\n%s", page)
-			}
-		})
+// This reads the README as a reader with a calculator would, and so also covers what is not generated.
+func TestEachRatioInTheREADMECanBeCheckedFromItsRates(t *testing.T) {
+	_, section, _ := strings.Cut(contents(t, "../../README.md"), "\n## Performance\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	details := contents(t, "../RESULTS.md")
+	number := func(text string) float64 {
+		n, err := strconv.ParseFloat(strings.ReplaceAll(text, ",", ""), 64)
+		require.NoError(t, err)
+		return n
+	}
+	cell := regexp.MustCompile(`(([\d,]+) / ([\d,]+)) = \*\*([\d.]+)×(, level)?`)
+	cells := cell.FindAllStringSubmatch(section, -1)
+	if want := len(headlines) + 4; len(cells) != want {
+		t.Errorf("the README has %d ratios with their rates, want %d", len(cells), want)
+	}
+	for _, m := range cells {
+		ratio := number(m[4])
+		if quotient := number(m[2]) / number(m[3]); math.Abs(quotient-ratio) > 0.00501 {
+			t.Errorf("%s: the quotient is %.3f", m[0], quotient)
+		}
+		if level := ratio >= 0.9 && ratio <= 1.1; level != (m[5] != "") {
+			t.Errorf("%s: level is %v", m[0], level)
+		}
+		if !strings.Contains(details, "| "+m[1]+" | "+m[4]+"×") {
+			t.Errorf("%s is not in RESULTS.md", m[0])
+		}
+	}
+	if bare := regexp.MustCompile(`[\d.]+ ?(×|times)`).FindAllString(cell.ReplaceAllString(section, ""), -1); bare != nil {
+		t.Errorf("the README has ratios without their rates: %q", bare)
 	}
 }

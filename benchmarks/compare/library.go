@@ -50,13 +50,15 @@ func (c *comparison) library(language, command string, warmUps int) *library {
 	return &library{language: language, command: words, warmUps: warmUps, http: command == httpLoad}
 }
 
-// libraryArgs are the addresses, and for a secure cluster the files of the CA and of the secret.
+// libraryArgs are the addresses, and the files of the CA and of the secret, as far as the server needs them.
 func (s *server) libraryArgs() []string {
 	switch {
 	case s.library.http:
 		return []string{s.HTTP(1)}
 	case s.secretFile != "":
 		return []string{s.clientProxies.addrList(s.nodes.(*cluster.Cluster).AddrsTLS()), s.caFile, s.secretFile}
+	case s.caFile != "":
+		return []string{s.clientProxies.addrList(s.Addrs()), s.caFile}
 	}
 	return []string{s.clientProxies.addrList(s.Addrs())}
 }

@@ -201,6 +201,12 @@ func (c *comparison) narrow(p part, loads ...load) part {
 }
 
 func printRatios(records results) error {
+	for _, row := range records.equalRows(equalMatchups) {
+		for _, p := range row.Pairings() {
+			fmt.Printf("%s, against %s, TLS on %s: %s / %s pairs/s = %s\n    %s\n",
+				row.Title, row.Rival, p.TLS, thousands(p.Ours.PairsPerSec), thousands(p.Peer.PairsPerSec), p.Verdict(), p.costsLine())
+		}
+	}
 	if rows := records.rivalRows(allMatchups); rows != nil {
 		for _, row := range rows {
 			fmt.Println(row.lines())

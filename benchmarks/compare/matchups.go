@@ -40,12 +40,8 @@ type matchup struct {
 	rival rival
 }
 
-// againstReplicated have the rivals with the nearest guarantees.
+// againstReplicated have the rivals with the nearest guarantees. Three Redis are among the equalMatchups.
 var againstReplicated = []matchup{
-	{rivalsGo, membersOnDisk, goAlone, syncedReplicas},
-	{rivalsGo, membersOnDisk, goSeparate, syncedReplicas},
-	{rivalsGo, membersInMemory, goAlone, memoryReplicas},
-	{rivalsGo, membersInMemory, goSeparate, memoryReplicas},
 	{rivalsGo, membersOnDisk, goAlone, etcdMutex},
 	{rivalsGo, membersOnDisk, goMany, etcdMutex},
 	{rivalsGo, membersOnDisk, goOneKey, etcdMutex},

@@ -31,7 +31,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 8, "latency": 3, "hot": 6, "timeouts": 4, "held": 9, "idle": 3,
 		"failover": 2, "expiry": 1, "sizing": 7, "cpu-tls": 2,
-		"go-wire": 2, "http": 2, "go-rueidis": 2, rivalsGo: 27, rivalsDistant: 6, "fleet-go": 1, "handshakes": 3, "holders": 4,
+		"go-wire": 2, "http": 2, "go-rueidis": 2, equalDisk: 14, equalFiles: 10, rivalsGo: 23, rivalsDistant: 6, "fleet-go": 1, "handshakes": 3, "holders": 4,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -65,7 +65,7 @@ func checkRecord(t *testing.T, r record) {
 	if name, ok := map[string]string{"fleet-go": "kill.handshakes", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
 		_, complete = r.figure(name)
 	}
-	if r.Part == rivalsGo {
+	if r.Part == rivalsGo || r.Part == equalDisk || r.Part == equalFiles {
 		complete = r.PairsPerSec > 0 && r.AcquireP50 > 0 && r.LeaderCPU > 0
 	}
 	if r.Part == rivalsDistant {

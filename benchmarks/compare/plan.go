@@ -18,6 +18,9 @@ type size struct {
 	idle   int           // connections that do nothing
 	kills  int           // of leaders
 
+	manyRounds  int           // replace rounds in the parts of equal.go
+	briefLength time.Duration // replaces length there
+
 	fleet      int           // the most clients of a fleet
 	connectFor time.Duration // sets the size of a fleet that has no fixed one
 	// fleetCalm is how long no client of a fleet must have connected before its next disturbance. In a full run, that
@@ -34,11 +37,13 @@ type size struct {
 var (
 	fullSize = size{
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
+		manyRounds: 11, briefLength: 250 * time.Millisecond,
 		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
 		fleet: 100_000, connectFor: 5 * time.Second, fleetCalm: 6 * time.Second, spreadOver: 2 * renewalPeriod,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
+		manyRounds: 1, briefLength: 100 * time.Millisecond,
 		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
 		fleet: 50, connectFor: time.Second, fleetCalm: 1500 * time.Millisecond,
 	}

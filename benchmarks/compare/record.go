@@ -107,6 +107,8 @@ var (
 		"plain": "ticketd without TLS", "zookeeper": "ZooKeeper",
 		membersInMemory: "ticketd in memory", pipelinedRedis: "rueidis on Redis",
 		threeRedisSynced: "three synced Redis", threeRedisInMemory: "three unsynced Redis",
+		membersWithTLS: "ticketd with TLS", membersWithoutTLS: "ticketd without TLS",
+		threeRedisWithTLS: "three Redis with TLS", threeRedisWithoutTLS: "three Redis without TLS",
 	}
 )
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
@@ -14,6 +15,8 @@ import (
 // redisPrimary is the number of the node that the other two follow.
 const redisPrimary = 1
 
+var syncedRedis = []string{"--appendonly", "yes", "--appendfsync", "always"}
+
 // threeRedis is a primary with two replicas. They run the same program as oneRedis.
 func (c *comparison) threeRedis(target string, args ...string) *server {
 	const count = 3
@@ -23,10 +26,15 @@ func (c *comparison) threeRedis(target string, args ...string) *server {
 	args = slices.Concat(args, []string{"--save", "", "--repl-diskless-sync-delay", "0"})
 	s := &server{target: target, variant: version, command: fmt.Sprintf("a primary and two replicas of redis-server %q", args)}
 
-	dir := func(i int) string { return filepath.Join(c.scratch, fmt.Sprint(target, i)) }
+	dir := func(i int) string { return filepath.Join(s.storeDir, fmt.Sprint(i)) }
 	command := func(p *processes, i int) *exec.Cmd {
 		host, port, _ := net.SplitHostPort(p.addrs[i])
-		own := []string{"--bind", host, "--port", port, "--dir", dir(i)}
+		own := []string{"--bind", host, "--dir", dir(i)}
+		if s.tls {
+			own = append(own, "--port", "0", "--tls-port", port, "--tls-cert-file", c.tls.cert, "--tls-key-file", c.tls.key, "--tls-ca-cert-file", c.tls.ca)
+		} else {
+			own = append(own, "--port", port)
+		}
 		if i+1 != redisPrimary {
 			peerAddrs := p.addrs
 			if s.peerProxies != nil {
@@ -38,26 +46,36 @@ func (c *comparison) threeRedis(target string, args ...string) *server {
 		return exec.Command(program, slices.Concat(own, args)...)
 	}
 	s.create = func() (nodes, error) {
+		if _, err := c.newStoreDir(s); err != nil {
+			return nil, err
+		}
 		for i := range count {
 			if err := os.MkdirAll(dir(i), 0o755); err != nil {
 				return nil, err
 			}
 		}
 		all, err := newProcesses(count, command)()
-		return replicatedRedis{all}, err
+		if !s.tls {
+			return replicatedRedis{all, net.Dial}, err
+		}
+		s.caFile = c.tls.ca
+		return replicatedRedis{all, (&tls.Dialer{Config: c.tls.client}).Dial}, err
 	}
 	return s
 }
 
 // replicatedRedis are the nodes of threeRedis.
-type replicatedRedis struct{ nodes }
+type replicatedRedis struct {
+	nodes
+	dial func(network, addr string) (net.Conn, error)
+}
 
 // StartAll returns when both replicas have confirmed a write. The load waits for only one, and so would not miss the other.
 func (r replicatedRedis) StartAll() error {
 	if err := r.nodes.StartAll(); err != nil {
 		return err
 	}
-	conn, err := net.Dial("tcp", r.Addrs()[redisPrimary-1])
+	conn, err := r.dial("tcp", r.Addrs()[redisPrimary-1])
 	if err != nil {
 		return err
 	}

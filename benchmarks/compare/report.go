@@ -33,6 +33,7 @@ type report struct {
 	Errors       uint64
 	Sources      []source
 
+	Headlines, Equal                               []equalRow
 	AgainstReplicated, AgainstOneRedis, WithPauses []rivalRow
 
 	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing, Handshakes results
@@ -46,6 +47,8 @@ type section struct {
 
 func newReport(all results) *report {
 	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r.Headlines = all.equalRows(headlines)
+	r.Equal = all.equalRows(equalMatchups)
 	r.AgainstReplicated = all.rivalRows(againstReplicated)
 	r.AgainstOneRedis = all.rivalRows(againstOneRedis)
 	r.WithPauses = all.rivalRows(withPauses)

@@ -10,7 +10,7 @@ import (
 )
 
 // The group "rivals" compares three members with TLS and a secret with what users would run instead, each through a
-// client library. The rows of matchups.go say what is measured, so nothing is measured that no table shows.
+// client library. The rows of matchups.go and headlines.go say what is measured, so nothing is measured that no table shows.
 const (
 	rivalsGo      = "rivals-go"
 	rivalsJava    = "rivals-java"
@@ -27,6 +27,12 @@ const (
 	pipelinedRedis     = "pipelined-redis"
 )
 
+// The programs that load a server from Go. That of the rivals needs the name of a workload.
+const (
+	ourGoLoad   = "bin/ours -keys=own do"
+	theirGoLoad = "bin/rivals -keys=own "
+)
+
 // javaWarmUps is high because ZooKeeper's three servers have to be compiled too.
 const javaWarmUps = 15
 
@@ -35,7 +41,7 @@ func (c *comparison) rivalParts() []part {
 	for _, s := range distantServers {
 		s.putBehindProxies()
 	}
-	return []part{
+	return append(c.equalParts(),
 		c.rivalPart(rivalsGo, c.goServers()),
 		c.rivalPart(rivalsDistant, distantServers),
 		c.rivalPart(rivalsJava, []*server{
@@ -48,24 +54,27 @@ func (c *comparison) rivalParts() []part {
 			c.loadedBy(c.secureCluster(membersOnDisk), "python", pythonLoad+"ticketlock", 3),
 			c.loadedBy(c.oneRedis(), "python", pythonLoad+"redis-py", 3),
 		}),
-	}
+	)
+}
+
+// pipelinedRedis is one Redis whose client shares a connection among its goroutines, as ours does.
+func (c *comparison) pipelinedRedis() *server {
+	s := c.oneRedis()
+	s.target = pipelinedRedis
+	return c.loadedBy(s, "go", theirGoLoad+"rueidis", 1)
 }
 
 // goServers take turns in this order, which keeps the two sides of each row close in time.
 func (c *comparison) goServers() []*server {
-	const ours = "bin/ours -keys=own do"
-	const theirs = "bin/rivals -keys=own "
-	pipelined := c.oneRedis()
-	pipelined.target = pipelinedRedis
 	return []*server{
-		c.loadedBy(c.etcd(3), "go", theirs+"etcd", 1),
-		c.loadedBy(c.threeRedis(threeRedisSynced, "--appendonly", "yes", "--appendfsync", "always"), "go", theirs+"replicated", 1),
+		c.loadedBy(c.etcd(3), "go", theirGoLoad+"etcd", 1),
+		c.loadedBy(c.threeRedis(threeRedisSynced, syncedRedis...), "go", theirGoLoad+"replicated", 1),
 		c.loadedBy(c.secureCluster("baseline"), "go-baseline", "bin/ours-baseline -keys=own do", 1),
-		c.loadedBy(c.secureCluster(membersOnDisk), "go", ours, 1),
-		c.loadedBy(c.oneRedis(), "go", theirs+"redislock", 1),
-		c.loadedBy(pipelined, "go", theirs+"rueidis", 1),
-		c.loadedBy(c.secureClusterInMemory(), "go", ours, 1),
-		c.loadedBy(c.threeRedis(threeRedisInMemory), "go", theirs+"replicated", 1),
+		c.loadedBy(c.secureCluster(membersOnDisk), "go", ourGoLoad, 1),
+		c.loadedBy(c.oneRedis(), "go", theirGoLoad+"redislock", 1),
+		c.pipelinedRedis(),
+		c.loadedBy(c.secureClusterInMemory(), "go", ourGoLoad, 1),
+		c.loadedBy(c.threeRedis(threeRedisInMemory), "go", theirGoLoad+"replicated", 1),
 	}
 }
 

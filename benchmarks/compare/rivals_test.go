@@ -18,7 +18,7 @@ func rivalsRun(time string, ours float64) (all results) {
 				r := c.record(p, s, l.name)
 				r.PairsPerSec = 100
 				r.costs = costs{AcquireP50: 400, AcquireP99: 800, LeaderCPU: 15}
-				if s.target == membersOnDisk || s.target == membersInMemory {
+				if slices.Contains([]string{membersOnDisk, membersInMemory, membersWithTLS, membersWithoutTLS}, s.target) {
 					r.PairsPerSec = ours
 					r.costs = costs{AcquireP50: 1000, AcquireP99: 2000, LeaderCPU: 30}
 				}
@@ -36,6 +36,9 @@ func TestTheRivalsMeasureExactlyWhatTheReportShows(t *testing.T) {
 	all := rivalsRun("1", 50)
 	if rows := all.rivalRows(allMatchups); len(rows) != len(allMatchups) {
 		t.Errorf("%d of %d rows are measured", len(rows), len(allMatchups))
+	}
+	if rows := all.equalRows(equalMatchups); len(rows) != len(equalMatchups) {
+		t.Errorf("%d of %d rows with the same security are measured", len(rows), len(equalMatchups))
 	}
 	if shown, err := all.shown(); err != nil || len(shown) != len(all) {
 		t.Errorf("%d of %d records are shown, error %v", len(shown), len(all), err)

@@ -33,6 +33,10 @@ type server struct {
 	create  func() (nodes, error)
 	nodes   // set while it runs
 
+	ioThreads      bool   // for three Redis
+	storesInMemory bool   // see newStoreDir
+	storeDir       string // the same
+
 	proxy              string // the program that its part puts in front of it, if any
 	adminSecret        string
 	caFile, secretFile string // for the clients of a secure cluster
@@ -75,7 +79,7 @@ func (s *server) stop() error {
 		s.library.stop()
 	}
 	defer s.closeProxies()
-	return s.Close()
+	return errors.Join(s.Close(), os.RemoveAll(s.storeDir))
 }
 
 // protocol is the server's --target for ticketbench.
@@ -177,7 +181,7 @@ func (c *comparison) secureOptions(s *server) (_ cluster.Options, err error) {
 // and hold keys if ours does.
 func (c *comparison) besideRedis(ours *server, args ...string) []*server {
 	servers := []*server{ours}
-	threads := strconv.Itoa(min(max(runtime.NumCPU()/2, 2), 8))
+	threads := redisThreads()
 	args = append(args, "--save", "", "--dir", c.scratch, "--maxclients", strconv.Itoa(c.size.idle+spareConns))
 	threaded := slices.Concat(args, []string{"--io-threads", threads, "--io-threads-do-reads", "yes"})
 	for _, program := range redisPrograms() {
@@ -186,6 +190,9 @@ func (c *comparison) besideRedis(ours *server, args ...string) []*server {
 	}
 	return servers
 }
+
+// redisThreads is the number of I/O threads of a Redis that has any.
+func redisThreads() string { return strconv.Itoa(min(max(runtime.NumCPU()/2, 2), 8)) }
 
 // plainRedis keeps, of what besideRedis returns, ours and the last Redis without I/O threads.
 func plainRedis(servers []*server) []*server {

@@ -20,7 +20,8 @@ import (
 	"time"
 )
 
-// warmUp lets connections open, and buffers and stacks grow.
+// warmUp lets buffers and stacks grow. It begins when every goroutine has made a pair, because some libraries
+// connect only then, and their handshakes must not be timed.
 const warmUp = 300 * time.Millisecond
 
 // meanPause is how long a caller rests between its pairs in the mode "pausing".
@@ -59,7 +60,7 @@ type Figures struct {
 	AcquireP99       float64 `json:"acquire_p99_us"`
 }
 
-// Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES [CA_FILE SECRET_FILE]". For each line
+// Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES [CA_FILE [SECRET_FILE]]". For each line
 // "CALLERS SECONDS [one-key|own-clients|pausing]" of its input it runs the workload, and prints the figures as JSON.
 func Main(workloads map[string]func(Run) (Figures, error)) {
 	log.SetFlags(0)
@@ -119,7 +120,11 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 	waits := make([][]time.Duration, r.Goroutines)
 	ctx, cancel := context.WithCancel(context.Background()) // as an application's, it can be cancelled
 	defer cancel()
+	var cold sync.WaitGroup
+	cold.Add(r.Goroutines)
 	wait := InParallel(r.Goroutines, func(goroutine int) error {
+		connected := sync.OnceFunc(cold.Done)
+		defer connected() // also after a failure
 		key := Key(goroutine)
 		if r.Keys == One {
 			key = Key(0)
@@ -139,6 +144,7 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 			if err := pair(ctx, goroutine, key, granted); err != nil {
 				return err
 			}
+			connected()
 			count.Add(1)
 			if r.Pausing {
 				// With equal pauses, callers that were answered together would stay in step and share their writes.
@@ -147,6 +153,7 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 		}
 		return nil
 	})
+	cold.Wait()
 	time.Sleep(warmUp)
 	fmt.Println(`{"begun": true}`)
 	measuring.Store(true)

@@ -2,10 +2,14 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"log"
 	"math/rand/v2"
 	"net"
+	"os"
 	"strconv"
 
 	"github.com/bsm/redislock"
@@ -23,10 +27,23 @@ const compareAndDelete = `if redis.call("get",KEYS[1]) == ARGV[1] then return re
 // newGoRedis makes a client for the first address, which is the primary's.
 func newGoRedis(r load.Run) *redis.Client {
 	options := &redis.Options{Addr: r.Addrs[0]}
+	if r.CAFile != "" {
+		options.TLSConfig = trusting(r.CAFile)
+	}
 	if len(r.Proxies) > 0 {
 		options.Dialer = func(ctx context.Context, _, addr string) (net.Conn, error) { return r.DialProxy(ctx, addr) }
 	}
 	return redis.NewClient(options)
+}
+
+// trusting ends the program if the file has no certificate.
+func trusting(caFile string) *tls.Config {
+	text, err := os.ReadFile(caFile)
+	authorities := x509.NewCertPool()
+	if !authorities.AppendCertsFromPEM(text) {
+		log.Fatalf("no certificate in %s: %v", caFile, err)
+	}
+	return &tls.Config{RootCAs: authorities}
 }
 
 func redislockPairs(r load.Run) (load.Figures, error) {

@@ -172,7 +172,7 @@ func (t *Table) checkGrants(c census) {
 		if !p.plain() {
 			details++
 		}
-		if p.hasCall() {
+		if hasCallID := p.hasID() && !p.hasHolder; hasCallID {
 			for _, key := range keys {
 				assert(t.grants.byCall.Has(callHold{CallID(p.id), key, token}), "a grant is found by its call ID", token)
 				called++

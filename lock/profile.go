@@ -76,8 +76,6 @@ func (p *profile) numbered() bool { return p.keys == 1 && p.limit > exclusive }
 
 func (p *profile) hasID() bool { return p.id != callerID{} }
 
-func (p *profile) hasCall() bool { return p.hasID() && !p.hasHolder }
-
 type profileRecord struct {
 	profile
 	refs    int      // from grants, waiters and client.last; the record is freed at 0

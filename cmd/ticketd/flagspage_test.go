@@ -28,6 +28,12 @@ var (
 	defaultInHelp = regexp.MustCompile(` \(default:? ([^)]+)\)`)
 )
 
+// explanations has a link for each flag that the manual explains in a section of its own.
+var explanations = map[string]string{
+	"listen3":               "[Third-party clients](THIRD-PARTY-CLIENTS.md#open-a-port-for-wire-3)",
+	"release-on-disconnect": "[Release on disconnect](OPERATIONS.md#release-on-disconnect)",
+}
+
 // summary returns the first sentence of a flag's help, and its default. The help states that in words,
 // because some defaults depend on other flags or on the machine.
 func summary(help string) string {
@@ -56,7 +62,11 @@ func flagsPage() string {
 		if !f.IsBool() {
 			spelling += "=" + f.FormatPlaceHolder()
 		}
-		fmt.Fprintf(&page, "\n**`%s`**, `%s`<br>\n%s\n", spelling, f.Envs[0], summary(f.Help))
+		text := summary(f.Help)
+		if link, ok := explanations[f.Name]; ok {
+			text += " See " + link + "."
+		}
+		fmt.Fprintf(&page, "\n**`%s`**, `%s`<br>\n%s\n", spelling, f.Envs[0], text)
 	}
 	return page.String()
 }

@@ -27,4 +27,4 @@ class Documents(unittest.TestCase):
 
     def test_the_documented_version_is_the_tested_one(self) -> None:
         tested = (ROOT / "test/interop/python/requirements.txt").read_text().split()[0]
-        self.assertIn(f"`pip install {tested}`", (ROOT / "docs/PYTHON.md").read_text())
+        self.assertIn(f"`pip install {tested}`", (ROOT / "docs/THIRD-PARTY-CLIENTS.md").read_text())

@@ -68,22 +68,27 @@ func withCause(err error, addr string, failure error) error {
 // greetings finds out whether the Client may have been given a server's HTTP port. A port for locks speaks first,
 // while an HTTP port accepts the connection and waits for a request.
 type greetings struct {
-	suspects atomic.Int64 // how many connections were accepted by what may be an HTTP port
-	any      atomic.Bool  // a server has greeted the Client
+	wasAccepted atomic.Bool // some address has accepted a connection
+	wasGreeted  atomic.Bool // some address has spoken like a lock server
+	// A failure of TLS has shown why no greeting came. That also goes for the other handshakes, which may still be
+	// under way when a call fails.
+	isExplained atomic.Bool
 }
 
-func (g *greetings) accepted() { g.suspects.Add(1) }
+func (g *greetings) accepted() { g.wasAccepted.Store(true) }
 
-func (g *greetings) greeted() { g.any.Store(true) }
+func (g *greetings) greeted() { g.wasGreeted.Store(true) }
 
-// tlsFailed takes back accepted if err shows why no greeting came: the certificate is not trusted, or the port
-// speaks neither TLS nor HTTP.
+// tlsFailed notes whether err shows why no greeting came: the certificate is not trusted, or the port speaks neither
+// TLS nor HTTP.
 func (g *greetings) tlsFailed(err error) {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	plain, isPlain := errors.AsType[tls.RecordHeaderError](err)
 	if untrusted || isPlain && string(plain.RecordHeader[:]) != "HTTP/" {
-		g.suspects.Add(-1)
+		g.isExplained.Store(true)
 	}
 }
 
-func (g *greetings) suggestHTTPPort() bool { return !g.any.Load() && g.suspects.Load() > 0 }
+func (g *greetings) suggestHTTPPort() bool {
+	return g.wasAccepted.Load() && !g.wasGreeted.Load() && !g.isExplained.Load()
+}

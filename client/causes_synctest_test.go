@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/credentials/certtest"
 	"ticketing/proto"
 )
 
@@ -264,6 +266,43 @@ func TestAClientThatWasGreetedOnceNeverSuggestsTheHTTPPort(t *testing.T) {
 		env.serve("a:1", func(*session) {})
 		wantText(t, env.client.Ping(t.Context()), "HTTP port", false)
 	})
+}
+
+// On a slow machine, one handshake may be unfinished when a call fails for what another has shown.
+func TestAnUnfinishedHandshakeDoesNotHideWhyTLSFails(t *testing.T) {
+	certificate, err := tls.X509KeyPair(certtest.NewAuthority().Issue(certtest.Options{Hosts: []string{"a"}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for cause, serve := range map[string]func(net.Conn){
+		"failed to verify certificate": func(far net.Conn) {
+			_ = tls.Server(far, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+				go io.Copy(io.Discard, far) // a pipe has no buffer, so the client's alert would block
+				return &certificate, nil
+			}}).Handshake()
+		},
+		"does not use TLS": func(far net.Conn) {
+			go io.Copy(io.Discard, far)
+			_, _ = io.WriteString(far, "sha256 abcdefgh\n")
+		},
+	} {
+		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			var dials atomic.Int64
+			env.client.dialer = func(context.Context, string) (net.Conn, error) {
+				near, far := pipe()
+				if dials.Add(1) == 1 {
+					env.running.Go(func() { _, _ = io.Copy(io.Discard, far) })
+				} else {
+					env.running.Go(func() { serve(far) })
+				}
+				return near, nil
+			}
+			_ = env.client.Ping(t.Context()) // it meets the handshake that never ends
+			err := env.client.Ping(t.Context())
+			wantText(t, err, cause, true)
+			wantText(t, err, "HTTP port", false)
+		}, WithCAFile(""))
+	}
 }
 
 func TestAFailureOfTLSSuggestsTheHTTPPortOnlyIfItMayBeThat(t *testing.T) {

@@ -261,23 +261,31 @@ func (sim *Simulation) live() (stuck *Failure) {
 // that slow is not taken for stuck.
 func (sim *Simulation) rest(end Time) (stuck *Failure) {
 	for range restsMax {
-		before := sim.leastApplied()
+		before := sim.leastProgress()
 		end += sim.params.Rest
 		sim.until(end)
 		stuck = eventuallyAtRest(sim)
-		if stuck == nil || sim.leastApplied() == before {
+		if stuck == nil || sim.leastProgress() == before {
 			return stuck
 		}
 	}
 	return stuck
 }
 
-// leastApplied is the applied slot of the slowest running member.
-func (sim *Simulation) leastApplied() consensus.Slot {
-	least := consensus.Slot(math.MaxUint64)
+// progress is how far a member has caught up.
+type progress struct {
+	applied consensus.Slot
+	// A member applies nothing while it downloads a snapshot. That can take a minute on a network that keeps no
+	// order, because the member drops each chunk that overtakes another, and asks for it again.
+	storedChunks int
+}
+
+// leastProgress is the progress of the running member that has applied the least.
+func (sim *Simulation) leastProgress() progress {
+	least := progress{applied: math.MaxUint64}
 	for _, h := range sim.members() {
-		if h.node != nil {
-			least = min(least, h.node.Consensus().Applied)
+		if h.node != nil && h.node.Consensus().Applied < least.applied {
+			least = progress{applied: h.node.Consensus().Applied, storedChunks: len(h.disk.image.chunks)}
 		}
 	}
 	return least

@@ -48,17 +48,34 @@ func (c *call) queue(acquire func([]client.AcquireOption) error) error {
 	if c.wait == 0 {
 		return acquire(append(options, client.TryOnce()))
 	}
+	full := c.beginWaiting()
+	if full == nil {
+		defer c.g.waiting.Add(-1)
+		return acquire(append(options, client.WithWait(c.wait)))
+	}
+	// No cap may refuse a holder that enters again, and a single try is enough for that.
+	if c.holderID != "" {
+		if err := acquire(append(options, client.TryOnce())); !errors.Is(err, client.ErrTimeout) {
+			return err
+		}
+	}
+	return c.refuse(full)
+}
+
+// beginWaiting counts c among the calls that wait, or says why there is no room for it.
+func (c *call) beginWaiting() error {
 	cfg := &c.g.cfg
-	defer c.g.waiting.Add(-1)
 	if c.g.waiting.Add(1) > int64(cfg.MaxWaiting) {
-		return c.refuse(busy.errorf("%d calls are already waiting on this node (--max-http-waiters)", cfg.MaxWaiting))
+		c.g.waiting.Add(-1)
+		return busy.errorf("%d calls are already waiting on this node (--max-http-waiters)", cfg.MaxWaiting)
 	}
 	c.afterResponse = append(c.afterResponse, admin.LongLived(c.r))
 	if !cfg.Node.BorrowDescriptor() {
-		return c.refuse(busy.errorf("this node's limit on open files allows no more waiting calls (ulimit -n)"))
+		c.g.waiting.Add(-1)
+		return busy.errorf("this node's limit on open files allows no more waiting calls (ulimit -n)")
 	}
 	c.afterResponse = append(c.afterResponse, cfg.Node.ReturnDescriptor)
-	return acquire(append(options, client.WithWait(c.wait)))
+	return nil
 }
 
 // describeKeys adds the keys of a grant to its answer, and the caller's names for them.

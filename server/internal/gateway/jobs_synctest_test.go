@@ -126,6 +126,27 @@ func TestSupersededAndHolderConflictHaveStatusesOfTheirOwn(t *testing.T) {
 	})
 }
 
+func TestNoCapOnWaitingCallsRefusesAHolderThatEntersAgain(t *testing.T) {
+	for limit, exhaust := range map[string]func(*rig){
+		"--max-http-waiters": func(r *rig) { r.cfg.MaxWaiting = 0 },
+		"ulimit -n":          func(r *rig) { r.descriptors.Store(0) },
+	} {
+		withJobsRig(t, func(r *rig) {
+			exhaust(r)
+			want := r.start(post("/acquire", "key=k&holder_id=job&lease=30&wait=9"))
+			r.next(edge.AcquireJob).receipt("k", true)
+			want(200, `"entered_again":true`)
+
+			want = r.start(post("/acquire", "key=k&holder_id=stranger&lease=30&wait=9"))
+			r.next(edge.AcquireJob).refuse(proto.ObstacleHeld, "k")
+			want(429, limit)
+			if waiting := r.waiting.Load(); waiting != 0 {
+				r.t.Errorf("%d calls count as waiting", waiting)
+			}
+		})
+	}
+}
+
 func (r *rig) requireTeams() {
 	rights := r.privateFile("[a]\nsecrets = ['alpha']\nwrite = ['k']\n[b]\nsecrets = ['beta']\nwrite = ['k', 'z']")
 	r.cfg.Clients.Rights = require.Value(credentials.LoadRights("--rights-file", rights, tomltext.Decode))

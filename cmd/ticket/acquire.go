@@ -267,6 +267,8 @@ func (g *globals) notDone(keys keyList, verb string, err error) error {
 		return err
 	case errors.Is(err, client.ErrNotHeld):
 		code = exitNo
+	case errors.Is(err, client.ErrDenied) && verb != "acquired": // by ID; with a token, the server says "not held"
+		code = exitNo
 	case errors.Is(err, client.ErrSuperseded):
 		code = exitSuperseded
 	case errors.Is(err, client.ErrHolderConflict):

@@ -31,7 +31,7 @@ var exits = []struct {
 	means string
 }{
 	{0, "Success; for run, the command exited with 0"},
-	{exitNo, "renew, release: the lock is not held with that token (renew: or holder ID). Other commands: the server refused the request or could not be reached"},
+	{exitNo, "renew, release: the lock is not held with that token (renew: or holder ID), or the secret has no right to it. Other commands: the server refused the request or could not be reached"},
 	{exitUsage, "Invalid usage. renew, release: also a time above the server's --max-lease"},
 	{exitFound, "doctor: it has found a problem"},
 	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason without a code of its own (but see run -E). renew, release: no server answered"},

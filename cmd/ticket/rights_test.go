@@ -44,6 +44,10 @@ func TestCommandsWithANamedSecret(t *testing.T) {
 		{"run b/x --wait forever -E 0 -q -- true", exitNotAcquired, "permission denied"},
 		{"run b/x -n -E 0 -q -- true", exitNotAcquired, "permission denied"},
 		{"watch b/x", exitNo, "no read right"},
+		// A script would repeat these after 75, which says that no server has answered.
+		{"renew b/x 7", exitNo, "not renewed"},
+		{"renew b/x --holder-id job --lease 1h", exitNo, "permission denied"},
+		{"release b/x --holder-id job", exitNo, "permission denied"},
 	} {
 		stdout, stderr := wantCode(t, ticket(t, s, append([]string{secret}, strings.Fields(step.args)...)...), step.code)
 		if !strings.Contains(stdout+stderr, step.want) {

@@ -150,7 +150,9 @@ func (t *Table) keysDueTo(id waiterID, buffer *keyBuffer) []keyID {
 
 func (t *Table) grantWaiter(id waiterID, keys []keyID) {
 	w := t.waiters.At(id)
-	r, note, since := w.requester, w.note, w.since
+	r := w.requester
+	note := w.note
+	since := w.since
 	t.profiles.retain(r.profile) // for the grant: removeWaiter gives up the waiter's references
 	t.notes.retain(note)
 	t.removeWaiter(id)

@@ -112,7 +112,10 @@ func waiterTable(waiters []queued) *table {
 	var t table
 	t.add(bold, "KEY", "POSITION", "WAITED", "LEFT", "LIMIT", "KEYS", "WAITER")
 	for _, w := range waiters {
-		style, left, limit, who := plain, "forever", strconv.Itoa(w.Limit), listedClient(w.Client, w.HasHolderID)
+		style := plain
+		left := "forever"
+		limit := strconv.Itoa(w.Limit)
+		who := listedClient(w.Client, w.HasHolderID)
 		if w.RemainingS != nil {
 			left = fmt.Sprintf("%.1fs", *w.RemainingS)
 		}

@@ -51,9 +51,9 @@ func TestExamplesAreMarked(t *testing.T) {
 	for _, e := range documentedExamples(t) {
 		switch e.Language {
 		case "sh", "console", "python", "rust", "go":
-			special := e.Language == "rust" && e.Mark == "run3" || e.Mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md")
-			special = special || e.Mark == "fencing" && e.file == "FENCING.md" // make fencing runs these
-			special = special || e.Mark == "recipe" && e.file == "RECIPES.md"  // and make recipes these
+			special := e.Language == "rust" && e.Mark == "run3" || e.Mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md" || e.file == "LOCKING.md")
+			special = special || e.Mark == "fencing" && strings.HasPrefix(e.file, "FENCING") // make fencing runs these
+			special = special || e.Mark == "recipe" && e.file == "RECIPES.md"                // and make recipes these
 			special = special || e.Language == "go" && e.Mark == "body"
 			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django" || e.Mark == "fastapi")
 			if e.Mark != "run" && e.Mark != "theirs" && !special {

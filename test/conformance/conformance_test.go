@@ -29,17 +29,25 @@ func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
 }
 
 func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
-	for heading, groups := range map[string][]group{
-		"## The contract": rules, "### Recovery": recovery, "### Everyday calls": everydayCalls, "## Features": features, "### Holder IDs": jobRules,
+	const clientsPage = "../../docs/CLIENTS.md"
+	for _, table := range []struct {
+		page, heading string
+		groups        []group
+	}{
+		{clientsPage, "## The contract", rules},
+		{clientsPage, "### Recovery", recovery},
+		{clientsPage, "## Features", features},
+		{clientsPage, "### Holder IDs", jobRules},
+		{"README.md", "## Everyday calls", everydayCalls},
 	} {
 		var tested []string
-		for _, g := range groups {
+		for _, g := range table.groups {
 			if tested = append(tested, g.name); len(g.scenarios) == 0 {
 				t.Errorf("%q has no scenario", g.name)
 			}
 		}
-		if documented := firstColumn(t, "../../docs/CLIENTS.md", heading, `\*\*(.+)\*\*`); !slices.Equal(documented, tested) {
-			t.Errorf("docs/CLIENTS.md has under %q\n%q\nbut the suite has\n%q", heading, documented, tested)
+		if documented := firstColumn(t, table.page, table.heading, `\*\*(.+)\*\*`); !slices.Equal(documented, tested) {
+			t.Errorf("%s has under %q\n%q\nbut the suite has\n%q", table.page, table.heading, documented, tested)
 		}
 	}
 }

@@ -266,7 +266,7 @@ def test_it(lock_server):
             time.sleep(0.02)
 
 
-def test_the_example_in_the_manual(project):
-    manual = pathlib.Path(__file__).parents[3] / "docs" / "PYTHON.md"
-    section = manual.read_text().partition("## Testing your application")[2]
-    assert "2 passed" in project.run(re.search(r"```python[^\n]*\n(.*?)```", section, re.DOTALL)[1])
+@pytest.mark.parametrize("page", ["PYTHON.md", "LOCKING.md"])
+def test_the_example_in_the_manual(project, page):
+    manual = pathlib.Path(__file__).parents[3] / "docs" / page
+    assert "2 passed" in project.run(re.search(r"```python test\n(.*?)```", manual.read_text(), re.DOTALL)[1])

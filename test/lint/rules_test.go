@@ -35,6 +35,9 @@ var rules = []struct {
 		"Use the name that --help shows. If the flag is another program's, add that to otherTools in test/lint/flags_test.go."},
 	{"flags and variables in deploy exist", checkDeployedFlags, "Use the name that --help shows."},
 	{"alerts have a runbook", checkRunbooks, "Annotate the alert with runbook: DOCUMENT#HEADING."},
+	{"anchors that releases point to exist", checkReleasedAnchors,
+		`Keep the heading, or put <a id="ANCHOR"></a> into the section that now has what its reader needs.`},
+	{"anchors named outside documents exist", checkAnchorsInFiles, "Correct the anchor, or bring the heading back."},
 }
 
 func TestTheProjectKeepsEveryRule(t *testing.T) {

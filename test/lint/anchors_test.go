@@ -1,0 +1,94 @@
+package lint
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// releasedAnchors are the sections to which the alerts and messages of releases 1.0.0 to 1.5.0 send their readers.
+// Those files and programs stay in use, so an entry is never removed. Add the new ones of each release.
+var releasedAnchors = []string{
+	"docs/CONCEPTS.md#tokens",
+	"docs/DEPLOY.md#monitoring",
+	"docs/MEMBERS.md#recover-from-the-loss-of-a-majority",
+	"docs/MEMBERS.md#watch-a-change",
+	"docs/OPERATIONS.md#clocks",
+	"docs/OPERATIONS.md#cluster-health",
+	"docs/OPERATIONS.md#disk-failures",
+	"docs/OPERATIONS.md#lines-in-the-log",
+	"docs/OPERATIONS.md#log-messages",
+	"docs/OPERATIONS.md#long-holds-and-waits",
+	"docs/OPERATIONS.md#monitoring",
+	"docs/OPERATIONS.md#one-team-uses-too-much",
+	"docs/OPERATIONS.md#slow-requests",
+	"docs/OPERATIONS.md#start-again-with-empty-stores",
+	"docs/OPERATIONS.md#two-clusters-of-one-name",
+	"docs/OPERATIONS.md#upgrade",
+	"docs/OPERATIONS.md#watch",
+	"docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails",
+	"docs/SECURITY.md#renewal-without-a-restart",
+	"docs/SECURITY.md#rotating-secrets-and-certificates",
+	"docs/SIZING.md#election-timeout",
+}
+
+// manualAnchor matches a section of the manual, named by its path from the root of the project.
+var manualAnchor = regexp.MustCompile(`\bdocs/[\w/-]+\.md#[\w-]+`)
+
+// hasAnchor reports whether link, which has the form DOCUMENT#ANCHOR, leads to a section.
+func (t *tree) hasAnchor(link string) bool {
+	document, anchor, _ := strings.Cut(link, "#")
+	return slices.Contains(slugs(string(t.files[document])), anchor)
+}
+
+func checkReleasedAnchors(t *tree) []string {
+	var findings []string
+	for _, link := range releasedAnchors {
+		if !t.hasAnchor(link) {
+			findings = append(findings, "a release points to "+link+", which is gone")
+		}
+	}
+	return findings
+}
+
+// checkAnchorsInFiles: a program or a deployed file that names a section of the manual names one that exists.
+func checkAnchorsInFiles(t *tree) []string {
+	var findings []string
+	for _, name := range t.names() {
+		// Documents have a rule of their own, and the tests of the rules have broken links on purpose.
+		if path.Ext(name) == ".md" || path.Dir(name) == "test/lint" {
+			continue
+		}
+		text := string(t.files[name])
+		if !strings.Contains(text, ".md#") {
+			continue // much faster than the regular expression
+		}
+		for i, line := range strings.Split(text, "\n") {
+			for _, link := range manualAnchor.FindAllString(line, -1) {
+				if !t.hasAnchor(link) {
+					findings = append(findings, at(name, i+1, "no heading for %s", link))
+				}
+			}
+		}
+	}
+	return findings
+}
+
+func TestReleasedAnchorRule(t *testing.T) {
+	p := fakeTree(map[string]string{"docs/OPERATIONS.md": "## Clocks\n\n<a id=\"watch\"></a>\n"})
+	if got := checkReleasedAnchors(p); len(got) != len(releasedAnchors)-2 {
+		t.Errorf("want a finding for all but the heading and the declared anchor, got %q", got)
+	}
+}
+
+func TestAnchorsInFilesRule(t *testing.T) {
+	p := fakeTree(map[string]string{
+		"docs/A.md": "# The end\n",
+		"deploy/a":  "# See docs/A.md#the-end.\n# See docs/A.md#gone.\n",
+	})
+	if got := checkAnchorsInFiles(p); !slices.Equal(got, []string{"deploy/a:2: no heading for docs/A.md#gone"}) {
+		t.Errorf("want one finding, in line 2, got %q", got)
+	}
+}

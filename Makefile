@@ -50,12 +50,12 @@ TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
 TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
 # The scripts that ShellCheck lints. Add each new one.
-SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom
+SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/pipelines/run
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
-TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock,together
+TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,pipelines,proxies,shedlock,together
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -286,6 +286,10 @@ fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 to
 recipes: build ## test the recipes of docs/RECIPES.md, with PostgreSQL, PgBouncer, gocron and node-cron
 	$(TEMP_DIR) test/recipes/run
 
+.PHONY: pipelines
+pipelines: build ## run the pipelines of docs/CI.md with act, gitlab-ci-local and Groovy (micromamba; root or user namespaces)
+	$(TEMP_DIR) test/pipelines/run $(ACTIONLINT)
+
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
 	$(CONFORMANCE) -seed $(SIM_SEED)
@@ -457,7 +461,7 @@ kubernetes-check: need-go ## check the Kubernetes files against a real API serve
 .PHONY: test-programs
 test-programs:
 	@.ci/install openssl redis-server ip=iproute2 nft=nftables mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
-	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium
+	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium shellcheck
 
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 .PHONY: ci
@@ -478,4 +482,4 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies together shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
-	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes compat race race-tools lint-other actionlint fuzz-clients random-mutants"
+	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes pipelines compat race race-tools lint-other actionlint fuzz-clients random-mutants"

@@ -55,6 +55,7 @@ func TestExamplesAreMarked(t *testing.T) {
 			special = special || e.Mark == "fencing" && strings.HasPrefix(e.file, "FENCING") // make fencing runs these
 			special = special || e.Mark == "recipe" && e.file == "RECIPES.md"                // and make recipes these
 			special = special || e.Language == "go" && e.Mark == "body"
+			special = special || e.file == "CI.md" && (e.Mark == "ci" || e.Mark == "ci-file" || e.Mark == "ci-server")
 			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django" || e.Mark == "fastapi")
 			if e.Mark != "run" && e.Mark != "theirs" && !special {
 				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.Line, e.Language)

@@ -1,0 +1,223 @@
+package main
+
+// These tests run the scripts and commands of docs/CI.md. test/pipelines runs its pipelines.
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"ticketing/client"
+	"ticketing/test/markdown"
+	"ticketing/test/need"
+	"ticketing/test/pagefiles"
+	"ticketing/test/require"
+)
+
+const ciPage = "../../docs/CI.md"
+
+// ownCommand stands for a command of the reader. The work is done by a child process, as in most test suites.
+const ownCommand = `#!/bin/sh
+echo "$CUDA_VISIBLE_DEVICES" >>gpus
+work slow
+exit
+`
+
+// repository is a scene with the page's files, on the host rig1.
+type repository struct {
+	*scene
+	files  pagefiles.Files
+	client *client.Client
+}
+
+func newRepository(t *testing.T) *repository {
+	r := &repository{scene: newScene(t), files: require.Value(pagefiles.Read(ciPage, "ci-file"))}
+	for name, text := range r.files {
+		r.save(name, text)
+	}
+	r.save("test-gpu", ownCommand)
+	r.save("deploy", ownCommand)
+	r.save("hostname", "#!/bin/sh\necho \"${RIG:-rig1}\"\n")
+	r.client = require.Value(client.Dial(t.Context(), []string{r.server.Addr}))
+	t.Cleanup(r.client.Close)
+	return r
+}
+
+// save writes an executable file.
+func (r *repository) save(name, text string) {
+	// A process that another test forks meanwhile would have the file open, and then nobody could execute it.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	r.must(os.MkdirAll(filepath.Dir(r.path(name)), 0o700))
+	r.must(os.WriteFile(r.path(name), []byte(text), 0o700))
+}
+
+// staging prepares a call of the script for a pull request.
+func (r *repository) staging(pullRequest int, arguments string) *exec.Cmd {
+	return r.command(fmt.Sprintf("env PULL_REQUEST=acme/shop/%d ci/staging %s", pullRequest, arguments))
+}
+
+func (r *repository) awaitWaiters(key string, want int) {
+	r.Helper()
+	require.Eventually(r.T, fmt.Sprintf("%s has %d waiters", key, want), func() bool {
+		return require.Value(r.client.Inspect(r.Context(), key)).Waiters == want
+	})
+}
+
+func (r *repository) awaitStarts(want int) {
+	r.Helper()
+	require.Eventually(r.T, fmt.Sprint(want, " commands have started"), func() bool {
+		return strings.Count(r.read("log"), "start\n") == want
+	})
+}
+
+// wantLocks compares all held keys, each followed by its holder ID if it has one.
+func (r *repository) wantLocks(want ...string) {
+	r.Helper()
+	var got []string
+	for _, lock := range heldLocks(r.T, r.server) {
+		if strings.HasPrefix(lock.Note, "acme/") {
+			got = append(got, lock.Key+" "+lock.Note)
+		} else {
+			got = append(got, lock.Key)
+		}
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		r.Fatalf("the locks are %q, want %q", got, want)
+	}
+}
+
+// asReader runs a command of a transcript.
+func (r *repository) asReader(line string) (string, error) {
+	cmd := r.command("env NO_COLOR=1 " + line)
+	if strings.HasPrefix(line, "ticket locks") { // in a pipe, it prints a further column
+		return strings.ReplaceAll(onTerminal(r.T, cmd), "\r", ""), nil
+	}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func TestTheCIPageShowsRealOutput(t *testing.T) {
+	r := newRepository(t)
+	transcripts := markdown.Texts(string(require.Value(os.ReadFile(ciPage))), "console", "ci")
+	for _, transcript := range transcripts {
+		if strings.Contains(transcript, "$ ticket waiters") {
+			r.start("env TICKET_NOTE=https://ci.example/jobs/41 ci/with-gpus 4 work plain")
+			r.awaitStarts(1)
+			r.start("env TICKET_NOTE=https://ci.example/jobs/42 ci/with-gpus 4 true")
+			r.awaitWaiters("gpu/rig1/0", 1)
+		}
+		runTranscript(t, r.asReader, transcript)
+	}
+	// At the end of the page, job 42 gets the repaired GPU while job 41 still works.
+	r.wantCount("start", 1)
+	r.awaitWaiters("gpu/rig1/0", 0)
+}
+
+func TestTheCIScriptsPassShellCheck(t *testing.T) {
+	r := newRepository(t)
+	// SC2016 objects to the variables in single quotes, which are for the inner shell.
+	wantCode(t, r.command(need.Program(t, "shellcheck")+" --exclude=SC2016 ci/with-gpus ci/staging"), 0)
+}
+
+func TestTheCIScriptsRefuseBadCalls(t *testing.T) {
+	r := newRepository(t)
+	wantCode(t, r.staging(12, "take"), 0)
+	for _, line := range []string{
+		"ci/with-gpus", "ci/with-gpus 2", "ci/with-gpus 9 work brief", "ci/with-gpus work brief",
+		"ci/staging", "ci/staging use", "ci/staging release", "PULL_REQUEST= ci/staging free",
+	} {
+		if code, _, stderr := finish(t, r.command("env PULL_REQUEST=acme/shop/12 "+line)); code == 0 || stderr == "" {
+			t.Errorf("%s ended with %d, and printed %q", line, code, stderr)
+		}
+	}
+	r.wantCount("start", 0)
+	r.wantLocks("staging acme/shop/12")
+}
+
+func TestTheCIScriptsPassOnArgumentsAndExitCodes(t *testing.T) {
+	r := newRepository(t)
+	const command = `sh -c 'echo "$1"; exit 7' sh 'two  words'`
+	wantCode(t, r.staging(12, "take"), 0)
+	for _, cmd := range []*exec.Cmd{r.command("ci/with-gpus 2 " + command), r.staging(12, "use "+command)} {
+		if stdout, _ := wantCode(t, cmd, 7); stdout != "two  words\n" {
+			t.Errorf("%q printed %q", cmd.Args, stdout)
+		}
+	}
+}
+
+func TestTheJobsOfAMatrixGetGPUsOfTheirOwn(t *testing.T) {
+	r := newRepository(t)
+	var jobs []*exec.Cmd
+	for i := range 4 {
+		jobs = append(jobs, r.start("ci/with-gpus 2 ./test-gpu"))
+		r.awaitStarts(i + 1)
+	}
+	r.start("ci/with-gpus 2 ./test-gpu")
+	r.awaitWaiters("gpu/rig1/0", 1)
+	r.start("env RIG=rig2 ci/with-gpus 2 ./test-gpu")
+	r.awaitStarts(5)
+	r.must(jobs[2].Process.Signal(syscall.SIGTERM))
+	r.awaitStarts(6)
+	if got, want := r.read("gpus"), "0,1\n2,3\n4,5\n6,7\n0,1\n4,5\n"; got != want {
+		t.Errorf("the jobs got %q, want %q", got, want)
+	}
+}
+
+func TestTheCleanUpWaitsForARunningDeployment(t *testing.T) {
+	r := newRepository(t)
+	wantCode(t, r.staging(12, "take"), 0)
+	deployment := r.launch(r.staging(12, "use ./deploy"))
+	r.awaitStarts(1)
+	next := r.launch(r.staging(13, "take"))
+	r.awaitWaiters("staging", 1)
+	cleanUp := r.launch(r.staging(12, "free"))
+	r.awaitWaiters("staging/in-use", 1)
+	lateJob := r.launch(r.staging(12, "use work brief"))
+	r.awaitWaiters("staging/in-use", 2)
+	r.wantLocks("staging acme/shop/12", "staging/in-use")
+
+	r.must(deployment.Process.Signal(syscall.SIGTERM))
+	r.wantEnd(cleanUp, "exit status 0")
+	r.wantEnd(next, "exit status 0")
+	r.wantEnd(lateJob, "exit status 1")
+	r.wantCount("start", 1)
+	r.wantLocks("staging acme/shop/13")
+}
+
+func TestARetryKeepsStagingAndWaitsForTheFirstAttempt(t *testing.T) {
+	r := newRepository(t)
+	wantCode(t, r.staging(12, "take"), 0)
+	first := r.launch(r.staging(12, "use ./deploy"))
+	r.awaitStarts(1)
+	r.launch(r.staging(13, "take"))
+	r.awaitWaiters("staging", 1)
+
+	wantCode(t, r.staging(12, "take"), 0)
+	retry := r.launch(r.staging(12, "use work brief"))
+	r.awaitWaiters("staging/in-use", 1)
+	r.must(first.Process.Signal(syscall.SIGTERM))
+	r.wantNoOverlap(retry)
+	r.wantLocks("staging acme/shop/12")
+}
+
+func TestARetryTakesOverThePositionOfTheFirstAttempt(t *testing.T) {
+	r := newRepository(t)
+	wantCode(t, r.staging(11, "take"), 0)
+	first := r.launch(r.staging(12, "take"))
+	r.awaitWaiters("staging", 1)
+	r.launch(r.staging(13, "take"))
+	r.awaitWaiters("staging", 2)
+
+	retry := r.launch(r.staging(12, "take"))
+	r.wantEnd(first, "exit status 77")
+	wantCode(t, r.staging(11, "free"), 0)
+	r.wantEnd(retry, "exit status 0")
+	r.wantLocks("staging acme/shop/12")
+}

@@ -28,10 +28,16 @@ export type Work<Result> = (held: Held) => Result | PromiseLike<Result>;
 /** Work under a fixed lease, which it can extend. */
 type FixedWork<Result> = (held: Renewable) => Result | PromiseLike<Result>;
 
-/** Work on some keys of a pool, which it can name. */
-type PoolWork<Lock, Result> = (held: Lock & Named) => Result | PromiseLike<Result>;
+type PoolOptions<Take> = LockOptions & { take: Take };
 
-type PoolOptions = LockOptions & { take: number };
+/**
+ * A lock from a pool is sure to have its names. The condition is for subclasses and mocks that know nothing of pools. TypeScript
+ * compares their methods with ours as if `Take` were `any`, so a plain `Lock` is enough for them.
+ */
+type FromPool<Lock, Take> = Take extends number ? Lock & Named : Lock;
+
+/** Work on some keys of a pool. */
+type PoolWork<Lock, Take, Result> = (held: FromPool<Lock, Take>) => Result | PromiseLike<Result>;
 
 function isPromiseLike<Result>(value: Result | PromiseLike<Result>): value is PromiseLike<Result> {
   return typeof (value as Partial<PromiseLike<Result>> | null | undefined)?.then === "function";
@@ -89,11 +95,13 @@ export class Client implements AsyncDisposable {
    * `LockLostError`, whose `cause` is the work's own error if there is one. The lock's `FencedOffError` is passed on as it is.
    */
   withLock<Result>(keys: Keys, work: Work<Result>): Promise<Result>;
-  withLock<Result>(keys: Keys, options: PoolOptions & { renew: false }, work: PoolWork<Renewable, Result>): Promise<Result>;
-  withLock<Result>(keys: Keys, options: PoolOptions, work: PoolWork<Held, Result>): Promise<Result>;
+  withLock<Result, Take extends number = number>(
+    keys: Keys, options: PoolOptions<Take> & { renew: false }, work: PoolWork<Renewable, Take, Result>,
+  ): Promise<Result>;
+  withLock<Result, Take extends number = number>(keys: Keys, options: PoolOptions<Take>, work: PoolWork<Held, Take, Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: FixedWork<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
-  async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: PoolWork<Renewable, Result>): Promise<Result> {
+  async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: FixedWork<Result>): Promise<Result> {
     const lacksOptions = typeof second === "function" && third === undefined;
     const work = lacksOptions ? second : third;
     if (typeof work !== "function") {
@@ -133,7 +141,7 @@ export class Client implements AsyncDisposable {
    * Acquires a lock for `await using`, or for a `release` of your own. Unless `renew` is false, it is renewed until then, and
    * keeps the process alive. If such a handle is garbage collected, the client logs a warning and goes on renewing it.
    */
-  acquire(keys: Keys, options: PoolOptions): Promise<Handle & Named>;
+  acquire<Take extends number>(keys: Keys, options: PoolOptions<Take>): Promise<FromPool<Handle, Take>>;
   acquire(keys: Keys, options?: LockOptions): Promise<Handle>;
   /** Mocks take their type from the last signature, so a `Held` is enough for them. */
   acquire(keys: Keys, options?: LockOptions): Promise<Held>;
@@ -152,7 +160,7 @@ export class Client implements AsyncDisposable {
    * Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. In the servers'
    * waiting period it returns null too, and logs a warning, as every refused call does then.
    */
-  tryAcquire(keys: Keys, options: PoolOptions): Promise<(Handle & Named) | null>;
+  tryAcquire<Take extends number>(keys: Keys, options: PoolOptions<Take>): Promise<FromPool<Handle, Take> | null>;
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
   /** Mocks take their type from the last signature, so a `Held` is enough for them. */
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Held | null>;

@@ -1,7 +1,7 @@
 // An application's TypeScript. It is compiled against the package's declarations, and package.test.js runs it.
 import assert from "node:assert/strict";
 import { Client, fenced, type Held, type Inspection, keyFor, type LockEvent, LockLostError, type LossReason, type PgPoolClient } from "ticketlock";
-import type { Receipt } from "ticketlock";
+import type { Handle, Keys, LockOptions, Receipt, Renewable, Work } from "ticketlock";
 import { TestServer } from "ticketlock/testing";
 
 await using server = await TestServer.start();
@@ -43,6 +43,9 @@ await client.withLock(gpus, { take: 1, renew: false }, (held) => held.renew(60_0
   await using second = await client.tryAcquire(gpus, { take: 1 });
   assert.deepEqual([first.names.join(), second?.names.join()], gpus);
 }
+assert.equal(await client.withLock<string>(gpus, { take: gpus.length }, (held) => held.names.join()), gpus.join());
+// @ts-expect-error A take does not hide a misspelt option.
+await assert.rejects(client.acquire(gpus, { take: 1, wait: 1 }), TypeError);
 const receipt: Receipt = await client.acquireAs("job", gpus, { take: 1, leaseMs: 60_000 });
 // @ts-expect-error With a holder ID, the lease has no default.
 await assert.rejects(client.acquireAs("job", gpus, { take: 1 }), TypeError);
@@ -54,6 +57,16 @@ const fake: Held = {
   ...{ check: nothing, release: nothing, releaseAfter: nothing, [Symbol.asyncDispose]: nothing },
 };
 fake satisfies Awaited<ReturnType<Client["acquire"] | Client["tryAcquire"]>>;
+// The calls as release 1.5.0 declares them. A subclass or a stand-in that has these must still pass for ours.
+interface ReleasedCalls {
+  withLock<Result>(keys: Keys, work: Work<Result>): Promise<Result>;
+  withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: (held: Renewable) => Result | PromiseLike<Result>): Promise<Result>;
+  withLock<Result>(keys: Keys, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
+  acquire(keys: Keys, options?: LockOptions): Promise<Handle>;
+  tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
+}
+const released: ReleasedCalls = client;
+released satisfies Pick<Client, keyof ReleasedCalls>;
 // The work gets the pool's own type of client. These overloads are those of node-postgres.
 interface Pool {
   totalCount: number;

@@ -146,8 +146,9 @@ export function checkAcquireAs(id: string, keys: Keys, options: AcquireAsOptions
   const holderId = keyForHolderId(id);
   checkTypes(options, ACQUIRE_AS_OPTIONS);
   checkDuration("leaseMs", options.leaseMs, MIN_LEASE); // it has no default here
-  const wish = checkWish(keys, { ...options, note: options.note ?? id, renew: false }, false);
-  return { ...wish, holderId, needs: Level.Jobs };
+  // A copy of the options would lack those that they inherit, such as the getters of a class.
+  const wish = checkWish(keys, options, false);
+  return { ...wish, holderId, note: cleanNote(options.note ?? id), renews: false, needs: Level.Jobs };
 }
 
 export function checkRenewAs(id: string, keys: Keys, options: RenewAsOptions): HolderWish {

@@ -82,6 +82,17 @@ test("a holder ID finds its keys in a pool, and keeps its place in a semaphore",
   assert.deepEqual(places, [0, 1, 1]);
 });
 
+test("the options of a holder ID count also if they are inherited", async (t) => {
+  const { client } = await start(t);
+  const inheriting = (options) => Object.create({ ...forAnHour, ...options });
+  const fromPool = await client.acquireAs("job", pool(2), inheriting({ take: 1 }));
+  assert.deepEqual([fromPool.names, fromPool.remainingMs > HOUR / 2], [pool(1), true]);
+  assert.equal((await client.acquireAs("job", "k", inheriting({ limit: 2, note: "reboot" }))).limit, 2);
+  assert.equal((await client.inspect("k")).holder.note, "reboot");
+  await assert.rejects(client.acquireAs("job", "l", inheriting({ signal: AbortSignal.abort() })), { name: "AbortError" });
+  assert.ok((await client.renewAs("job", "k", inheriting({ leaseMs: 2 * HOUR }))).remainingMs > HOUR);
+});
+
 test("a later call or a release supersedes a waiter, and a conflict changes nothing", async (t) => {
   const { client } = await start(t);
   await client.withLock("k", async () => {

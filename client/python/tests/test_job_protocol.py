@@ -1,15 +1,18 @@
 """Pools and holder IDs frame by frame, with the test as the server."""
 
+import asyncio
 import pathlib
 import socket
 import struct
 import unittest
+from collections.abc import Callable
 from concurrent.futures import Future
 
 from scripted import TOKEN, ScriptedCase
 from support import PATIENCE, in_thread
 
-from ticketlock import Busy, LeaseTooLong, LockLost, Receipt, Unavailable, Unsupported, _wire, lock
+from ticketlock import Busy, Client, LeaseTooLong, LockLost, Receipt, Unavailable, Unsupported, _wire, lock
+from ticketlock._stream import Stream
 
 JOBS = b"nonce.ij.d.q"
 LEASE = 1000
@@ -110,6 +113,37 @@ class JobProtocol(ScriptedCase):
             self.send(b"B" + number)
             self.expect_withdrawal(number)
             self.assertRaises(error, caller.result, PATIENCE)
+
+    def test_a_call_without_an_answer_raises_only_when_its_withdrawal_is_written(self) -> None:
+        """The program may exit as soon as it has the error."""
+        leader_timeout = 1000
+        written: list[bytes] = []
+        send = Stream.send
+
+        def send_and_record(stream: Stream, data: bytes) -> None:
+            send(stream, data)
+            written.append(data)
+
+        def written_before_the_error(call: Callable[[Client], object]) -> bytes:
+            with self.assertRaises(Unavailable):
+                call(Client(self.address, leader_timeout=leader_timeout))
+            return b"".join(written)
+
+        def blocking(client: Client) -> Receipt:
+            return client.acquire_as("j", "k", lease=LEASE, wait=0)
+
+        def with_asyncio(client: Client) -> Receipt:
+            return asyncio.run(client.acquire_as_async("j", "k", lease=LEASE, wait=0))
+
+        self.patch("_stream.Stream.send", send_and_record)
+        self.patch("_holder_calls.HURRIED_EXIT_TIME", 2 * PATIENCE)  # the call must not wait for an answer
+        for call in blocking, with_asyncio:
+            caller = in_thread(written_before_the_error, call)
+            self.accept(JOBS)
+            number = self.expect(b"S").number
+            self.time += leader_timeout
+            self.assertIn(b"W" + number, caller.result(PATIENCE))
+            self.expect_withdrawal(number)
 
     def test_a_grant_of_other_keys_than_were_asked_for_is_refused(self) -> None:
         def pool() -> Future[object]:

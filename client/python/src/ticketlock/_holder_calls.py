@@ -75,7 +75,7 @@ class AcquireAs(BaseCall[Grant]):
         self._rank = self._began_at
         self._claim = claim
         self._seed = wire.new_seed()
-        self._withdrawn = Flag()
+        self._withdrawn = Flag()  # the caller need not wait for a withdrawal any more
 
     # The caller's part.
 
@@ -121,8 +121,7 @@ class AcquireAs(BaseCall[Grant]):
             tell_observer(self._router, self._claim, event)
 
     def _withdrawal_time(self) -> float:
-        no_server_answers = isinstance(self._error, Unavailable | AuthFailed)
-        return 0 if no_server_answers or not self._router.keeper.can_serve_caller() else HURRIED_EXIT_TIME
+        return HURRIED_EXIT_TIME if self._router.keeper.can_serve_caller() else 0
 
     # The keeper's part.
 
@@ -185,6 +184,10 @@ class AcquireAs(BaseCall[Grant]):
             self._withdrawn.set()  # a server that refuses the secret has done nothing, and no other has had a try
         else:
             Withdrawal(self._router, self._claim, self._number, self._withdrawn).send(request.connection)
+            if isinstance(self._error, Unavailable | AuthFailed):
+                # No answer is likely. But the frame must be written first, because the program may exit at once, and
+                # a stalled server would then keep the lock for its whole lease.
+                self._router.keeper.soon(self._withdrawn.set)
 
 
 class Withdrawal:

@@ -290,8 +290,13 @@ const (
 
 // limitRights gives the scene a server of its own, and the client a secret with no right to the scene's key.
 func (s *scene) limitRights() {
-	s.ownServer("--rights-file", s.file("rights.toml", fmt.Sprintf("[others]\nsecrets = [%q]\nwrite = [\"others/\"]\n", limitedSecret)))
+	s.ownServer("--rights-file", s.useLimitedSecret())
+}
+
+// useLimitedSecret gives the client that secret, and returns the rights file for its server.
+func (s *scene) useLimitedSecret() (rightsFile string) {
 	s.writeSecret(limitedSecret)
+	return s.file("rights.toml", fmt.Sprintf("[others]\nsecrets = [%q]\nwrite = [\"others/\"]\n", limitedSecret))
 }
 
 // shortTimeout is a leader timeout that a caller can tell from the default on a busy machine too.

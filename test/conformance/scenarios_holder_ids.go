@@ -2,8 +2,10 @@ package main
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"ticketing/proto"
 	"ticketing/test/conformance/internal/proxy"
 )
 
@@ -93,7 +95,40 @@ var holderIDs = []scenario{
 			s.expect(second.renewAs(jobID, longLease, p.names...).expectRefusal(), "lost")
 
 			keepOnePlace(second)
+			sendLongestRequest(second)
 		}},
+	{name: "rights and the limit on leases apply, and another secret's ID is another holder", needs: needs(hasHolderIDs, hasPools), only: standalone,
+		play: func(s *scene) {
+			const limit = 20 * time.Second
+			restart := s.ownRestartableServer()
+			strangersToken := s.actAs(jobID, limitedKey)
+			restart("--max-lease", limit.String(), "--rights-file", s.useLimitedSecret())
+			a := s.start()
+			s.expect(a.acquireAs(jobID, ask{keys: []string{limitedKey}, lease: limit, once: true}).expectRefusal(), "held")
+			s.expect(a.renewAs(jobID, limit, limitedKey).expectRefusal(), "lost")
+			a.releaseAs(jobID, limitedKey).expectReleased(false)
+			s.expectTokens(limitedKey, strangersToken)
+
+			// None of these refusals shows that a key is held, or that the ID holds nothing.
+			free := limitedKey + "-free"
+			partlyForbidden := ask{keys: []string{free, s.key}, take: new(1), lease: limit}
+			s.expect(a.call(partlyForbidden).expectRefusal(), "other")
+			s.expect(a.acquireAs(jobID, partlyForbidden).expectRefusal(), "other")
+			s.expect(a.renewAs(jobID, limit, partlyForbidden.keys...).expectRefusal(), "other")
+			s.expect(a.releaseAs(jobID, partlyForbidden.keys...).expectRefusal(), "other")
+			expectLimitNamed(s, a.acquireAs(jobID, ask{keys: []string{free}, lease: longLease}).expectRefusal(), limit, "other")
+			expectLimitNamed(s, a.renewAs(jobID, longLease, free).expectRefusal(), limit, "other")
+			s.expectTokens(free)
+		}},
+}
+
+// sendLongestRequest enters again with the largest pool, and with an ID that a client must cut and clean to make a note of it.
+func sendLongestRequest(a *adapter) {
+	s := a.scene
+	id := "-\n" + strings.Repeat("\U0001F512", proto.KeyMaxBytes)
+	largest := s.largestPool()
+	s.actAs(id, largest.keys[1])
+	a.acquireAs(id, ask{keys: largest.names, take: new(1), lease: longLease}).expectReceipt(largest.part(1, 2), true)
 }
 
 // keepOnePlace checks that a holder that enters a semaphore again stays in its place, although a lower one is free.
@@ -161,6 +196,40 @@ var aReceiptIsTrue = []scenario{
 			s.require(f.At.Before(returned), "the client has renewed a receipt")
 		}
 	}},
+	{name: "a grant that has ended on its way is no receipt, and the call does not ask again", needs: needs(hasHolderIDs, lockProtocol),
+		play: func(s *scene) {
+			limit := min(4*s.lease, 59*time.Second) // errors may name a longer one in minutes
+			s.announceLimit(limit)
+			a := s.start()
+			released := s.key + "-released"
+			s.expect(delayGrant(a, released, limit, func(token uint64) { s.release(released, token) }).expectRefusal(), "lost")
+
+			entered := s.key + "-entered"
+			var laterToken uint64
+			s.expect(delayGrant(a, entered, limit, func(uint64) { laterToken = s.actAs(jobID, entered) }).expectRefusal(), "lost")
+
+			// A leader with a lower limit than the one that has granted the lock refuses its renewal as "not held" too.
+			tooLong := s.key + "-too-long"
+			c := delayGrant(a, tooLong, limit+time.Second, func(token uint64) { s.release(tooLong, token) })
+			expectLimitNamed(s, c.expectRefusal(), limit, "other")
+
+			a.quit() // whatever it had yet to send has now been sent
+			s.expectTokens(released)
+			s.expectTokens(entered, laterToken)
+		}},
+}
+
+// delayGrant starts an acquire whose grant arrives so late that the client must renew it. It calls meanwhile while that grant
+// is under way.
+func delayGrant(a *adapter, key string, lease time.Duration, meanwhile func(token uint64)) *call {
+	s := a.scene
+	arrives := make(chan struct{})
+	s.setRule(proxy.First(proxy.Granted, proxy.Action{Until: arrives}))
+	c := a.acquireAs(jobID, ask{keys: []string{key}, lease: lease})
+	meanwhile(s.awaitFrameFor(key, proxy.Granted).Token)
+	s.letPass(lease / 8)
+	close(arrives)
+	return c
 }
 
 var undoneWithoutHarm = []scenario{
@@ -215,26 +284,17 @@ func cancelBeforeTheGrantArrives(a *adapter, key string) (token uint64) {
 // cancelWhileItRenews cancels a call that knows its token, and is making up for a slow grant. It calls meanwhile
 // while that grant is under way. It returns the token once the server has answered what the client does about it.
 func cancelWhileItRenews(a *adapter, key string, meanwhile func()) (token uint64) {
-	s, arrives := a.scene, make(chan struct{})
-	s.setRule(func(f proxy.Frame) proxy.Action {
-		switch f.Kind {
-		case proxy.Granted:
-			return proxy.Action{Until: arrives}
-		case proxy.Renew:
-			return swallow
-		}
-		return proxy.Action{}
+	s := a.scene
+	c := delayGrant(a, key, 4*s.lease, func(granted uint64) {
+		token = granted
+		s.setRule(proxy.Every(proxy.Renew, swallow))
+		meanwhile()
 	})
-	c := a.acquireAs(jobID, ask{keys: []string{key}, lease: 4 * s.lease})
-	granted := s.awaitFrameFor(key, proxy.Granted)
-	meanwhile()
-	s.letPass(c.lease / 8)
-	close(arrives)
 	c.awaitAlive("a renewal by the token", func() bool { return len(s.framesFor(key, proxy.Renew)) > 0 })
 	c.tell(command{Do: "cancel"})
 	s.expectAmong(c.expectRefusal(), "cancelled")
 	s.awaitFrameFor(key, proxy.Withdrawn, proxy.Released)
-	return granted.Token
+	return token
 }
 
 var noLateRelease = []scenario{

@@ -29,7 +29,9 @@ func startWithHolderID(ticket string, line adapter.Command, names namesByKey) *c
 		switch {
 		case code == 0:
 			addResult(end, printed.Bytes(), names)
-		case code == exitNotHeld && verb == "renew":
+		case strings.Contains(lastLine, "permission denied"): // a renewal then has the exit code of "not held"
+			end["errors"] = []string{"other"}
+		case code == exitNotHeld && verb == "renew", code == exitNotAcquired && strings.Contains(lastLine, "lock lost"):
 			end["errors"] = []string{"lost"}
 		case code == exitNotAcquired && strings.Contains(lastLine, `"reason":"held"`):
 			end["errors"] = []string{"held"}

@@ -127,7 +127,7 @@ func (w *wire2) nonceSuffix() string {
 	if w.older != nil {
 		return w.older.nonceSuffix
 	}
-	return fmt.Sprintf(".im%d.d.q", w.limit.Milliseconds())
+	return fmt.Sprintf(".ijm%d.d.q", w.limit.Milliseconds())
 }
 
 // announcement is the frame in which a member names a new leader.

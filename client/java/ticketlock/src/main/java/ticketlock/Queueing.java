@@ -86,6 +86,9 @@ final class Queueing {
         long giveUpAt = now + Math.max(Timers.RETRY_TIME, router.settings.leaderTimeout());
         Request renewal = Request.renewal(granted(), reply.token(), request.call.lease, Math.min(giveUpAt, deadline()));
         if (router.ask(renewal).op() == Reply.NOT_HELD) {
+            if (options.holderId != null) { // any other call queues again, and learns of the limit then
+                LeaseTooLongException.throwIfAny(LeaseTooLongException.of(renewal.call));
+            }
             throw new LockLostException(renewal.keys, Reason.NOT_HELD, null);
         }
         return renewal.call;

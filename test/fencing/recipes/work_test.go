@@ -66,7 +66,7 @@ var helpers = []helper{
 	{"SQLAlchemy", newNightlyPostgreSQL, runs("python", "work.py", "sqlalchemy"), onPostgreSQL | takesOptions | untyped | callsBack},
 	{"Go", newPostgreSQL, func(t *testing.T, f files, dir string) []string {
 		return append(goDriver(t, f, dir), "work")
-	}, shipped},
+	}, shipped | takesJobs},
 	{"Node", newPostgreSQL, nodeDriver("work.mjs"), shipped | untyped | takesJobs},
 	{"Prisma", newNightlyPostgreSQL, nodeDriver("work.mjs", "prisma"), onPostgreSQL | takesOptions},
 	{"Java", newPostgreSQL, javaDriver, onPostgreSQL | takesJobs},

@@ -51,34 +51,87 @@ func main() {
 	}
 }
 
+// wish is the first field of a case.
+type wish struct {
+	Names    []string
+	Shared   bool
+	Limit    int
+	Take     int
+	Receipts []string
+	Call     string
+}
+
+func (w wish) options() []client.AcquireOption {
+	switch {
+	case w.Shared:
+		return []client.AcquireOption{client.Shared()}
+	case w.Take > 0:
+		return []client.AcquireOption{client.WithTake(w.Take)}
+	}
+	return []client.AcquireOption{client.WithLimit(max(w.Limit, 1))}
+}
+
 func runCase(ctx context.Context, locks *client.Client, db *sql.DB, keys string, work func(*sql.Tx) error) error {
-	var wish struct {
-		Names  []string
-		Shared bool
-		Limit  int
-		Call   string
+	var w wish
+	if json.Unmarshal([]byte(keys), &w.Names) != nil {
+		check(json.Unmarshal([]byte(keys), &w))
 	}
-	if json.Unmarshal([]byte(keys), &wish.Names) != nil {
-		check(json.Unmarshal([]byte(keys), &wish))
-	}
-	options := []client.AcquireOption{client.WithLimit(max(wish.Limit, 1))}
-	if wish.Shared {
-		options = []client.AcquireOption{client.Shared()}
-	}
-	var held *client.Set
-	for range max(wish.Limit, 1) {
-		var err error
-		held, err = locks.AcquireSet(ctx, wish.Names, options...)
+	if w.Take > 0 {
+		other, err := locks.Acquire(ctx, w.Names[0])
 		check(err)
-		defer held.Release(ctx)
+		defer other.Release(ctx)
 	}
-	if wish.Call == "" {
+	for range w.Limit - 1 {
+		other, err := locks.AcquireSet(ctx, w.Names, w.options()...)
+		check(err)
+		defer other.Release(ctx)
+	}
+	if len(w.Receipts) > 0 {
+		return runAsJob(ctx, locks, db, w, work)
+	}
+	held, err := locks.AcquireSet(ctx, w.Names, w.options()...)
+	check(err)
+	defer held.Release(ctx)
+	if w.Call == "" {
 		return client.Fenced(ctx, db, held, work)
 	}
+	return join(ctx, db, held.Lock, work)
+}
+
+// runAsJob runs the case with each receipt that w lists.
+func runAsJob(ctx context.Context, locks *client.Client, db *sql.DB, w wish, work func(*sql.Tx) error) error {
+	const (
+		holderID = "job"
+		jobLease = 10 * time.Minute
+	)
+	defer locks.ReleaseAs(ctx, holderID, w.Names)
+	receipts := map[string]client.Receipt{}
+	var err error
+	for _, name := range []string{"first", "again"} {
+		receipts[name], err = locks.AcquireAs(ctx, holderID, w.Names, jobLease, w.options()...)
+		check(err)
+	}
+	receipts["renewed"], err = locks.KeepAs(ctx, holderID, w.Names, jobLease)
+	check(err)
+	for _, name := range w.Receipts {
+		if w.Call == "" {
+			err = client.Fenced(ctx, db, receipts[name], work)
+		} else {
+			err = join(ctx, db, receipts[name], work)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// join is the call "fence", for which the driver begins and commits the transaction.
+func join(ctx context.Context, db *sql.DB, held client.Held, work func(*sql.Tx) error) error {
 	tx, err := db.BeginTx(ctx, nil)
 	check(err)
 	defer tx.Rollback()
-	if err := client.Fence(ctx, tx, held.Lock); err != nil {
+	if err := client.Fence(ctx, tx, held); err != nil {
 		return err
 	}
 	return errors.Join(work(tx), tx.Commit())

@@ -1,0 +1,28 @@
+//go:build installed
+
+package installed
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"ticketing/test/require"
+)
+
+// "make python" installs the package from a git URL.
+func TestThePythonWheel(t *testing.T) {
+	t.Parallel()
+	source := clone(t)
+	project := t.TempDir()
+	run(t, source, "deploy/packaging/wheel", "1.2.3", project)
+	require.NoError(t, os.RemoveAll(source))
+	require.NoError(t, os.CopyFS(project, os.DirFS("testdata/python")))
+	python := filepath.Join(project, "venv/bin/python")
+	run(t, project, "python3", "-m", "venv", "--without-pip", "venv")
+	run(t, project, "python3", "-m", "pip", "--python", python, "install", "--no-index", "ticketlock-1.2.3-py3-none-any.whl")
+	program := exec.Command(python, "-I", "holder.py")
+	program.Dir = project
+	holdThroughFailover(t, program)
+}

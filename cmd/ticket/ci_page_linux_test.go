@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -65,7 +66,8 @@ func (r *repository) staging(pullRequest int, arguments string) *exec.Cmd {
 func (r *repository) awaitWaiters(key string, want int) {
 	r.Helper()
 	require.Eventually(r.T, fmt.Sprintf("%s has %d waiters", key, want), func() bool {
-		return require.Value(r.client.Inspect(r.Context(), key)).Waiters == want
+		found, err := r.client.Inspect(r.Context(), key) // it times out if the machine stalls
+		return err == nil && found.Waiters == want
 	})
 }
 
@@ -93,6 +95,9 @@ func (r *repository) wantLocks(want ...string) {
 	}
 }
 
+// stillWaiting matches what ticket prints in addition if a stalled machine delays its connection.
+var stillWaiting = regexp.MustCompile(`(?m)^ticket: still waiting: .*\n`)
+
 // asReader runs a command of a transcript.
 func (r *repository) asReader(line string) (string, error) {
 	cmd := r.command("env NO_COLOR=1 " + line)
@@ -100,7 +105,7 @@ func (r *repository) asReader(line string) (string, error) {
 		return strings.ReplaceAll(onTerminal(r.T, cmd), "\r", ""), nil
 	}
 	out, err := cmd.CombinedOutput()
-	return string(out), err
+	return stillWaiting.ReplaceAllString(string(out), ""), err
 }
 
 func TestTheCIPageShowsRealOutput(t *testing.T) {

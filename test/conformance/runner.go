@@ -80,7 +80,7 @@ func (w *world) runAll(jobs []job, report func(result)) (results []result) {
 			results = append(results, r)
 			report(r)
 		})
-		if j.scenario.group == randomSchedules {
+		if j.scenario.group == randomSchedules && j.client.excuse(j.scenario) == "" {
 			time.Sleep(scheduleGap)
 		}
 	}

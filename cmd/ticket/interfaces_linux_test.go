@@ -52,6 +52,7 @@ var (
 	findsItHeld     = jobOutcome{client.ErrTimeout, exitNotAcquired, "is held", http.StatusConflict, `"held"`}
 	findsNothing    = jobOutcome{client.ErrNotHeld, exitNo, "nothing is held", http.StatusConflict, `"not_held"`}
 	isDenied        = jobOutcome{client.ErrDenied, exitNotAcquired, "permission denied", http.StatusForbidden, `"forbidden"`}
+	mayNotChangeIt  = jobOutcome{client.ErrDenied, exitNo, "permission denied", http.StatusForbidden, `"forbidden"`}
 	isBusy          = jobOutcome{client.ErrBusy, exitNotAcquired, "quota", http.StatusTooManyRequests, `"busy"`}
 	acquiresTooLong = jobOutcome{client.ErrLeaseTooLong, exitNotAcquired, "--max-lease", http.StatusBadRequest, `"lease_too_long"`}
 	renewsTooLong   = jobOutcome{client.ErrLeaseTooLong, exitUsage, "--max-lease", http.StatusBadRequest, `"lease_too_long"`}
@@ -193,8 +194,8 @@ func TestJobsNeedTheRightToEveryKeyAndAnIDBelongsToItsSecret(t *testing.T) {
 		a(acquiring("a/1 b/1", "", 1), isDenied)
 		a(acquiring("a/1 b/1", "job", 1), isDenied)
 		a(acquiring("both/1", "job", 0), succeeds)
-		a(renewing("both/1 c/1", "job"), isDenied)
-		a(releasing("both/1 c/1", "job"), isDenied)
+		a(renewing("both/1 c/1", "job"), mayNotChangeIt)
+		a(releasing("both/1 c/1", "job"), mayNotChangeIt)
 
 		b(acquiring("both/1", "job", 0), findsItHeld)
 		b(renewing("both/1", "job"), findsNothing)

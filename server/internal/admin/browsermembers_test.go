@@ -45,7 +45,7 @@ func TestAChangeOfMembersInABrowser(t *testing.T) {
 	awaitText(p, "#notice", "A change of the members is under way (node 6 gets a vote, and node 4 leaves)")
 	awaitText(p, "#findings", "Node 2 does not answer at its listed address e.example:5226.")
 	awaitText(p, "#findings", "192.0.2.9 keep being redirected: 1204 times in 1m15s")
-	awaitText(p, "#findings", "The disk of node 1 is slow: a synced write takes 120ms.")
+	awaitText(p, "#findings", "The disk of node 1 (a.example) is slow: a synced write takes 120ms.")
 	picture(p, "changing")
 
 	s.change(func() { s.status.Change, s.status.GrantsInS = nil, 598 })

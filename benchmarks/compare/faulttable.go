@@ -52,7 +52,7 @@ func updateFaultTable(all results, file string) error {
 		runs = fmt.Sprintf("The range of %d runs", count)
 	}
 	m := all[0].machine
-	caption := fmt.Sprintf("\n%s on %d processors, with commit %s, etcd %s and Redis %s.\n", runs, m.CPUs, m.Commit, m.Etcd, m.Redis)
+	caption := fmt.Sprintf("\n%s on %d processors, with the code for %s (commit %s), etcd %s and Redis %s.\n", runs, m.CPUs, m.Release, m.Commit, m.Etcd, m.Redis)
 	table := faultPlan{faultSystems, faultKinds}.table(all)
 	return replaceGenerated(file, faultTableBegin, table+caption)
 }

@@ -193,7 +193,7 @@ func TestTheGuardKeepsEachCliffsBound(t *testing.T) {
 // tryPart runs a part with real servers, too briefly for meaningful figures.
 func tryPart(t *testing.T, bin, name string, length time.Duration) (records results, err error) {
 	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1, paired: 1, pairedLength: length, calm: time.Second,
-		fleet: shortSize.fleet, connectFor: time.Second, fleetCalm: shortSize.fleetCalm}
+		manyRounds: 1, briefLength: length, fleet: shortSize.fleet, connectFor: time.Second, fleetCalm: shortSize.fleetCalm}
 	c := newComparison(bin, filepath.Join(t.TempDir(), "scratch"), brief, t.Logf)
 	parts, err := c.choose([]string{name})
 	if err != nil {

@@ -74,9 +74,13 @@ func observeSpringStarter(t *testing.T, v version, f *facts) {
 // suite, since today's also asks for what has been corrected since.
 func TestReleasedClientsKeepTheirContractWithTodaysServer(t *testing.T) {
 	const sample = "^Note/|^Names the holder/after a wait|^Release later/at least keeps|/the leader is killed$"
+	// The suites of several releases run side by side, so each gets fewer scenarios at a time than it would take. The suite of
+	// 1.5.0 kills a server and then queues for a turn to start it again. In a long queue, that outage would outlast a lease.
+	const scenariosAtATime = "24"
 	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
 		report := output(t, released.source(t), exec.Command("go", "run", "-buildvcs=false", "./test/conformance",
-			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java", "-run", need.Size(sample, ".")))
+			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java",
+			"-parallel", scenariosAtATime, "-run", need.Size(sample, ".")))
 		t.Logf("%s", report)
 	})
 }

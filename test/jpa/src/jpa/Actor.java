@@ -133,7 +133,7 @@ final class Actor {
         referee.callsFence(locks);
         run.fencing.fence(present.stream().map(variables::get).toList());
         referee.passedFence(locks);
-        present.forEach(key -> referee.sawVersion(key, variables.get(key).version()));
+        present.forEach(key -> referee.namedInFence(key, variables.get(key).version()));
     }
 
     void loseLock(Key key, Moment moment, List<Step> successor) {
@@ -189,7 +189,7 @@ final class Actor {
         if (!Hibernate.isInitialized(wallet)) {
             unloaded.add(key);
         } else if (wallet != null) {
-            referee.sawVersion(key, wallet.version());
+            referee.lookedUp(key, wallet.version());
         }
     }
 
@@ -197,7 +197,7 @@ final class Actor {
         Wallet wallet = variables.get(key);
         referee.used(key);
         if (unloaded.remove(key)) {
-            referee.sawVersion(key, wallet.version());
+            referee.lookedUp(key, wallet.version());
         }
         return wallet;
     }

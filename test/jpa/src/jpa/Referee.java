@@ -74,6 +74,8 @@ final class Referee {
         final Set<Key> lostDuringCommit = new HashSet<>();
         /** These are faults only if the transaction commits. */
         final List<String> staleReads = new ArrayList<>();
+        /** The same for lookups of a wallet with an optimistic lock. The fence leaves it to that lock to stop the commit. */
+        final List<String> staleReadsUnderOptimisticLock = new ArrayList<>();
         final List<String> excuses = new ArrayList<>();
         /** Why the claim itself may have been refused. */
         final List<String> refusals = new ArrayList<>();
@@ -94,8 +96,13 @@ final class Referee {
         }
     }
 
+    /** Hibernate drops the optimistic lock of a detached entity, with or without a fence. docs/SPRING.md lists that limit. */
     void contextCleared() {
         knownSince.clear();
+        Set<Key> unlocked = Set.copyOf(transaction.versionChecked);
+        transaction.versionChecked.clear();
+        unlocked.stream().filter(key -> !reliesOnVersion(key)).forEach(transaction.versionedBasis::remove);
+        transaction.staleReadsUnderOptimisticLock.clear();
     }
 
     void used(Key key) {
@@ -110,14 +117,23 @@ final class Referee {
         refresh = refreshesOfCallers.pop();
     }
 
-    /** The program has looked the wallet up, or has named it in a call of the fence. */
-    void sawVersion(Key key, long version) {
+    void lookedUp(Key key, long version) {
+        boolean hasOptimisticLock = transaction.versionChecked.contains(key);
+        sawVersion(key, version, hasOptimisticLock ? transaction.staleReadsUnderOptimisticLock : transaction.staleReads);
+    }
+
+    /** The fence must refresh a wallet that is named in its call, even one with an optimistic lock. */
+    void namedInFence(Key key, long version) {
+        sawVersion(key, version, transaction.staleReads);
+    }
+
+    private void sawVersion(Key key, long version, List<String> staleReads) {
         lastSightings.put(key, new Sighting(version, refresh.time));
         knownSince.putIfAbsent(key, ledger.now());
         boolean isDeleted = !expectedSums().containsKey(key.cell(Part.BALANCE));
         Set<Key> promisedFresh = key.isVersioned() ? refresh.fenced : transaction.fenced;
         if (promisedFresh.contains(key) && (isDeleted || ledger.isOutdated(key, version))) {
-            transaction.staleReads.add("after its fence, the program got an outdated " + key);
+            staleReads.add("after its fence, the program got an outdated " + key);
         }
     }
 
@@ -216,6 +232,7 @@ final class Referee {
     /** The transaction has returned, or has thrown the exception which says that it has committed. */
     void committed(boolean lossWasReported) {
         List<String> objections = new ArrayList<>(transaction.staleReads);
+        objections.addAll(transaction.staleReadsUnderOptimisticLock);
         transaction.versionedBasis.forEach((key, seen) -> {
             if (ledger.isOutdated(key, seen.version) && reliesOnVersion(key)) {
                 objections.add("it rests on version " + seen.version + " of " + key + ", which a rival had changed");

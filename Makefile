@@ -122,8 +122,14 @@ test: need-go ## the product's tests, shortened, except those of cmd/ticketd, wh
 	@echo "Compiling and testing; this takes a few minutes."
 	$(TEST) -short $(filter-out %/cmd/ticketd,$(PRODUCT)) ./lock/lockmodel
 
+# CI runs as root, and would not notice a test that needs root's privileges. In this user namespace the tests have
+# none, but can still use the caller's files and caches. -count=1 keeps Go from reusing the results that root got.
+.PHONY: test-unprivileged
+test-unprivileged: ## the same as a user without privileges, even if you are root
+	unshare --map-user=65534 --map-group=65534 $(MAKE) test NIGHTLY= GOFLAGS=-count=1
+
 .PHONY: test-full
-test-full: need-go ## those unshortened, with cmd/ticketd, changes of members and simulations; with NIGHTLY=1, also the tools
+test-full: need-go ## the product's tests unshortened, with cmd/ticketd, changes of members and simulations; with NIGHTLY=1, also the tools
 	$(TEST) $(TESTED)
 
 .PHONY: need-gcc
@@ -479,7 +485,7 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl haproxy /usr/bin/python3=python3
 	@.ci/install ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
 	@.ci/parts --keep-going --only "$(PARTS)" SIM_SEED=$(TREE_SEED) "modules build mutants bench-guard bench-parts" \
-	  --then NIGHTLY=1 test-full fuzz-go \
+	  --then NIGHTLY=1 "test-full test-unprivileged" fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies together shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \

@@ -1,2 +1,3 @@
-// Package vanish makes one end of a TCP connection behave like a machine that has vanished. It needs Linux, but not root.
+// Package vanish makes one end of a TCP connection behave like a machine that has vanished. It needs Linux.
+// Newer kernels also ask for CAP_NET_ADMIN, and a test that lacks it there is skipped.
 package vanish

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -36,10 +37,14 @@ func WantPatientPeer(t *testing.T, conn net.Conn) {
 	tcp := conn.(*net.TCPConn)
 	require.NoError(t, tcp.SetKeepAlive(false)) // the answers to its own probes would be counted
 	raw := require.Value(tcp.SyscallConn())
-	control(t, raw, func(fd int) error {
+	err := control(raw, func(fd int) error {
 		filter := unix.SockFprog{Len: uint16(len(onlyResets)), Filter: &onlyResets[0]}
 		return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &filter)
 	})
+	if errors.Is(err, unix.EPERM) {
+		need.Capability(t, "CAP_NET_ADMIN, without which this kernel attaches no filter to a TCP socket")
+	}
+	require.NoError(t, err)
 
 	require.NoError(t, conn.SetReadDeadline(time.Now().Add(patience)))
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
@@ -53,7 +58,7 @@ func WantPatientPeer(t *testing.T, conn net.Conn) {
 func droppedPackets(t *testing.T, raw syscall.RawConn) uint32 {
 	var info [unix.SK_MEMINFO_VARS]uint32
 	size := uint32(unsafe.Sizeof(info))
-	control(t, raw, func(fd int) error {
+	err := control(raw, func(fd int) error {
 		// Package unix has no function for this option.
 		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
 			uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
@@ -62,11 +67,14 @@ func droppedPackets(t *testing.T, raw syscall.RawConn) uint32 {
 		}
 		return nil
 	})
+	require.NoError(t, err)
 	return info[unix.SK_MEMINFO_DROPS]
 }
 
-func control(t *testing.T, raw syscall.RawConn, call func(fd int) error) {
-	var err error
-	require.NoError(t, raw.Control(func(fd uintptr) { err = call(int(fd)) }))
-	require.NoError(t, err)
+func control(raw syscall.RawConn, call func(fd int) error) error {
+	var callErr error
+	if err := raw.Control(func(fd uintptr) { callErr = call(int(fd)) }); err != nil {
+		return err
+	}
+	return callErr
 }

@@ -413,6 +413,21 @@ func TestAClientThatPollsManyKeysDisplacesItself(t *testing.T) {
 	}
 }
 
+func TestTheHistoryOfSeveralKeysIsOnlyAsCompleteAsThatOfEach(t *testing.T) {
+	n := newNight(nil)
+	n.try("a:1", "holder", "busy")
+	n.pass(second)
+	for i := range refusalShelfBytes / refusedBytes {
+		n.try("b:1", fmt.Sprint("job ", i), "busy")
+	}
+	if reach := n.Reach("", everyKey).Refusals; reach != second {
+		t.Errorf("the busy key has lost refusals at %d, but all keys claim to be complete since %d", second, reach)
+	}
+	if reach := n.Reach("", func(key string) bool { return key != "busy" }).Refusals; reach != 0 {
+		t.Errorf("the other keys have lost nothing, but are complete only since %d", reach)
+	}
+}
+
 func TestStaleRecordsGoBeforeThoseOfABusyKey(t *testing.T) {
 	n := newNight(nil)
 	note := strings.Repeat("n", NoteMax)

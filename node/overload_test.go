@@ -74,6 +74,19 @@ func TestQueuedCommandsCountAsPendingBytes(t *testing.T) {
 	}
 }
 
+func TestANodeReportsOverloadOnlyWhileCommandsAreQueued(t *testing.T) {
+	r := overloaded(t)
+	r.flood(r.openNamed("batch"), 1000)
+	r.flush()
+	if !r.out.Overloaded {
+		t.Error("the node reports no overload during a flood, so renewals would wait unread in their sockets")
+	}
+	r.settle()
+	if r.out.Overloaded {
+		t.Error("the node still reports overload after it has decided all commands")
+	}
+}
+
 func TestALightClientDoesNotWaitForHeavyOnes(t *testing.T) {
 	for _, name := range []string{"batch", "another team"} {
 		r := overloaded(t)

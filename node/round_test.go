@@ -116,6 +116,7 @@ func TestANodeThatCannotReadItsLogOrASnapshotSaysSoAndAppliesNoMore(t *testing.T
 		return []consensus.Message{{Type: consensus.MsgAccept, Ballot: leader, Commit: 3, Entries: []consensus.Entry{first, second, acquire}}}
 	}
 	meta := consensus.SnapshotMeta{Slot: 9, Chunks: 2, Bytes: 2}
+	oneChunk := consensus.SnapshotMeta{Slot: 9, Chunks: 1, Bytes: 1}
 	for want, messages := range map[string][]consensus.Message{
 		"slot 1 of the log": accept(entry(1, consensus.KindLeaderStart, nil), entry(2, consensus.KindCommands, nil)),
 		"log entry 2":       accept(start, entry(2, consensus.KindCommands, lock.EncodeUpgrade(lock.Version+1))),
@@ -123,6 +124,11 @@ func TestANodeThatCannotReadItsLogOrASnapshotSaysSoAndAppliesNoMore(t *testing.T
 			{Type: consensus.MsgSnapshotOffer, Meta: meta},
 			{Type: consensus.MsgChunk, Meta: meta, Data: []byte{1}},
 			{Type: consensus.MsgChunk, Meta: meta, Index: 1, Data: []byte{1}},
+		},
+		// After the last chunk, the node would go on to build the table.
+		"chunk 0 of the leader's snapshot": {
+			{Type: consensus.MsgSnapshotOffer, Meta: oneChunk},
+			{Type: consensus.MsgChunk, Meta: oneChunk, Data: []byte{1}},
 		},
 	} {
 		r := newTrio(t).replicas[0]

@@ -138,6 +138,7 @@ func changeCluster(l *load, serve cluster.Command, beforeStart func(joined *node
 	first := d.nodes[0]
 	secret := first.flag("--cluster-secret-file")
 
+	awaitNoMemberStopping(d)
 	// The load's clients know only the first three addresses, so one of those machines must lead.
 	lost := d.nodes[2]
 	lost.stop(syscall.SIGKILL)
@@ -230,7 +231,20 @@ func succeed(t *testing.T, cmd *exec.Cmd) {
 
 func changeMembers(d *deployment, args ...string) {
 	d.t.Helper()
+	awaitNoMemberStopping(d)
 	succeed(d.t, today.ticket(d.t, d.leader().Server, append([]string{"member"}, args...)...))
+}
+
+// awaitNoMemberStopping must come between a restart and a change of the members. A restarted member can be
+// ready before its first report has reached the others. Until then they believe the last report of its old
+// process, which was stopping, and refuse a change that counts on that member.
+func awaitNoMemberStopping(d *deployment) {
+	d.t.Helper()
+	for _, n := range d.running() {
+		require.Eventually(d.t, fmt.Sprintf("node %d to show no member as stopping", n.number), func() bool {
+			return !bytes.Contains(request(d.t, n.HTTP, "GET /status").body, []byte(`"stopping"`))
+		})
+	}
 }
 
 func awaitVoters(d *deployment, voters int) {

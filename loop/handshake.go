@@ -149,6 +149,7 @@ func (f *frontend) openConn(c *conn, codec edge.Codec, client edge.Client) {
 	c.edge.Context = c
 	if !c.protocol.gateway {
 		f.heard.arrivedAt = f.clock()
+		f.heard.arrivedFrom = client.Address
 	}
 	f.enter(c, phaseOpen, f.limits.KeepAlive)
 	if c.protocol.keepAlive == nil {

@@ -42,9 +42,9 @@ func (s *Server) SilentMembers() []string {
 	return s.transport.Silent()
 }
 
-// AskRedirectedHosts asks another member whose lock clients it has lately sent to the leader. Any goroutine.
-func (s *Server) AskRedirectedHosts(ctx context.Context, member consensus.NodeID) ([]string, error) {
-	return s.transport.AskRedirectedHosts(ctx, member)
+// AskClientHosts asks another member whose lock clients have lately reached it. Any goroutine.
+func (s *Server) AskClientHosts(ctx context.Context, member consensus.NodeID) (transport.ClientHosts, error) {
+	return s.transport.AskClientHosts(ctx, member)
 }
 
 func (m *memberConn) WriteLast(b []byte) {

@@ -23,9 +23,10 @@ import (
 
 // lastHeard is what a frontend remembers of authenticated lock clients, which may have left since. A time of 0 is never.
 type lastHeard struct {
-	inThisTurn bool                    // a flag spares each read a look at the clock
-	at         consensus.MonotonicTime // of the last read
-	arrivedAt  consensus.MonotonicTime // of the last handshake, which takes packets in both directions
+	inThisTurn  bool                    // a flag spares each read a look at the clock
+	at          consensus.MonotonicTime // of the last read
+	arrivedAt   consensus.MonotonicTime // of the last handshake, which takes packets in both directions
+	arrivedFrom string                  // the address of that client
 }
 
 func (h *lastHeard) stamp(now consensus.MonotonicTime) {
@@ -44,12 +45,12 @@ type awaited struct {
 // roll is the progress of one CallRoll. Its Ask counts down.
 type roll struct {
 	node.RollCall
-	best node.Presence
+	node.Attendance
 }
 
 // CallRoll asks as many lock clients as call allows, and returns the highest presence of any. It does not wait for
 // answers, which a later call with the same Since finds. Any goroutine.
-func (s *Server) CallRoll(ctx context.Context, call node.RollCall) (node.Presence, error) {
+func (s *Server) CallRoll(ctx context.Context, call node.RollCall) (node.Attendance, error) {
 	r := &roll{RollCall: call}
 	slots := silenceChecksPerTurn
 	if call.Ask > writesPerTurn {
@@ -57,18 +58,18 @@ func (s *Server) CallRoll(ctx context.Context, call node.RollCall) (node.Presenc
 	}
 	for _, l := range s.loops {
 		more := true
-		for first := 0; more && !r.best.HasAnswered(); first += slots {
+		for first := 0; more && !r.Best.HasAnswered(); first += slots {
 			done := make(chan struct{})
 			l.call(func() {
 				more = l.callSlots(r, first, slots)
 				close(done)
 			})
 			if err := s.awaitCall(ctx, done); err != nil {
-				return 0, err
+				return node.Attendance{}, err
 			}
 		}
 	}
-	return r.best, nil
+	return r.Attendance, nil
 }
 
 // callSlots is one step of CallRoll, for the connections in some of the edge's slots.
@@ -77,26 +78,32 @@ func (f *frontend) callSlots(r *roll, first, slots int) (more bool) {
 	f.heard.stamp(now)
 	switch {
 	case f.heard.arrivedAt != 0 && f.heard.arrivedAt >= r.Since:
-		r.best = node.Answered
+		r.note(node.Answered, f.heard.arrivedFrom)
 	case f.heard.at != 0 && now < after(f.heard.at, f.limits.Silence):
-		r.best = max(r.best, node.Left)
+		r.note(node.Left, "")
 	}
 	return f.edge.VisitSlots(first, slots, func(e *edge.Conn) {
 		if c := e.Context.(*conn); r.concerns(c) {
-			r.best = max(r.best, f.callClient(r, c, now))
+			r.note(f.callClient(r, c, now), c.client.Address)
 		}
 	})
+}
+
+func (r *roll) note(p node.Presence, address string) {
+	if p > r.Best {
+		r.Attendance = node.Attendance{Best: p, Address: address}
+	}
 }
 
 // concerns reports whether c is worth a system call, which most of many idle connections are not.
 func (r *roll) concerns(c *conn) bool {
 	switch {
-	case r.best.HasAnswered(), c.protocol.gateway:
+	case r.Best.HasAnswered(), c.protocol.gateway:
 		return false
 	case c.protocol.keepAlive == nil:
-		return r.best < node.Unaskable
+		return r.Best < node.Unaskable
 	}
-	return r.best < node.Unasked || r.Ask > 0 || c.lastSent >= r.Since || c.awaited.call == r.Since
+	return r.Best < node.Unasked || r.Ask > 0 || c.lastSent >= r.Since || c.awaited.call == r.Since
 }
 
 // callClient returns the presence of c, and asks c if that is needed and allowed.
@@ -132,6 +139,9 @@ func (f *frontend) callClient(r *roll, c *conn, now consensus.MonotonicTime) nod
 	// kernel takes seconds to repeat them, and until then the client's silence says nothing about the present.
 	if d.SinceSent > time.Duration(now-r.AskedSince) {
 		return node.Unasked
+	}
+	if r.IsWitnessed(c.client.Address) {
+		return node.CutOff
 	}
 	return node.Missing
 }

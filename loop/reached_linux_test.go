@@ -22,7 +22,7 @@ func (ts *testServer) newCall(ask int) node.RollCall {
 }
 
 func (ts *testServer) callRoll(t *testing.T, call node.RollCall) node.Presence {
-	return require.Value(ts.CallRoll(t.Context(), call))
+	return require.Value(ts.CallRoll(t.Context(), call)).Best
 }
 
 func (ts *testServer) reached(t *testing.T) bool { return ts.callRoll(t, ts.newCall(0)) != node.Gone }
@@ -118,6 +118,11 @@ func TestAClientWhoseAnswersAreLostIsMissing(t *testing.T) {
 	ts.wantPresence(t, ts.newCall(1), node.Missing, "although its own bytes arrive")
 
 	call := ts.newCall(1)
+	call.Witnessed = []string{"192.0.2.1"}
+	ts.wantPresence(t, call, node.Missing, "while the witness hears another host")
+	call.Witnessed = []string{"192.0.2.1", "127.0.0.1"}
+	ts.wantPresence(t, call, node.CutOff, "while the witness hears its host")
+
 	call.AskedSince = clock.read()
 	require.Eventually(t, "an older question does not count", func() bool { return ts.callRoll(t, call) == node.Unasked })
 
@@ -148,6 +153,19 @@ func TestAClientThatComesAndGoesDuringARollCallHasAnswered(t *testing.T) {
 	require.Eventually(t, "the client has left", func() bool { return ts.gate.conns.Load() == 0 })
 	ts.wantPresence(t, call, node.Answered, "in that call")
 	ts.wantPresence(t, ts.newCall(0), node.Left, "in the next call")
+}
+
+func TestARollCallSaysWhoHasAnswered(t *testing.T) {
+	clock := newTestClock()
+	ts := start(t, withClock(clock))
+	beforeItsArrival := ts.newCall(0)
+	want := ts.idleClient(t, clock).LocalAddr().String()
+	for _, call := range []node.RollCall{beforeItsArrival, ts.newCall(1)} {
+		require.Eventually(t, "the client at "+want+" has answered", func() bool {
+			found := require.Value(ts.CallRoll(t.Context(), call))
+			return found.Best.HasAnswered() && found.Address == want
+		})
+	}
 }
 
 func TestAClientOfWire3CannotBeAsked(t *testing.T) {

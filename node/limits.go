@@ -88,8 +88,9 @@ const (
 	// the first of them has arrived there, if it can.
 	redirectingSpan = 2 * second
 
-	// sentToLeaderMax is how many of the hosts that it has redirected a follower remembers for the leader's warning.
-	sentToLeaderMax = 8
+	// recentHostsMax is how many hosts a follower remembers for the leader, of those that it has redirected and of those
+	// that have answered it.
+	recentHostsMax = 8
 	// makeWayTenure is how long clients get to find a new leader before it may make way.
 	makeWayTenure = 13 * second
 	// makeWayInterval is the least time between two attempts of one member to make way. If a client never
@@ -112,6 +113,8 @@ const (
 	rollCallPatience = 6 * second / 5
 	// lastAnswerTime is how long it waits at least after the last client's question, which the kernel may have held back.
 	lastAnswerTime = second / 2
+	// comparisonInterval is how often it asks the witness for its hosts, which takes a new connection each time.
+	comparisonInterval = second / 2
 
 	// snapshotChunkBytes is about how much of a snapshot is encoded in one
 	// round.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"math"
+	"slices"
 
 	"ticketing/consensus"
 )
@@ -14,7 +15,8 @@ import (
 //     connections there. While they answer, it says so in its report, and is a witness.
 //  3. While there is a witness, the leader asks a few of its clients, and then all. It asks nobody sooner, because an
 //     unanswered question starts the socket's timeout, and so would end idle connections early in a general outage.
-//  4. If all are still missing after rollCallPatience, the leader makes way for the witness.
+//  4. If all are still missing after rollCallPatience, the leader asks the witness which hosts it hears. It makes way
+//     if it misses one of those. Otherwise its clients may just have gone away, while the witness has other ones.
 //
 // A break in the witness's evidence leads back to step 3. Clients that vanish for a moment, or that lose many packets
 // on all their links, therefore move no leader.
@@ -27,6 +29,20 @@ type RollCall struct {
 	AskedSince consensus.MonotonicTime
 	// Ask is how many further clients may be asked.
 	Ask int
+	// Witness, unless 0, is the member whose WitnessedHosts the driver is to fetch into Witnessed before it calls the roll.
+	Witness   consensus.NodeID
+	Witnessed []string
+}
+
+// IsWitnessed reports whether the witness hears the host of the client at address.
+func (c *RollCall) IsWitnessed(address string) bool {
+	return slices.Contains(c.Witnessed, withoutPort(address))
+}
+
+// Attendance is the result of a roll call.
+type Attendance struct {
+	Best    Presence // the highest of any client
+	Address string   // of a client that has answered, if there is one
 }
 
 // Presence is what a roll call has found out about a lock client. Of all clients, only the highest matters.
@@ -37,6 +53,7 @@ const (
 	Gone         Presence = iota // there is none, or it has been silent for longer than a healthy one is
 	Left                         // it was heard within that time, and has disconnected
 	Missing                      // it has been asked, and has not answered
+	CutOff                       // it is missing, while its host reaches the witness
 	Unasked                      // it has yet to be asked
 	Unaskable                    // it cannot be asked, and so counts as there until it is Gone
 	AnsweredLate                 // it has answered after a lost packet
@@ -52,9 +69,11 @@ type rollCall struct {
 	since   consensus.MonotonicTime // RollCall.Since; it is in the future during the leader's pause
 
 	// These are the leader's.
-	announced    bool
-	askedSince   consensus.MonotonicTime // since when it has had its witness; 0 without one
-	missingSince consensus.MonotonicTime // since when all clients are Missing; 0 if they are not
+	announced      bool
+	askedSince     consensus.MonotonicTime // since when it has had its witness; 0 without one
+	missingSince   consensus.MonotonicTime // since when all clients are Missing; 0 if they are not
+	compared       consensus.NodeID        // the latest RollCall's Witness
+	nextComparison consensus.MonotonicTime
 
 	witnessUntil consensus.MonotonicTime // until when the last answer to this follower counts
 }
@@ -82,26 +101,44 @@ func (n *Node) NextRollCall(now consensus.MonotonicTime) *RollCall {
 		}
 		return call
 	}
-	if n.followWitness(now) != 0 {
+	if witness := n.followWitness(now); witness != 0 {
 		call.AskedSince, call.Ask = c.askedSince, 1
 		if now >= c.askedSince+askFewTime {
 			call.Ask = math.MaxInt
 		}
+		if c.hasWaitedInVain(now) && now >= c.nextComparison {
+			call.Witness = witness
+			c.nextComparison = now + comparisonInterval
+		}
 	}
+	c.compared = call.Witness
 	return call
+}
+
+// hasWaitedInVain reports whether all of the leader's clients have had their time to answer.
+func (c *rollCall) hasWaitedInVain(now consensus.MonotonicTime) bool {
+	return c.missingSince != 0 && now >= c.askedSince+askFewTime+rollCallPatience && now >= c.missingSince+lastAnswerTime
+}
+
+// WitnessedHosts returns some of the hosts whose lock clients make this follower a witness. It has heard each of them
+// after the leader's first question, because redirectWitnessTime is less than the leader waits.
+func (n *Node) WitnessedHosts() []string {
+	since := n.now - min(n.now, redirectWitnessTime)
+	return append(n.unreached.answered.since(since), n.unreached.sentToLeader.since(since)...)
 }
 
 // NoteRollCall takes the result of the last NextRollCall. If this node begins to make way because of it, it returns
 // the successor, and otherwise 0.
-func (n *Node) NoteRollCall(best Presence, now consensus.MonotonicTime) consensus.NodeID {
+func (n *Node) NoteRollCall(found Attendance, now consensus.MonotonicTime) consensus.NodeID {
 	defer n.reportRollCall()
 	c := &n.unreached.call
 	switch {
 	case c.leading && n.mayMakeWay():
-		return n.makeWay(n.judgeRollCall(best, now))
-	case best == Answered:
+		return n.makeWay(n.judgeRollCall(found.Best, now))
+	case found.Best == Answered:
+		n.unreached.answered.note(found.Address, now)
 		*c = rollCall{since: now, witnessUntil: now + witnessTime}
-	case best == AnsweredLate:
+	case found.Best == AnsweredLate:
 		*c = rollCall{since: now}
 	}
 	return 0
@@ -111,7 +148,7 @@ func (n *Node) NoteRollCall(best Presence, now consensus.MonotonicTime) consensu
 func (n *Node) judgeRollCall(best Presence, now consensus.MonotonicTime) consensus.NodeID {
 	c := &n.unreached.call
 	redirecting := n.reachedSuccessors().redirecting
-	if best != Missing && best != Unasked {
+	if best != Missing && best != CutOff && best != Unasked {
 		*c = rollCall{leading: true, since: now + rollCallPause}
 		if best == Gone {
 			return redirecting
@@ -129,7 +166,7 @@ func (n *Node) judgeRollCall(best Presence, now consensus.MonotonicTime) consens
 		c.missingSince = 0
 	case c.missingSince == 0:
 		c.missingSince = now
-	case now >= c.askedSince+askFewTime+rollCallPatience && now >= c.missingSince+lastAnswerTime:
+	case best == CutOff && witness == c.compared:
 		return witness
 	}
 	return 0

@@ -9,6 +9,7 @@ import (
 // idleClients plays the driver of one member, and its clients, which send nothing unless they are asked.
 type idleClients struct {
 	count     int
+	address   string
 	answer    Presence // of one that has been asked
 	unaskable bool
 
@@ -34,6 +35,9 @@ func (c *idleClients) callRoll(call *RollCall) Presence {
 	if c.asked < c.count || c.answer == Unasked {
 		return Unasked
 	}
+	if call.IsWitnessed(c.address) {
+		return CutOff
+	}
 	return Missing
 }
 
@@ -45,7 +49,7 @@ type calledTrio struct {
 }
 
 func newCalledTrio(t *testing.T, change ...func(*Config)) *calledTrio {
-	c := &calledTrio{atLeader: idleClients{count: 1000, answer: Answered}}
+	c := &calledTrio{atLeader: idleClients{count: 1000, address: "192.0.2.1:40000", answer: Answered}}
 	c.atFollower = c.atLeader
 	c.trio, c.first, _, c.follower = healthyTrio(t, change...)
 	return c
@@ -54,7 +58,10 @@ func newCalledTrio(t *testing.T, change ...func(*Config)) *calledTrio {
 func (c *calledTrio) drive(span consensus.MonotonicTime) {
 	step := func(r *replica, clients *idleClients) {
 		if call := r.node.NextRollCall(r.now); call != nil {
-			r.node.NoteRollCall(clients.callRoll(call), r.now)
+			if call.Witness == c.follower.id() {
+				call.Witnessed = c.follower.node.WitnessedHosts()
+			}
+			r.node.NoteRollCall(Attendance{clients.callRoll(call), clients.address}, r.now)
 		}
 	}
 	for range span / RollCallInterval {
@@ -67,7 +74,7 @@ func (c *calledTrio) drive(span consensus.MonotonicTime) {
 // driveWithRedirects is drive, while a client comes to the follower once a second.
 func (c *calledTrio) driveWithRedirects(seconds int) {
 	for range seconds {
-		askForALock(c.follower)
+		c.follower.acquire(c.follower.openFrom(c.atFollower.address), "k", 0, 5, 1)
 		c.follower.flush()
 		c.drive(second)
 	}
@@ -125,13 +132,18 @@ func TestALeaderStaysWhenItsClientsHaveMerelyGoneAway(t *testing.T) {
 
 func TestARollCallMovesNoLeaderWithoutProof(t *testing.T) {
 	for name, change := range map[string]func(*calledTrio){
-		"the leader's clients answer late":            func(c *calledTrio) { c.atLeader.answer = AnsweredLate },
-		"a client of the leader cannot be asked":      func(c *calledTrio) { c.atLeader.unaskable = true },
-		"the kernel has not repeated an old question": func(c *calledTrio) { c.atLeader.answer = Unasked },
-		"the leader's clients have disconnected":      func(c *calledTrio) { c.atLeader.count = 0 },
-		"the clients know only the leader":            func(c *calledTrio) { c.atFollower.count = 0 },
-		"the follower's clients cannot be asked":      func(c *calledTrio) { c.atFollower.unaskable = true },
-		"the follower is cut off":                     func(c *calledTrio) { c.cut = c.follower.id() },
+		"the leader's clients answer late":             func(c *calledTrio) { c.atLeader.answer = AnsweredLate },
+		"a client of the leader cannot be asked":       func(c *calledTrio) { c.atLeader.unaskable = true },
+		"the kernel has not repeated an old question":  func(c *calledTrio) { c.atLeader.answer = Unasked },
+		"the leader's clients have disconnected":       func(c *calledTrio) { c.atLeader.count = 0 },
+		"the clients know only the leader":             func(c *calledTrio) { c.atFollower.count = 0 },
+		"the follower's clients cannot be asked":       func(c *calledTrio) { c.atFollower.unaskable = true },
+		"the follower is cut off":                      func(c *calledTrio) { c.cut = c.follower.id() },
+		"only another host still answers the follower": func(c *calledTrio) { c.atFollower.address = "192.0.2.2:40000" },
+		"only another host is still redirected": func(c *calledTrio) {
+			c.atFollower = idleClients{address: "192.0.2.2:40000"}
+			c.driveWithRedirects(8)
+		},
 		"the follower's disk hangs": func(c *calledTrio) {
 			c.follower.node.cfg.StoreCondition = func() Condition { return DiskHung }
 		},

@@ -13,8 +13,8 @@ import (
 // have gone away, and one that knows only the leader would come back to a follower. The leader acts on either of two
 // findings:
 //
-//   - Its connected clients all miss a roll call, while a follower's clients keep answering. That takes about 3 s.
-//     rollcall.go has the steps.
+//   - Its connected clients all miss a roll call, while one of their hosts keeps answering a follower. That takes
+//     about 3 s. rollcall.go has the steps.
 //   - It has heard from no client for as long as a healthy one stays silent, while a follower keeps redirecting clients.
 //     Redirects alone prove nothing, because a host that runs many short commands looks the same. But by then the
 //     redirected clients would have arrived. This covers the clients that a roll call cannot ask.
@@ -26,28 +26,50 @@ import (
 type unreached struct {
 	// The first and the last of this follower's latest redirects, which have no gap of redirectsGap between them.
 	firstRedirect, lastRedirect consensus.MonotonicTime
-	// hosts are where the last of those redirects went, the latest last. Unlike Node.Redirected, they include
-	// clients that only probe, and outlast a change of leader.
-	hosts []string
-	call  rollCall
+	// sentToLeader are where the redirects went. Unlike Node.Redirected, they include clients that only probe, and
+	// outlast a change of leader.
+	sentToLeader recentHosts
+	answered     recentHosts // this follower's roll calls
+	call         rollCall
 	// nextAttempt is when this member may make way again.
 	nextAttempt consensus.MonotonicTime
+}
+
+// recentHosts are the last few hosts that have done something, the latest last.
+type recentHosts []recentHost
+
+type recentHost struct {
+	host string
+	at   consensus.MonotonicTime
+}
+
+func (r *recentHosts) note(address string, now consensus.MonotonicTime) {
+	host := withoutPort(address)
+	others := slices.DeleteFunc(*r, func(known recentHost) bool { return known.host == host })
+	if len(others) == recentHostsMax {
+		others = slices.Delete(others, 0, 1)
+	}
+	*r = append(others, recentHost{host, now})
+}
+
+// since returns those that were noted at start or later, in alphabetical order.
+func (r *recentHosts) since(start consensus.MonotonicTime) (hosts []string) {
+	for _, known := range *r {
+		if known.at >= start {
+			hosts = append(hosts, known.host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
 }
 
 // noteSentToLeader records that this node has just redirected the lock client at address.
 func (n *Node) noteSentToLeader(address string) {
 	if !n.redirectedLately() {
 		n.unreached.firstRedirect = n.now
-		n.unreached.hosts = nil
 	}
 	n.unreached.lastRedirect = n.now
-
-	host := withoutPort(address)
-	hosts := slices.DeleteFunc(n.unreached.hosts, func(known string) bool { return known == host })
-	if len(hosts) == sentToLeaderMax {
-		hosts = slices.Delete(hosts, 0, 1)
-	}
-	n.unreached.hosts = append(hosts, host)
+	n.unreached.sentToLeader.note(address, n.now)
 }
 
 // SentToLeader returns some of the hosts whose lock clients this node has lately redirected, in alphabetical order.
@@ -55,7 +77,7 @@ func (n *Node) SentToLeader() []string {
 	if !n.redirectedLately() {
 		return nil
 	}
-	return slices.Sorted(slices.Values(n.unreached.hosts))
+	return n.unreached.sentToLeader.since(n.unreached.firstRedirect)
 }
 
 func (n *Node) redirectedLately() bool {

@@ -11,12 +11,18 @@ import (
 
 func askForALock(r *replica) { r.acquire(r.open(edge.V2{}), "k", 0, 5, 1) }
 
+func (r *replica) openFrom(address string) *edge.Conn {
+	c := r.edge.Open(edge.V2{}, edge.Client{Address: address})
+	c.Context = edge.V2{}
+	return c
+}
+
 // findNoClient drives one roll call of r that finds nobody, and returns the member for which r makes way.
 func (r *replica) findNoClient() consensus.NodeID {
 	if r.node.NextRollCall(r.now) == nil {
 		return 0
 	}
-	return r.node.NoteRollCall(Gone, r.now)
+	return r.node.NoteRollCall(Attendance{Best: Gone}, r.now)
 }
 
 // visit lets a client come to r once a second.
@@ -81,11 +87,7 @@ func TestALeaderMakesWayOnlyForAFollowerThatKeepsRedirecting(t *testing.T) {
 
 func TestTheSuccessorKnowsWhichHostsItHasRedirected(t *testing.T) {
 	tr, leader, _, follower := healthyTrio(t)
-	connect := func(host string) *edge.Conn {
-		c := follower.edge.Open(edge.V2{}, edge.Client{Address: host + ":40000"})
-		c.Context = edge.V2{}
-		return c
-	}
+	connect := func(host string) *edge.Conn { return follower.openFrom(host + ":40000") }
 	expect := func(when string, want ...string) {
 		t.Helper()
 		if got := follower.node.SentToLeader(); !slices.Equal(got, want) {
@@ -97,7 +99,7 @@ func TestTheSuccessorKnowsWhichHostsItHasRedirected(t *testing.T) {
 	expect("long after a redirect")
 
 	var hosts []string
-	for i := range sentToLeaderMax + 1 {
+	for i := range recentHostsMax + 1 {
 		hosts = append(hosts, fmt.Sprint("192.0.2.1", i))
 		tr.visit(follower, 1, func(r *replica) { r.release(connect(hosts[i]), "k", 1) })
 	}
@@ -119,7 +121,7 @@ func TestALeaderThatIsHandingOverDoesNotMakeWayToo(t *testing.T) {
 	if err := leader.node.core.TransferTo(chosen.id()); err != nil {
 		t.Fatal(err)
 	}
-	if leader.node.NoteRollCall(Gone, leader.now) != 0 {
+	if leader.node.NoteRollCall(Attendance{Best: Gone}, leader.now) != 0 {
 		t.Error("the leader would make way during a hand-over")
 	}
 }

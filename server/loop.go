@@ -94,7 +94,7 @@ func (s *Server) transportConfig() *transport.Config {
 		RecordClaim:     s.recordClaim,
 		Safeguards:      c.safeguards(),
 		AdoptSafeguards: s.adoptSafeguards,
-		RedirectedHosts: s.replica.node.SentToLeader,
+		ClientHosts:     s.clientHosts,
 		Meet:            meet,
 		Dialled:         dialled,
 	}

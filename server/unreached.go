@@ -8,11 +8,12 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/sleep"
+	"ticketing/loop/transport"
 	"ticketing/node"
 )
 
-// redirectedHostsPatience is how long the warning of such a leader waits for the follower to name the hosts.
-const redirectedHostsPatience = 3 * time.Second
+// clientHostsPatience is how long a leader waits for a follower to name the hosts of its clients.
+const clientHostsPatience = 3 * time.Second
 
 // makeWayWhenUnreached carries out this member's roll calls, by which a leader that no lock client reaches hands
 // over to a follower. node/unreached.go explains the rule.
@@ -22,24 +23,36 @@ func (s *Server) makeWayWhenUnreached(ctx context.Context) {
 		if err != nil || call == nil {
 			continue
 		}
-		best, err := s.loop.CallRoll(ctx, *call)
+		if call.Witness != 0 {
+			call.Witnessed = s.askClientHosts(ctx, call.Witness).Witnessed
+		}
+		found, err := s.loop.CallRoll(ctx, *call)
 		if err != nil {
 			continue
 		}
-		successor, err := onLoop(ctx, s, func() consensus.NodeID { return s.replica.node.NoteRollCall(best, s.cfg.Clock()) })
+		successor, err := onLoop(ctx, s, func() consensus.NodeID { return s.replica.node.NoteRollCall(found, s.cfg.Clock()) })
 		if err == nil && successor != 0 {
 			s.warnOfMakingWay(ctx, successor)
 		}
 	}
 }
 
-// warnOfMakingWay asks the successor for the redirected hosts only now, so that the hand-over waits for nothing.
-func (s *Server) warnOfMakingWay(ctx context.Context, successor consensus.NodeID) {
-	ctx, cancel := context.WithTimeout(ctx, redirectedHostsPatience)
+// clientHosts runs on the loop.
+func (s *Server) clientHosts() transport.ClientHosts {
+	return transport.ClientHosts{Redirected: s.replica.node.SentToLeader(), Witnessed: s.replica.node.WitnessedHosts()}
+}
+
+// askClientHosts returns no hosts if the member does not answer. A roll call then asks again, and the warning is due anyway.
+func (s *Server) askClientHosts(ctx context.Context, member consensus.NodeID) transport.ClientHosts {
+	ctx, cancel := context.WithTimeout(ctx, clientHostsPatience)
 	defer cancel()
-	// The warning is due also if one of these questions fails.
-	list, _ := onLoop(ctx, s, s.replica.node.List)
-	hosts, _ := s.loop.AskRedirectedHosts(ctx, successor)
+	hosts, _ := s.loop.AskClientHosts(ctx, member)
+	return hosts
+}
+
+func (s *Server) warnOfMakingWay(ctx context.Context, successor consensus.NodeID) {
+	list, _ := onLoop(ctx, s, s.replica.node.List) // the warning is due also if the loop has ended
+	hosts := s.askClientHosts(ctx, successor).Redirected
 	member, _ := list.Member(successor)
 	s.cfg.Log.Warn("handing over the leadership, because no lock client reaches this leader while some reach a follower; "+
 		"check that the clients know this machine's address, that no firewall is in their way, "+

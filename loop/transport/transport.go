@@ -56,8 +56,8 @@ type Config struct {
 	Safeguards peer.Safeguards
 	// AdoptSafeguards, if set, takes those of another founder. It is called inside a round.
 	AdoptSafeguards func(from consensus.NodeID, theirs peer.Safeguards)
-	// RedirectedHosts, if set, returns what this member answers to AskRedirectedHosts. It is called inside a round.
-	RedirectedHosts func() []string
+	// ClientHosts, if set, returns what this member answers to AskClientHosts. It is called inside a round.
+	ClientHosts func() ClientHosts
 
 	// Meet is set in a cluster in memory, and answers the function Meet. A Transport calls it inside a round, and
 	// an ApplicantPort on any goroutine.

@@ -85,8 +85,9 @@ func (t *Transport) askReplica(r *peer.JoinRequest, step joinStep) (a peer.Answe
 func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, accepted bool) {
 	a.List, a.Forming = t.driver.Sequencer.List(), t.driver.Sequencer.Forming()
 	a.Safeguards = t.cfg.Safeguards
-	if t.cfg.RedirectedHosts != nil {
-		a.RedirectedHosts = t.cfg.RedirectedHosts()
+	if t.cfg.ClientHosts != nil {
+		hosts := t.cfg.ClientHosts()
+		a.RedirectedHosts, a.WitnessedHosts = hosts.Redirected, hosts.Witnessed
 	}
 	if r == nil {
 		return a, false

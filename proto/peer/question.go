@@ -26,7 +26,7 @@ type JoinRequest struct {
 	Rules     uint32           // the newest version that the joiner's program knows
 }
 
-// Answer is what a member tells a visitor. All fields but the first four answer a JoinRequest.
+// Answer is what a member tells a visitor. All fields but the first five answer a JoinRequest.
 type Answer struct {
 	List consensus.MemberList // in force at that member
 	// Forming says that the member is a founder that has never had a vote.
@@ -36,6 +36,8 @@ type Answer struct {
 	// RedirectedHosts are hosts whose lock clients the member has lately sent to the leader. Release 1.5.0 and
 	// earlier ones neither send nor read them.
 	RedirectedHosts []string
+	// WitnessedHosts are hosts whose lock clients have just reached the member. A release before 1.7.0 names none.
+	WitnessedHosts []string
 	// Node is the number of the new member once it is in the list, and 0 until then.
 	Node consensus.NodeID
 	// WaitingFor says why it is not in the list yet.
@@ -75,6 +77,7 @@ type (
 		TokenFloor         uint64 `json:"token_floor,omitempty"`
 
 		RedirectedHosts []string `json:"redirected_hosts,omitempty"`
+		WitnessedHosts  []string `json:"witnessed_hosts,omitempty"`
 
 		Presence *wirePresence `json:"presence,omitempty"`
 	}
@@ -101,7 +104,8 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 	list, err := consensus.DecodeMemberList(a.List)
 	return Answer{
 		List: list, Forming: a.Forming, Safeguards: a.safeguards(),
-		Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal, RedirectedHosts: a.RedirectedHosts,
+		Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal,
+		RedirectedHosts: a.RedirectedHosts, WitnessedHosts: a.WitnessedHosts,
 	}, err
 }
 
@@ -131,7 +135,7 @@ func ReadQuestion(c io.Reader) (q Question, err error) {
 func WriteAnswer(c io.Writer, a Answer) error {
 	return writeJSON(c, wireAnswer{
 		consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal, a.Forming,
-		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor, a.RedirectedHosts, nil,
+		a.Safeguards.WaitingPeriod.Nanoseconds(), a.Safeguards.TokenFloor, a.RedirectedHosts, a.WitnessedHosts, nil,
 	})
 }
 

@@ -46,7 +46,8 @@ func TestAVisitorNeedsOnlyTheSecret(t *testing.T) {
 func TestAVisitorsQuestionsAndAnswersArriveWhole(t *testing.T) {
 	join := &JoinRequest{Store: consensus.StoreID{9}, Replaces: 2, InPlace: true, Rules: 5,
 		Addresses: consensus.Addresses{Client: "c:1", Peer: "c:2", HTTP: "c:3", TLS: "c:4", Wire3: "c:5"}}
-	answer := Answer{List: consensus.Founders(3), Forming: true, Node: 4, WaitingFor: "w", Leader: "l:2", Refusal: "r", RedirectedHosts: []string{"h"}}
+	answer := Answer{List: consensus.Founders(3), Forming: true, Node: 4, WaitingFor: "w", Leader: "l:2", Refusal: "r",
+		RedirectedHosts: []string{"h"}, WitnessedHosts: []string{"i"}}
 	w := newPipe()
 	go func() {
 		defer w.dialler.Close()

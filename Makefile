@@ -11,11 +11,12 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 # the one that built it, so each version of Go gets its own.
 CHECKER_DIR  = $(CURDIR)/.cache/$(notdir $(STATICCHECK))-$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))
 CHECKER      = $(CHECKER_DIR)/staticcheck
-# Test what is shipped: no cgo, no local paths. Exported, so that the programs that
-# tests build share one build cache with everything else.
-export CGO_ENABLED := 0
-override GOFLAGS += -trimpath
-export GOFLAGS
+# Each of these runs many other targets. docs/internals/TESTING.md says when to run which.
+GROUPS      := ci nightly check-scale check-deployments check-integrations check-mutations check-speed
+# Programs are built as they are shipped, with no cgo and no local paths, and a group tests them so. A single target's
+# tests keep Go's defaults, so that they share the build cache with plain `go test`.
+build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
+build mutants bench-guard $(GROUPS): export GOFLAGS := $(GOFLAGS) -trimpath
 # By default each process with the race detector sleeps for a second before it exits.
 export GORACE := atexit_sleep_ms=0
 # Only a VERSION from the command line is stamped or tagged. Otherwise the programs know their own.
@@ -23,22 +24,21 @@ RELEASE     := $(if $(filter command,$(origin VERSION)),$(VERSION))
 LDFLAGS     := -X ticketing/cmd/internal/build.version=$(RELEASE)
 # The tools for benchmarks and faults need Linux.
 PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,./cmd/...)
-TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 # More packages and more tests at a time than processors, since many tests mostly wait. Go's
 # own time limit of ten minutes is too short on a machine that runs other targets as well.
 # With the nightly sizes, one package can need a quarter of an hour of processor time.
 # `make lint` runs vet.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
-TIME_LIMIT  := $(if $(filter 1,$(NIGHTLY)),60m,30m)
-TEST        := $(TEMP_DIR) $(GO) test -timeout $(TIME_LIMIT) -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
+TEST        := $(GO) test -timeout 45m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
+# Otherwise the tests keep their files in memory: see test/tempdir.
+ON_DISK     := TMPDIR=$${TMPDIR:-/tmp}
 # What users run or import. The product is these packages and all of ours that they import.
 SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
 PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' $(SHIPPED))
-# The tests of these take minutes and seldom fail: the tools for benchmarks and faults, and how we publish.
-TEST_NIGHTLY := ./benchmarks/... ./cmd/ticketbench ./cmd/ticketjepsen ./cmd/ticketsim ./jepsen ./jepsen/external \
-                ./jepsen/report ./jepsen/testbed ./jepsen/workload ./test/module ./test/release
 # `make lint` runs test/lint.
-TESTED       = $(filter-out $(shell $(GO) list ./test/lint $(if $(NIGHTLY),,$(TEST_NIGHTLY))),$(shell $(GO) list ./...))
+TESTED       = $(filter-out %/test/lint,$(shell $(GO) list ./...))
+# With NIGHTLY=1, the tests of these are long random searches.
+WALKED      := ./consensus ./lock/... ./internal/bootstrap ./internal/memorycluster ./storage ./test/history
 # Packages without goroutines, where the race detector would only cost time.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./internal/bootstrap ./internal/memorycluster ./test/sim ./test/explore
 # CI has no time to race the tests of these: the first three take minutes, and the small ones also run
@@ -51,15 +51,15 @@ TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$
 TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
 # The scripts that ShellCheck lints. Add each new one.
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/pipelines/run
-SHELL_SCRIPTS += deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
+SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
 MUTATE      := $(GO) run ./test/mutation/mutate
-CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
+CONFORMANCE := $(GO) run ./test/conformance -ticketd bin/ticketd
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
 TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,pipelines,proxies,shedlock,together
-# Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
-FUZZTIME    ?= 100000x
-# The same for the clients in other languages, whose fuzzers are slower.
+# The budget of each fuzz target in Go: a time, or a number of inputs such as 100000x.
+FUZZTIME    ?= 5s
+# The number of inputs for each fuzz target of the other clients.
 FUZZ_RUNS   ?= 10000
 SEED        ?= 1
 DURATION    ?= 2m
@@ -76,24 +76,19 @@ TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )
 BENCH       ?=
 # More arguments for `make bench-guard`, such as "-against HEAD~1": see benchmarks/README.md.
 GUARD       ?=
-# The parts of `make nightly` to run. All of them if it is empty.
+# The parts of a group to run. All of them if it is empty.
 PARTS       ?=
 
 .PHONY: help
 help:
-	@echo 'Usage: make TARGET. Begin with `make run`, and run `make test lint` before you commit.'
-	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' Makefile
+	@echo 'Usage: make TARGET. CONTRIBUTING.md says what to run after which change.'
+	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-19s %s\n", $$1, $$2}' Makefile
 
 .PHONY: need-go
 need-go:
 	@command -v $(GO) >/dev/null || { echo "this target needs Go 1.26 or newer (go.dev/dl)" >&2; exit 1; }
 
-##@ Build and try
-
-.PHONY: build
-build: need-go ## build the programs into bin/, static, version stamped
-	@mkdir -p bin
-	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS)
+##@ Begin here
 
 .PHONY: run
 run: PROGRAMS := ./cmd/ticketd ./cmd/ticket
@@ -107,34 +102,111 @@ run: build ## build and run one server: locks 127.0.0.1:5225, HTTP 127.0.0.1:528
 	@echo
 	@exec bin/ticketd serve --listen 127.0.0.1:5225 --http 127.0.0.1:5280 --data-dir ./data
 
+.PHONY: build
+build: need-go ## build the programs into bin/, static, version stamped
+	@mkdir -p bin
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS)
+
+.PHONY: test
+test: need-go ## the quick tests, which need only Go
+	$(GO) test -short ./...
+
+.PHONY: test-full
+test-full: need-go ## the slow tests too, such as those that start processes
+	$(TEST) $(TESTED)
+
+.PHONY: lint
+lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, the rules of test/lint/, module files
+	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
+	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
+	$(GO) vet -tags $(TAGS) ./...
+	'$(CHECKER)' -tags $(TAGS) ./...
+	$(GO) vet -tags invariants ./lock
+	'$(CHECKER)' -tags invariants ./lock
+	$(TEST) -count=1 ./test/lint
+	.ci/mypy
+	@.ci/install shellcheck
+	shellcheck --external-sources $(SHELL_SCRIPTS)
+	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
+	$(GO) mod verify
+	for module in $(TEST_MODULES); do \
+	  $(GO) vet -C $$module -tags $(TAGS) . && (cd $$module && '$(CHECKER)' -tags $(TAGS) .) || exit; \
+	done
+	cd test/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
+	  diff <(cat "$$page"/*.go) <(gofmt "$$page"/*.go); $(GO) vet "$$page"/*.go; '$(CHECKER)' "$$page"/*.go
+
+##@ Run a group of the targets below (root on Debian; PARTS="bank sim" runs only those)
+
+.PHONY: test-programs
+test-programs:
+	@.ci/install openssl redis-server ip=iproute2 nft=nftables mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
+	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium shellcheck
+
+# The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
+FIRST_STAGE := "modules build mutants" --then
+# Begins a group other than `ci`. Lanes whose processes must not stand still come first, since they get the higher priority.
+LONG_RUN     = NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts --keep-going --only "$(PARTS)" $(FIRST_STAGE)
+
+.PHONY: $(GROUPS)
+$(GROUPS): test-programs
+
+ci: ## what CI runs for each change, within 25 minutes
+	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SIM_SEED=$(TREE_SEED) SEEDS=100 \
+	  "conformance interop-python python typescript java demo jpa jepsen compat" \
+	  "test-full race test-unprivileged" \
+	  "lint sim explore"
+
+nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory" "fuzz-go" \
+	  --then "conformance-full compat bank" "race fuzz-clients" "sim walks"
+
+check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
+	@$(LONG_RUN) "test-large race-tools" "lint-other actionlint explore"
+
+check-deployments: ## before a release: the packages, systemd, Ansible, containers, Kubernetes and the manual's procedures
+	@$(LONG_RUN) "procedures proxies together image-check kubernetes-check" "deploy-check ansible-check" "release-check"
+
+check-integrations: ## before a release: other projects' clients, frameworks, databases, CI runners and browsers
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop" "python-newest" \
+	  --then "pipelines installed shedlock spring jpa portable" \
+	  "report-browser cross-site recipes demo-fencing fencing-all python-frameworks redis-py opentelemetry"
+
+check-mutations: ## before a release: plant bugs, which the tests must catch
+	@$(LONG_RUN) "conformance-canary jepsen-canary" "sim-canary random-mutants"
+
+check-speed: ## before a release, on an idle machine: the guard, and the benchmark's parts
+	@$(LONG_RUN) NIGHTLY= "bench-guard bench-parts"
+
+##@ Watch a demonstration
+
 .PHONY: demo
 demo: build ## one server grows to three under load, and then loses its first machine
-	$(TEMP_DIR) $(GO) run ./test/demo bin/ticketd
+	$(GO) run ./test/demo bin/ticketd
 
 .PHONY: demo-fencing
 demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
-	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEMP_DIR) $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
+	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
 
 ##@ Test
-
-.PHONY: test
-test: need-go ## the product's tests, shortened, except those of cmd/ticketd, which start many processes
-	@echo "Compiling and testing; this takes a few minutes."
-	$(TEST) -short $(filter-out %/cmd/ticketd,$(PRODUCT)) ./lock/lockmodel
 
 # CI runs as root, and would not notice a test that needs root's privileges. In this user namespace the tests have
 # none, but can still use the caller's files and caches. -count=1 keeps Go from reusing the results that root got.
 .PHONY: test-unprivileged
-test-unprivileged: ## the same as a user without privileges, even if you are root
-	unshare --map-user=65534 --map-group=65534 $(MAKE) test NIGHTLY= GOFLAGS=-count=1
+test-unprivileged: ## the quick tests as a user without privileges, even if you are root
+	GOFLAGS='$(GOFLAGS) -count=1' unshare --map-user=65534 --map-group=65534 $(MAKE) test NIGHTLY=
 
-.PHONY: test-full
-test-full: need-go ## the product's tests unshortened, with cmd/ticketd, changes of members and simulations; with NIGHTLY=1, also the tools
-	$(TEST) $(TESTED)
+# Few packages run at a time, because trials of this size fail on a fraction of a processor.
+.PHONY: test-large
+test-large: need-go test-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
+	@.ci/install strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby haproxy /usr/bin/python3=python3
+	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures),$(TESTED))
 
 .PHONY: need-gcc
 need-gcc:
 	@command -v gcc >/dev/null || { echo "the race detector needs gcc (Debian: apt-get install gcc libc6-dev)" >&2; exit 1; }
+
+# They pass -short only for its smaller sizes.
+race race-tools: export SLOW_TESTS := 1
 
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
@@ -159,26 +231,6 @@ modules: need-go ## download the Go modules and staticcheck, and check the modul
 	[ -x '$(CHECKER)' ] || GOBIN='$(CHECKER_DIR)' .ci/retry $(GO) install $(STATICCHECK)
 	for module in . $(TEST_MODULES); do .ci/retry $(GO) mod tidy -C $$module -diff || exit; done
 
-.PHONY: lint
-lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, the rules of test/lint/, module files
-	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
-	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
-	$(GO) vet -tags $(TAGS) ./...
-	'$(CHECKER)' -tags $(TAGS) ./...
-	$(GO) vet -tags invariants ./lock
-	'$(CHECKER)' -tags invariants ./lock
-	$(TEST) -count=1 ./test/lint
-	.ci/mypy
-	@.ci/install shellcheck
-	shellcheck --external-sources $(SHELL_SCRIPTS)
-	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
-	$(GO) mod verify
-	for module in $(TEST_MODULES); do \
-	  $(GO) vet -C $$module -tags $(TAGS) . && (cd $$module && '$(CHECKER)' -tags $(TAGS) .) || exit; \
-	done
-	cd test/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
-	  diff <(cat "$$page"/*.go) <(gofmt "$$page"/*.go); $(GO) vet "$$page"/*.go; '$(CHECKER)' "$$page"/*.go
-
 .PHONY: lint-other
 lint-other: modules ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the charts and the rival clients
 	$(GO) vet ./...
@@ -194,8 +246,8 @@ actionlint: need-go ## check the workflow for GitHub Actions
 	$(GO) run $(ACTIONLINT) .github/workflows/*.yml
 
 .PHONY: govulncheck
-govulncheck: need-go ## look for known vulnerabilities in the Go code that the product calls; needs the internet
-	$(GO) run $(GOVULNCHECK) $(SHIPPED)
+govulncheck: need-go ## look for known vulnerabilities in the Go code that we ship; needs the internet
+	$(GO) run $(GOVULNCHECK) $(SHIPPED) ./cmd/ticketbench ./cmd/ticketjepsen
 
 ##@ Fuzz
 
@@ -210,13 +262,9 @@ fuzz-clients: build ## fuzz the clients for Python, TypeScript and Java (FUZZ_RU
 	@.ci/install javac=default-jdk-headless mvn=maven
 	mvn --quiet --batch-mode --file client/java --projects ticketlock test -Dtest=FuzzTest -Djqwik.tries.default=$(FUZZ_RUNS)
 
-# By default Go shrinks each input that reaches new code for up to a minute, which takes most of the time.
 .PHONY: fuzz-go
-fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=100000x inputs each)
-	@git grep -o '^func Fuzz[A-Za-z0-9]*' -- '*_test.go' | sed 's,/[^/]*:func , ,' | while read -r folder target; do \
-	  echo "== $$folder $$target"; \
-	  $(TEST) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 200x ./$$folder; \
-	done
+fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=5s each)
+	.ci/fuzz $(FUZZTIME)
 
 ##@ Test the clients and their integrations
 
@@ -250,7 +298,7 @@ python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, 
 
 .PHONY: opentelemetry
 opentelemetry: need-go ## test the Go client's example for OpenTelemetry, with the real SDK and a server
-	$(TEMP_DIR) $(GO) test -C test/opentelemetry -count=1 .
+	$(GO) test -C test/opentelemetry -count=1 .
 
 .PHONY: shedlock
 shedlock: need-go ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed
@@ -283,29 +331,28 @@ java: build ## lint, compile and test our Java artifacts
 
 .PHONY: fencing
 fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
-	$(TEMP_DIR) test/fencing/recipes/run
+	test/fencing/recipes/run
 
 .PHONY: fencing-all
 fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 too, and with more mutations
-	NIGHTLY=1 test/fencing/recipes/run
+	NIGHTLY=1 $(ON_DISK) test/fencing/recipes/run
 
 .PHONY: recipes
 recipes: build ## test the recipes of docs/RECIPES.md, with PostgreSQL, PgBouncer, gocron and node-cron
-	$(TEMP_DIR) test/recipes/run
+	test/recipes/run
 
 .PHONY: pipelines
 pipelines: build ## run the pipelines of docs/CI.md with act, gitlab-ci-local and Groovy (micromamba; root or user namespaces)
-	$(TEMP_DIR) test/pipelines/run $(ACTIONLINT)
+	test/pipelines/run $(ACTIONLINT)
 
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
 	$(CONFORMANCE) -seed $(SIM_SEED)
 
 .PHONY: conformance-full
-conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples, with 200 schedules and mutations
+conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples, with 200 schedules
 	$(CONFORMANCE) -both -schedules 0
 	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules 200 -parallel 200
-	$(CONFORMANCE) -mutations
 	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/conformance
 
 .PHONY: portable
@@ -340,6 +387,10 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), a
 	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
 	bin/ticketsim --load --seed $(SIM_SEED) --seeds $$((($(SEEDS) + 3) / 4))
 
+.PHONY: walks
+walks: need-go ## long random walks through the log, the lock table, the store and the founding of clusters
+	NIGHTLY=1 $(TEST) -count=1 $(WALKED)
+
 .PHONY: explore
 explore: build ## try every order of events in the replicated log, within small bounds; with NIGHTLY=1, large ones
 	bin/ticketsim --explore $(if $(filter 1,$(NIGHTLY)),large,small)
@@ -353,10 +404,14 @@ sim-canary: build mutants ## check that the simulator catches every mutation; RE
 	$(MUTATE) test -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/sim ./test/explore ./test/mutation ./jepsen/checker
 	test/mutation/sim
 
+.PHONY: conformance-canary
+conformance-canary: build ## check that the conformance suite catches every mutation of the clients
+	$(CONFORMANCE) -mutations
+
 .PHONY: random-mutants
 random-mutants: need-go ## list which of MUTANTS (300) random small changes no test notices; SEED draws them
 	rm -rf .cache/random-mutants
-	$(TEMP_DIR) $(GO) run ./test/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
+	$(GO) run ./test/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
 
 ##@ Inject faults into real processes
 
@@ -432,7 +487,7 @@ ansible-check: need-go ## run the playbook against two clusters, one of which is
 	deploy/trials/ansible
 
 .PHONY: procedures
-procedures: need-go ## follow docs/SETUP.md, MEMBERS.md, BENCHMARKING.md and FAULT-TESTING.md on machines made of namespaces (root); make nightly does too
+procedures: need-go ## follow docs/SETUP.md, MEMBERS.md, BENCHMARKING.md and FAULT-TESTING.md on machines made of namespaces (root)
 	@.ci/install ip=iproute2 curl jq php=php-cli ruby /usr/bin/python3=python3
 	@.ci/install nft=nftables ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
 	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
@@ -462,31 +517,3 @@ kubernetes-check: need-go ## check the Kubernetes files against a real API serve
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/manifests
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/kubernetes
 	deploy/trials/control-plane deploy/trials/rollout
-
-##@ Run many targets at once
-
-.PHONY: test-programs
-test-programs:
-	@.ci/install openssl redis-server ip=iproute2 nft=nftables mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
-	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium shellcheck
-
-# The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
-.PHONY: ci
-ci: test-programs ## what CI runs, and how long each part took
-	@.ci/parts "modules build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=100 \
-	  "conformance interop-python python typescript java demo jpa jepsen compat" \
-	  "test-full race" \
-	  "lint sim explore"
-
-# The tests sync to the disk, so only a lane that hardly uses it runs beside them. The last stage
-# has only two lanes: beside race-tools, the processes of a third stand still for seconds.
-.PHONY: nightly
-nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
-	@.ci/install chromium strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby ip=iproute2 curl haproxy /usr/bin/python3=python3
-	@.ci/install ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
-	@.ci/parts --keep-going --only "$(PARTS)" SIM_SEED=$(TREE_SEED) "modules build mutants bench-guard bench-parts" \
-	  --then NIGHTLY=1 "test-full test-unprivileged" fuzz-go \
-	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop python-newest jepsen jepsen-members jepsen-memory" "sim explore sim-canary" \
-	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full portable installed proxies together shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
-	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes pipelines compat race race-tools lint-other actionlint fuzz-clients random-mutants"

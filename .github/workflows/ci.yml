@@ -9,10 +9,10 @@ on:
     - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
-      target:
-        description: The make target to run on Linux
+      checks:
+        description: What to run on Linux. "release" is every group
         type: choice
-        options: [ci, nightly]
+        options: [ci, nightly, release, check-scale, check-deployments, check-integrations, check-mutations, check-speed]
 
 permissions:
   contents: read
@@ -26,14 +26,23 @@ env:
 
 jobs:
   linux:
+    name: make ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target: >-
+          ${{ fromJSON(inputs.checks == 'release'
+          && '["ci", "nightly", "check-scale", "check-deployments", "check-integrations", "check-mutations", "check-speed"]'
+          || format('["{0}"]', inputs.checks || (github.event_name == 'schedule' && 'nightly' || 'ci'))) }}
     runs-on: ubuntu-24.04
+    timeout-minutes: 90
     # The targets install Debian's packages, and need root for namespaces and disk faults. This
     # image also has gcc, and Rust for the third-party clients.
     container:
       image: rust:1.90-bookworm
       options: --privileged --init --tmpfs /dev/shm:rw,exec,size=6g
     env:
-      TARGET: ${{ inputs.target || (github.event_name == 'schedule' && 'nightly' || 'ci') }}
+      TARGET: ${{ matrix.target }}
     steps:
       - uses: actions/checkout@v5
         with:

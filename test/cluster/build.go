@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 var (
@@ -18,9 +20,10 @@ var (
 )
 
 // Build compiles the main package pkg with the given flags of go build, once per test
-// binary, and returns the program's path.
+// binary, and returns the program's path. That can take minutes, so it counts as need.Slow.
 func Build(t testing.TB, pkg string, flags ...string) string {
 	t.Helper()
+	need.Slow(t)
 	once, _ := builds.LoadOrStore(fmt.Sprint(pkg, flags), sync.OnceValues(func() (string, error) { return Compile(pkg, flags...) }))
 	program, err := once.(func() (string, error))()
 	if err != nil {
@@ -44,7 +47,7 @@ func Compile(pkg string, flags ...string) (string, error) {
 	// A dozen test binaries want ticketd, and go build would link it for each. go run keeps
 	// what it has linked in the build cache, so let it copy the program in place of running it.
 	copyProgram := `-exec=sh -c 'cp "$0" "$COPY_TO"'`
-	cmd := exec.Command("go", slices.Concat([]string{"run", "-buildvcs=false", copyProgram}, flags, []string{pkg})...)
+	cmd := exec.Command("go", slices.Concat([]string{"run", "-buildvcs=false", "-trimpath", copyProgram}, flags, []string{pkg})...)
 	cmd.Dir = startDir
 	cmd.Env = append(os.Environ(), "COPY_TO="+program, "CGO_ENABLED=0") // as shipped, also under the race detector
 	_, err = run(cmd)

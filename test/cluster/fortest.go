@@ -3,6 +3,7 @@ package cluster
 import (
 	"testing"
 
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -10,6 +11,7 @@ import (
 // directory. They are killed at the end of the test, and their logs are shown if it has failed.
 func ForTest(t testing.TB, opt Options) *Cluster {
 	t.Helper()
+	need.Slow(t)
 	if opt.Program == "" {
 		opt.Program = Build(t, "ticketing/cmd/ticketd")
 	}

@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"regexp"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // Server is a running ticketd, with the addresses that it logged when it was ready.
@@ -31,6 +33,7 @@ func Serve(t testing.TB, args ...string) *Server {
 // server is killed when the test ends.
 func StartServer(t testing.TB, cmd *exec.Cmd) *Server {
 	t.Helper()
+	need.Slow(t)
 	s, err := Launch(cmd)
 	if err != nil {
 		t.Fatal(err)

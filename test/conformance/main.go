@@ -15,6 +15,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"ticketing/test/tempdir"
 )
 
 // options are the command line.
@@ -34,6 +36,7 @@ type options struct {
 }
 
 func main() {
+	tempdir.PreferMemory()
 	err := run(os.Args[1:])
 	if err != nil && !errors.Is(err, errReported) {
 		fmt.Fprintln(os.Stderr, "conformance:", err)

@@ -16,6 +16,7 @@ import (
 	"ticketing/client"
 	"ticketing/test/cluster"
 	"ticketing/test/fencing"
+	"ticketing/test/tempdir"
 )
 
 const (
@@ -36,6 +37,7 @@ func logf(format string, args ...any) {
 }
 
 func main() {
+	tempdir.PreferMemory()
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "usage: demo TICKETD")
 		os.Exit(2)

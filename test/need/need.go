@@ -32,6 +32,15 @@ func Capability(t testing.TB, missing string) {
 	}
 }
 
+// Slow skips the test under -short. The race detector and the random mutants want the smaller sizes of -short but
+// all tests, so they set SLOW_TESTS=1.
+func Slow(t testing.TB) {
+	t.Helper()
+	if testing.Short() && os.Getenv("SLOW_TESTS") != "1" {
+		t.Skip("leave out -short to run this slow test")
+	}
+}
+
 func isNightly() bool { return os.Getenv("NIGHTLY") == "1" }
 
 // Nightly skips the test unless NIGHTLY=1.

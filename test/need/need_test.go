@@ -1,6 +1,10 @@
 package need
 
-import "testing"
+import (
+	"flag"
+	"fmt"
+	"testing"
+)
 
 // recorder notes how a helper would have ended its test.
 type recorder struct {
@@ -42,6 +46,20 @@ func TestTheEnvironmentChoosesSeedAndSize(t *testing.T) {
 		t.Setenv("NIGHTLY", nightly)
 		if seed, size := Seed(t), Size(1, 100); seed != 7 || size != want {
 			t.Errorf("NIGHTLY=%s: seed %d, size %d", nightly, seed, size)
+		}
+	}
+}
+
+func TestASlowTestIsSkippedOnlyByShortAlone(t *testing.T) {
+	defer flag.Set("test.short", fmt.Sprint(testing.Short()))
+	for _, tc := range []struct{ short, slowTests, want string }{{"false", "", ""}, {"true", "", "skip"}, {"true", "1", ""}} {
+		if err := flag.Set("test.short", tc.short); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("SLOW_TESTS", tc.slowTests)
+		r := &recorder{TB: t}
+		if Slow(r); r.end != tc.want {
+			t.Errorf("%+v: got %q", tc, r.end)
 		}
 	}
 }

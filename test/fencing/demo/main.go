@@ -16,6 +16,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/database"
+	"ticketing/test/tempdir"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 )
 
 func main() {
+	tempdir.PreferMemory()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, timeout)

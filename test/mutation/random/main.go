@@ -23,6 +23,8 @@ import (
 	"slices"
 
 	"github.com/alecthomas/kong"
+
+	"ticketing/test/tempdir"
 )
 
 type options struct {
@@ -45,6 +47,7 @@ func (o options) Validate() error {
 }
 
 func main() {
+	tempdir.PreferMemory()
 	var o options
 	command := kong.Parse(&o, kong.Description("List random small changes that no test notices. Run it in the repository's root."))
 	command.FatalIfErrorf(run(".", o, os.Stdout, os.Stderr))

@@ -121,7 +121,7 @@ func (s suite) run(t *test, variable string, limit usage, printed io.Writer) (ou
 	flags := []string{"-test.run=^" + t.Name + "$", "-test.short", "-test.failfast", "-test.paniconexit0"}
 	cmd := exec.Command(s.binary(t.Package), append(flags, t.Flags...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Join(s.tree, t.Package), printed, printed
-	cmd.Env = append(append(os.Environ(), fixedSeeds...), variable, "TMPDIR="+temp, "NIGHTLY=", "GOMAXPROCS=1",
+	cmd.Env = append(append(os.Environ(), fixedSeeds...), variable, "TMPDIR="+temp, "NIGHTLY=", "SLOW_TESTS=1", "GOMAXPROCS=1",
 		"RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=0s") // a saved failure would fail later runs too
 	return runWithin(cmd, limit)
 }

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package tempdir
+
+func isSuitable(string) bool { return false }

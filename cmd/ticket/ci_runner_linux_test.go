@@ -220,7 +220,7 @@ func TestAJobThatOutlivesItsRunnerKeepsItsKeys(t *testing.T) {
 	}
 }
 
-// The nightly run waits for the end of the page's lease. Other runs have a lease of an hour, and end it by force.
+// A run with NIGHTLY=1 waits for the end of the page's lease. Other runs have a lease of an hour, and end it by force.
 func TestAKilledJobKeepsItsKeysUntilTheLeaseEnds(t *testing.T) {
 	t.Parallel()
 	waitsForLease := need.Size(false, true)

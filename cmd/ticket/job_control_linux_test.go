@@ -43,7 +43,7 @@ func (s *scene) inTmux(line string) keyboard {
 	return func(keys string) { s.must(inEnv(s.command(tmux+`send-keys -l "$KEYS"`), "KEYS="+keys).Run()) }
 }
 
-// atPrompt runs a test at the prompt of bash, and nightly in tmux too.
+// atPrompt runs a test at the prompt of bash, and with NIGHTLY=1 in tmux too.
 func atPrompt(t *testing.T, name string, test func(*scene, keyboard)) {
 	need.Program(t, "bash")
 	t.Run(name, func(t *testing.T) {

@@ -177,7 +177,7 @@ func inShell(t *testing.T, shell, script string, cmd *exec.Cmd) *exec.Cmd {
 	return cmd
 }
 
-// optionalProgram is need.Program for a program that only the nightly run insists on.
+// optionalProgram is need.Program for a program that only a run with NIGHTLY=1 insists on.
 func optionalProgram(t *testing.T, name string) string {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {

@@ -10,7 +10,7 @@ import (
 	"ticketing/test/rawclient"
 )
 
-// Other products' bugs with waiters and their connections (docs/internals/TESTING.md), tested on
+// Other products' bugs with waiters and their connections (docs/internals/FAILURE-MODES.md), tested on
 // real sockets. TestParity runs most of them.
 
 // queue is a held key with its waiting connections, in order.

@@ -54,7 +54,7 @@ func expectAllHeld(t *testing.T, locks []*lockclient.Lock) (leastLeft time.Durat
 	return leastLeft
 }
 
-// needFullSpeed keeps a nightly trial of capacity out of "make race", which passes -short.
+// needFullSpeed keeps a long trial of capacity out of "make race", which passes -short.
 // There it would measure the time and the memory that the race detector takes.
 func needFullSpeed(t *testing.T) {
 	need.Nightly(t)

@@ -2,6 +2,11 @@
 
 // Package browser drives a headless Chromium in tests of web pages, through the program in
 // the directory driver. It is behind the build tag browser, like the tests that use it.
+//
+// To retake the manual's screenshots, install an emoji font and run the command below. If "make lint" then finds
+// one too large, compress it with pngquant.
+//
+//	go test -tags browser -run TestOutagesInABrowser ./cmd/ticketd -args -pages "$PWD/docs/pictures"
 package browser
 
 import (

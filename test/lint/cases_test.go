@@ -8,11 +8,11 @@ import (
 
 var failureModeRow = regexp.MustCompile(`(?m)^\| ([^|]+) \|(.*)\|$`)
 
-// docs/internals/TESTING.md lists known bugs of other lock servers, with the tests for each.
+// docs/internals/FAILURE-MODES.md lists known bugs of other lock servers, with the tests for each.
 // Without this check, a renamed or deleted test would leave its case unguarded in silence.
 func TestEveryKnownFailureModeHasATest(t *testing.T) {
 	p := mustProject(t)
-	document := p.page("TESTING.md")
+	document := p.page("FAILURE-MODES.md")
 	_, table, _ := strings.Cut(string(p.files[document]), "| Bug | Tests |\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	rows := failureModeRow.FindAllStringSubmatch(table, -1)

@@ -33,6 +33,8 @@ const afterStep = time.Second
 // ratios, because single rounds often differ by a factor of two: the scheduler delays calls while a
 // process starts beside the leader, and so does a new member that fetches a large snapshot. Allow two
 // minutes for a round with a million keys.
+//
+//	TMPDIR=/dev/shm go test ./test/membership -timeout 2h -run '^$' -bench Change -benchtime 25x
 func BenchmarkChange(b *testing.B) {
 	for _, keys := range []int{0, 1_000_000} {
 		b.Run(fmt.Sprint("held=", keys), func(b *testing.B) {

@@ -1,5 +1,5 @@
 // Package need gives tests what depends on where they run: installed programs, the
-// sizes of the nightly run, a random seed that can be repeated, and ways to save time.
+// full sizes of NIGHTLY=1, a random seed that can be repeated, and ways to save time.
 package need
 
 import (

@@ -1,4 +1,4 @@
-// Package parts tests the script .ci/parts, which runs the parts of "make ci" and "make nightly".
+// Package parts tests the script .ci/parts, which runs the parts of a group such as "make ci".
 package parts
 
 import (

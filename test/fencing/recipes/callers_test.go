@@ -17,7 +17,7 @@ import (
 // The rules that a caller of ticket_fence must obey.
 
 // forEachCaller is checkTwice for each recipe that calls PostgreSQL's function. Every mutation
-// costs an interpreter's start or a build, so only the nightly run tries them.
+// costs an interpreter's start or a build, so only "make fencing-all" tries them.
 func forEachCaller(t *testing.T, check func(*testing.T, bench) error, mutations func(recipe) []edit) {
 	t.Parallel()
 	for _, r := range withFunction {

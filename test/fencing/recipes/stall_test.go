@@ -45,7 +45,7 @@ var (
 	inStatement = stall{"PgSleep", query("SELECT pg_sleep(3600)")}
 )
 
-// newImpatient divides the function's times by ten, except in the nightly run.
+// newImpatient divides the function's times by ten, except in "make fencing-all".
 func newImpatient(t *testing.T, f files) *store {
 	return newPostgreSQL(t, f.with(t, edit{sqlFile, "'10s'", need.Size("'1s'", "'10s'")}))
 }

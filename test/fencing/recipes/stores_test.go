@@ -51,7 +51,7 @@ func newPostgreSQLWithColumn(t *testing.T, f files) *store {
 	return s
 }
 
-// newNightlyPostgreSQL is for the libraries that only the nightly run installs.
+// newNightlyPostgreSQL is for the libraries that only "make fencing-all" installs.
 func newNightlyPostgreSQL(t *testing.T, f files) *store {
 	need.Nightly(t)
 	return newPostgreSQL(t, f)

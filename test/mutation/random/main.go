@@ -1,5 +1,16 @@
 // Command random makes random small changes to the product, runs the tests and the simulator on
-// each, and lists the changes that nothing noticed. docs/internals/TESTING.md says how to use it.
+// each, and lists the changes that nothing noticed. docs/internals/TESTING.md says how to judge those.
+//
+//	go run ./test/mutation/random --dir .cache/random-mutants --seed 7 > survivors              # resume a run
+//	go run ./test/mutation/random --dir .cache/again --only survivors                           # try them against new tests
+//	go run ./test/mutation/random --dir .cache/all --mutate storage --test storage --count 9999 # all of one package
+//
+// The directory holds a copy of the tree, so that you can go on editing, and the file journal, which names the
+// test that killed each mutant.
+//
+// A mutant deletes a statement, a "!" or a "+ 1", swaps an operator or min and max, or moves the boundary of a
+// comparison. Panics, code outside functions and subpackages are left alone. The tests run with -short, the
+// invariants and fixed seeds. Those of the server and of real processes do not run.
 //
 // The whole sample is compiled into one test binary for each package, and an environment variable
 // enables mutants. The tests run cheapest first, each on the living mutants whose line it reaches, and

@@ -3,6 +3,7 @@ package backend
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,22 +16,51 @@ const fullEntryBytes = 256 << 10
 // slowestEntryBound is how many times as long as the slowest entry of rules 4 one of rules 5 may take.
 const slowestEntryBound = 1.5
 
+// A virtual machine can lose a third of its speed at any moment, so a whole entry is seldom undisturbed. Each is
+// timed in short stretches instead, of which the stopwatch keeps the best over several rounds.
+const (
+	stretchesPerEntry = 100
+	usualRounds       = 3
+	mostRounds        = 12 // for an entry that exceeds the bound
+)
+
 // BenchmarkSequencerCostsOfFullEntries fails if pools or holder IDs let one entry take much longer than
 // it could before them. Each entry is the worst of its kind that is known, under the default caps.
 func BenchmarkSequencerCostsOfFullEntries(b *testing.B) {
-	var slowest time.Duration
-	for _, e := range entriesOfRules4() {
-		b.Run(e.name, func(b *testing.B) { slowest = max(slowest, e.measure(b)) })
+	older := entriesOfRules4()
+	entries := slices.Concat(older, entriesOfRules5())
+	watches := make([]stopwatch, len(entries))
+	ratio := func(i int) float64 {
+		var slowest time.Duration
+		for _, w := range watches[:len(older)] {
+			slowest = max(slowest, w.total())
+		}
+		return float64(watches[i].total()) / float64(slowest)
 	}
-	for _, e := range entriesOfRules5() {
-		b.Run(e.name, func(b *testing.B) {
-			if slowest == 0 {
-				b.Fatal("the pattern selects no entry of rules 4 to compare with")
+	for round := range mostRounds {
+		var suspects []int
+		for i := len(older); i < len(entries); i++ {
+			if round < usualRounds || ratio(i) > slowestEntryBound {
+				suspects = append(suspects, i)
 			}
-			ratio := float64(e.measure(b)) / float64(slowest)
-			b.ReportMetric(ratio, "ratio")
-			if ratio > slowestEntryBound {
-				b.Errorf("it takes %.2f times as long as the slowest entry of rules 4, and the bound is %v", ratio, slowestEntryBound)
+		}
+		if len(suspects) == 0 {
+			break
+		}
+		// Further rounds can only lower a time, so both sides of the ratio get them.
+		for i, e := range entries {
+			if i < len(older) || slices.Contains(suspects, i) {
+				e.measure(b, &watches[i])
+			}
+		}
+	}
+	for i, e := range entries {
+		b.Run(e.name, func(b *testing.B) {
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(watches[i].total().Seconds()*1e3, "ms")
+			b.ReportMetric(ratio(i), "ratio")
+			if ratio(i) > slowestEntryBound {
+				b.Errorf("it takes %.2f times as long as the slowest entry of rules 4, and the bound is %v", ratio(i), slowestEntryBound)
 			}
 		})
 	}
@@ -45,7 +75,7 @@ type fullEntry struct {
 	times   int
 }
 
-func (e *fullEntry) measure(b *testing.B) time.Duration {
+func (e *fullEntry) measure(b *testing.B, w *stopwatch) {
 	j := job{run: func(b *testing.B, _ int, w *stopwatch) {
 		t := newBareTable(b, func(s *lock.Settings) {
 			s.MaxKeys = 1_000_000
@@ -59,24 +89,27 @@ func (e *fullEntry) measure(b *testing.B) time.Duration {
 		for i := 0; len(batch) < fullEntryBytes && command(i) != nil; i++ {
 			batch = append(batch, command(i)...)
 		}
-		var results resultCounts
-		w.time(func() { t.Apply(t.now, batch, &results) })
-		if results[e.result] < e.times {
-			b.Fatalf("the entry has the result %d only %d times, want %d", e.result, results[e.result], e.times)
+		results, began := 0, w.now()
+		t.Apply(t.now, batch, outcomeFunc(func(o *lock.Outcome) {
+			if o.Result != e.result {
+				return
+			}
+			if results++; results%(e.times/stretchesPerEntry) == 0 {
+				w.record(w.now() - began)
+				began = w.now()
+			}
+		}))
+		w.record(w.now() - began)
+		if results < e.times {
+			b.Fatalf("%s: the entry has the result %d only %d times, want %d", e.name, e.result, results, e.times)
 		}
 	}}
-	var w stopwatch
-	for range 3 * b.N {
-		j.measure(b, 0, &w)
-	}
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(w.best[0].Seconds()*1e3, "ms")
-	return w.best[0]
+	j.measure(b, 0, w)
 }
 
-type resultCounts [math.MaxUint8]int
+type outcomeFunc func(*lock.Outcome)
 
-func (r *resultCounts) Outcome(o *lock.Outcome) { r[o.Result]++ }
+func (f outcomeFunc) Outcome(o *lock.Outcome) { f(o) }
 
 // shortKey is one of 64 keys that are held from the start. A command that names only such keys is as
 // short as can be, so that most fit into an entry.

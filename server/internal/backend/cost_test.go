@@ -95,12 +95,22 @@ func (w *stopwatch) average(times int, f func()) {
 	for range times {
 		f()
 	}
-	took := (w.now() - began) / time.Duration(times)
+	w.record((w.now() - began) / time.Duration(times))
+}
+
+func (w *stopwatch) record(took time.Duration) {
 	if w.next == len(w.best) {
 		w.best = append(w.best, took)
 	}
 	w.best[w.next] = min(w.best[w.next], took)
 	w.next++
+}
+
+func (w *stopwatch) total() (sum time.Duration) {
+	for _, took := range w.best {
+		sum += took
+	}
+	return sum
 }
 
 func (w *stopwatch) now() time.Duration {

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"ticketing/benchmarks/clients/go/load"
+	"ticketing/benchmarks/clients/go/rivals/etcdleader"
 )
 
 // lease is the default of this project's client.
@@ -36,7 +37,7 @@ func etcdPairs(r load.Run) (load.Figures, error) {
 	if r.CAFile != "" {
 		config.TLS = trusting(r.CAFile)
 	}
-	leader, err := etcdLeader(config)
+	leader, err := etcdleader.Find(config, lease)
 	if err != nil {
 		return load.Figures{}, err
 	}
@@ -67,24 +68,4 @@ func etcdPairs(r load.Run) (load.Figures, error) {
 	// Otherwise the leases would expire during a later run, and slow it down.
 	closed := load.InParallel(r.Goroutines, func(goroutine int) error { return sessions[goroutine].Close() })
 	return got, errors.Join(err, closed())
-}
-
-func etcdLeader(config etcd.Config) (string, error) {
-	c, err := etcd.New(config)
-	if err != nil {
-		return "", err
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), lease)
-	defer cancel()
-	for _, addr := range config.Endpoints {
-		status, err := c.Status(ctx, addr)
-		if err != nil {
-			return "", err
-		}
-		if status.Leader == status.Header.MemberId {
-			return addr, nil
-		}
-	}
-	return "", errors.New("etcd has no leader")
 }

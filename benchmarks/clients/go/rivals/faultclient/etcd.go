@@ -11,6 +11,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+
+	"ticketing/benchmarks/clients/go/rivals/etcdleader"
 )
 
 const etcdRequestTimeout = 2 * time.Second
@@ -24,12 +26,12 @@ type etcdLocker struct {
 	doubtful string
 }
 
-// newEtcdClient notices a silent member, and redials, far sooner than by default.
-func newEtcdClient(addrs []string) (*etcd.Client, error) {
+// etcdConfig makes a client notice a silent member, and redial, far sooner than by default.
+func etcdConfig(addrs []string) etcd.Config {
 	redial := backoff.DefaultConfig
 	redial.BaseDelay = retryPause
 	redial.MaxDelay = time.Second
-	return etcd.New(etcd.Config{
+	return etcd.Config{
 		Endpoints:            addrs,
 		Logger:               zap.NewNop(),
 		DialKeepAliveTime:    10 * time.Second, // the least that gRPC allows
@@ -38,7 +40,7 @@ func newEtcdClient(addrs []string) (*etcd.Client, error) {
 			grpc.WithChainUnaryInterceptor(limitRequest),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: redial, MinConnectTimeout: etcdRequestTimeout}),
 		},
-	})
+	}
 }
 
 // limitRequest bounds each request, but not the wait for a lock. A member without a leader refuses the request at once.
@@ -54,7 +56,7 @@ func limitRequest(ctx context.Context, method string, request, reply any, conn *
 }
 
 func connectEtcd(addrs []string) (locker, error) {
-	c, err := newEtcdClient(addrs)
+	c, err := etcd.New(etcdConfig(addrs))
 	return &etcdLocker{client: c}, err
 }
 
@@ -95,22 +97,4 @@ func (l *etcdLocker) prepareSession(key string) (err error) {
 	return err
 }
 
-func etcdLeader(addrs []string) (string, error) {
-	c, err := newEtcdClient(addrs)
-	if err != nil {
-		return "", err
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), lease)
-	defer cancel()
-	for _, addr := range addrs {
-		status, err := c.Status(ctx, addr)
-		if err != nil {
-			return "", err
-		}
-		if status.Leader == status.Header.MemberId {
-			return addr, nil
-		}
-	}
-	return "", errors.New("etcd has no leader")
-}
+func etcdLeader(addrs []string) (string, error) { return etcdleader.Find(etcdConfig(addrs), lease) }

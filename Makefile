@@ -142,23 +142,28 @@ test-programs:
 	@.ci/install openssl redis-server ip=iproute2 nft=nftables mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
 	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium shellcheck
 
+.PHONY: nightly-programs
+nightly-programs: test-programs
+	@.ci/install strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby haproxy
+	@.ci/install mvn=maven npm gcc /usr/bin/python3-config=python3-dev
+
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 FIRST_STAGE := "modules build mutants" --then
 # Begins a group other than `ci`. Lanes whose processes must not stand still come first, since they get the higher priority.
-LONG_RUN     = NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts --keep-going --only "$(PARTS)" $(FIRST_STAGE)
+LONG_RUN     = CI=true NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts --keep-going --only "$(PARTS)" $(FIRST_STAGE)
 
 .PHONY: $(GROUPS)
-$(GROUPS): test-programs
+$(filter-out ci,$(GROUPS)): nightly-programs
 
-ci: ## what CI runs for each change, within 25 minutes
+ci: test-programs ## what CI runs for each change, within 25 minutes
 	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SIM_SEED=$(TREE_SEED) SEEDS=100 \
 	  "conformance interop-python python typescript java demo jpa jepsen compat" \
 	  "test-full race test-unprivileged" \
 	  "lint sim explore"
 
 nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory" "fuzz-go" \
-	  --then "conformance-full compat bank" "race fuzz-clients" "sim walks"
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory" "fuzz-clients sim" \
+	  --then "conformance-full compat bank" "race fuzz-go" "walks"
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
 	@$(LONG_RUN) "test-large race-tools" "lint-other actionlint explore"
@@ -197,8 +202,7 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 
 # Few packages run at a time, because trials of this size fail on a fraction of a processor.
 .PHONY: test-large
-test-large: need-go test-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
-	@.ci/install strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby haproxy /usr/bin/python3=python3
+test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
 	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures),$(TESTED))
 
 .PHONY: need-gcc
@@ -389,7 +393,7 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), a
 
 .PHONY: walks
 walks: need-go ## long random walks through the log, the lock table, the store and the founding of clusters
-	NIGHTLY=1 $(TEST) -count=1 $(WALKED)
+	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 $(WALKED)
 
 .PHONY: explore
 explore: build ## try every order of events in the replicated log, within small bounds; with NIGHTLY=1, large ones

@@ -9,7 +9,7 @@ import (
 	"ticketing/test/tempdir"
 )
 
-// Every test that starts a server imports this package, so plain "go test" needs no settings. Benchmarks keep the disk,
+// The tests that keep stores import this package, so plain "go test" needs no settings. Benchmarks keep the disk,
 // because it is part of what they measure.
 func init() {
 	selectsBenchmarks := func(arg string) bool { return strings.HasPrefix(arg, "-test.bench") }

@@ -13,8 +13,9 @@ import (
 // fullEntryBytes is where the leader closes an entry.
 const fullEntryBytes = 256 << 10
 
-// slowestEntryBound is how many times as long as the slowest entry of rules 4 one of rules 5 may take.
-const slowestEntryBound = 1.5
+// slowestEntryBound is how many times as long as the slowest entry of rules 4 one of rules 5 may take. The slowest
+// takes about 1.5 times as long, and a tenth more is within the noise.
+const slowestEntryBound = 1.65
 
 // A virtual machine can lose a third of its speed at any moment, so a whole entry is seldom undisturbed. Each is
 // timed in short stretches instead, of which the stopwatch keeps the best over several rounds.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 // failAtRequest is the request of a load at which its first leader fails. The one before all others finds that leader.
@@ -58,6 +59,7 @@ func runPastTheChange(t *testing.T, cfg Config, outage time.Duration, failure fu
 }
 
 func TestARunGoesOnThroughAChangeOfLeader(t *testing.T) {
+	need.Slow(t)
 	const outage = 200 * time.Millisecond
 	for name, test := range map[string]struct {
 		failure   func(next string) []byte

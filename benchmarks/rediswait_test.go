@@ -132,6 +132,7 @@ func tellRedis(t *testing.T, cfg Config, addr string, command ...string) error {
 }
 
 func TestRedisWithTLSAndAReplicaThroughAFailover(t *testing.T) {
+	need.Slow(t)
 	cfg := securedRedis(t)
 	primary := cfg.Addrs[0]
 	replica := cfg.Addrs[1]

@@ -17,6 +17,7 @@ import (
 	"ticketing/proto"
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // The figures are plausible, and an ordinary load has no errors.
@@ -79,6 +80,7 @@ func TestALoadOfPairsThatShareKeys(t *testing.T) {
 
 // Held keys stay held after the run: holding them again fails for each.
 func TestKeysThatAreHeldStayHeld(t *testing.T) {
+	need.Slow(t)
 	onAllServers(t, func(t *testing.T, s serving) {
 		cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: 3, Pipeline: 7, Hold: 1000}
 		r, err := Run(t.Context(), cfg)

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 // The members of these tests. The third is down, so that its failure competes with the leader's.
@@ -156,6 +157,7 @@ func TestAFollowersRedirectDoesNotHideARefusedSecret(t *testing.T) {
 }
 
 func TestALostLockNamesTheLeadersFailure(t *testing.T) {
+	need.Slow(t)
 	withFailingLeader(t, func(t *testing.T, env *testEnv, fail func(), says string) {
 		lock := env.mustAcquireWith(AutoRenew())
 		fail()
@@ -166,6 +168,7 @@ func TestALostLockNamesTheLeadersFailure(t *testing.T) {
 }
 
 func TestALongWaitLogsTheLeadersFailure(t *testing.T) {
+	need.Slow(t)
 	withFailingLeader(t, func(t *testing.T, env *testEnv, fail func(), says string) {
 		log := withLogOf(env)
 		fail()

@@ -13,6 +13,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 // socketPair returns both ends of a TCP connection on loopback, and a Client that uses the first.
@@ -138,6 +139,7 @@ func TestAPairAllocatesNextToNothing(t *testing.T) {
 
 // A lone caller writes for itself, and must not block or tear a frame when the socket is full.
 func TestTheWriterTakesOverWhatTheSocketRefuses(t *testing.T) {
+	need.Slow(t)
 	withAndWithoutTLS(t, func(t *testing.T, over layer) {
 		_, cn, far := socketPairOver(t, loneGap, over)
 		const lines = 400
@@ -158,6 +160,7 @@ func TestTheWriterTakesOverWhatTheSocketRefuses(t *testing.T) {
 
 // No later frame comes to push the rest out.
 func TestTheWriterFinishesALoneCallersLastWrite(t *testing.T) {
+	need.Slow(t)
 	withAndWithoutTLS(t, func(t *testing.T, over layer) {
 		_, cn, far := socketPairOver(t, loneGap, over)
 		line := strings.Repeat("x", 16<<20) + "\n"

@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
 // loneCaller is a Client whose reader has just stood aside.
@@ -76,6 +78,7 @@ func TestCancellingGetsALoneCallerOutOfItsRead(t *testing.T) {
 }
 
 func TestOthersAreAnsweredWhileALoneCallerWaits(t *testing.T) {
+	need.Slow(t)
 	withAndWithoutTLS(t, func(t *testing.T, over layer) {
 		l := newLoneCaller(t, time.Hour, over)
 		l.waitInBackground(t.Context())
@@ -113,6 +116,7 @@ func TestABreakIsNoticedWhileTheReaderStandsAside(t *testing.T) {
 }
 
 func TestCloseGetsALoneCallerOutOfItsRead(t *testing.T) {
+	need.Slow(t)
 	withAndWithoutTLS(t, func(t *testing.T, over layer) {
 		l := newLoneCaller(t, 50*time.Millisecond, over)
 		result := l.waitInBackground(context.Background())

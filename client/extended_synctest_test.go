@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 const opQ = proto.OpAcquireExtended
@@ -238,6 +239,7 @@ func TestALaggingMemberIsNotTakenForAnOldServer(t *testing.T) {
 }
 
 func TestAWaitTooLongForAnOldServerIsSplit(t *testing.T) {
+	need.Slow(t)
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			s.sendKeepAlives()

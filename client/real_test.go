@@ -19,6 +19,7 @@ import (
 	"ticketing/internal/credentials/certtest"
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 func dial(t *testing.T, addrs []string, options ...client.Option) *client.Client {
@@ -107,6 +108,7 @@ func TestTLSSessionsAreResumedUntilTheCAFileChanges(t *testing.T) {
 }
 
 func TestDialExplainsATLSMismatch(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	running := common.running()
 	// The first handshake of a process would read the system's certificates, which are hundreds of files.
@@ -130,6 +132,7 @@ func TestDialExplainsATLSMismatch(t *testing.T) {
 }
 
 func TestDialIsUnavailableIfNoServerListens(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
@@ -145,6 +148,7 @@ func TestDialIsUnavailableIfNoServerListens(t *testing.T) {
 
 // A browser's port, and what else answers by mistake.
 func TestDialRefusesTheHTTPPort(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()

@@ -14,6 +14,7 @@ import (
 	"weak"
 
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 // This file tests the rules of "Recovery" in docs/CLIENTS.md.
@@ -141,6 +142,7 @@ func TestASlowHandshakeIsNotAbandoned(t *testing.T) {
 
 // Whenever an outage ends, the rest of the lease is enough to renew it, down to a tenth.
 func TestAnOutageThatEndsBeforeTheLeaseCostsNoLock(t *testing.T) {
+	need.Slow(t)
 	outages := map[string]func(ctx context.Context) error{
 		"refused": func(context.Context) error { return errRefused },
 		"silent":  func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },

@@ -4,12 +4,14 @@ import (
 	"net"
 	"testing"
 
+	"ticketing/test/need"
 	"ticketing/test/require"
 	"ticketing/test/vanish"
 )
 
 // Wire 3 has no keep-alive frames, so only the kernel's probes cross an idle connection.
 func TestOneLostPacketDoesNotEndAnIdleConnection(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	ln := require.Value(net.Listen("tcp", "127.0.0.1:0"))
 	defer ln.Close()

@@ -7,6 +7,7 @@ import (
 
 	. "ticketing/consensus"
 	"ticketing/test/logsim"
+	"ticketing/test/need"
 )
 
 // led returns a cluster of three with member 1 at its head and everything at
@@ -187,6 +188,7 @@ func TestConflictingValuesStopAMember(t *testing.T) {
 }
 
 func TestAFollowersMemoryIsBoundedWhileItsDiskIsFrozen(t *testing.T) {
+	need.Slow(t)
 	const bound = MaxUnsyncedBytes + MaxStreamBytes + 2*MaxMessage
 	sim := led(t, Config{})
 	leader, frozen := sim.Members[0], sim.Members[2]

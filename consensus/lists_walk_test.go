@@ -8,12 +8,14 @@ import (
 
 	. "ticketing/consensus"
 	"ticketing/test/logsim"
+	"ticketing/test/need"
 )
 
 // TestWalkWithChanges runs simulations in which the members change among all other events. Then
 // all machines stop but for the majorities that the rules ask for, and these must recover by the
 // cores' own timers. At last all start again, and must catch up or retire.
 func TestWalkWithChanges(t *testing.T) {
+	need.Slow(t)
 	first := Seed(t)
 	runs := runCount(t, 30, 100)
 	var seen changesSeen

@@ -9,6 +9,7 @@ import (
 
 	. "ticketing/consensus"
 	"ticketing/test/logsim"
+	"ticketing/test/need"
 )
 
 // drive advances a simulation by random events. Each run draws its own
@@ -203,6 +204,7 @@ func agreed(sim *logsim.Simulation, leader *logsim.Member) bool {
 }
 
 func TestWalkWithoutTimers(t *testing.T) {
+	need.Slow(t)
 	first := Seed(t)
 	runs := runCount(t, 500, 5000)
 	var elections, chosen, answered, ineffective, snapshots int

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	. "ticketing/jepsen"
+	"ticketing/test/need"
 )
 
 // ordinary are the limits of servers with their usual settings.
@@ -63,6 +64,7 @@ func TestAPlanIsOfItsArgumentsOnly(t *testing.T) {
 }
 
 func TestRoundsFollowEachOtherAndAreOfUse(t *testing.T) {
+	need.Slow(t)
 	eachPlan(t, func(t *testing.T, p Plan) {
 		var begin time.Duration
 		for i, r := range p.Rounds {

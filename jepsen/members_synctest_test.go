@@ -16,6 +16,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/jepsen/record"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // fakeMembers is a cluster with a member list. A command takes effect at its end, unless it is killed.
@@ -167,6 +168,7 @@ func runChange(t *testing.T, members *fakeMembers, f Fault) finishedRun {
 }
 
 func TestEachChangeOfTheMembersEndsWhereItBegan(t *testing.T) {
+	need.Slow(t)
 	wants := map[Change][]string{
 		ChangeResize: {"grow", "shrink"}, ChangeRejoin: {"remove", "rejoin"}, ChangeReplace: {"replace"}, ChangeMove: {"move"}, ChangeLead: {"lead"},
 	}

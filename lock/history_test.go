@@ -293,6 +293,7 @@ func TestTheSwitchToRules4KeepsTheHistory(t *testing.T) {
 
 // A job is refused once. Eight hours of other records, and a change of leader, must not erase that.
 func TestTheHistoryStillNamesAJobAfterABusyNight(t *testing.T) {
+	need.Slow(t)
 	rounds := need.SizeUnlessShort(20_000, 1_000_000)
 	keys := need.SizeUnlessShort(15_000, 100_000)
 	for name, poller := range map[string]func(i int) (address, note, key string){
@@ -382,6 +383,7 @@ func (n *night) flood(rounds, size int) {
 }
 
 func TestTheHistoryIsBoundedWhateverItsTexts(t *testing.T) {
+	need.Slow(t)
 	for _, size := range need.SizeUnlessShort([]int{NameMax}, []int{1, 33, 129, NameMax}) {
 		before := heapInUse()
 		n := newNight(nil)
@@ -452,6 +454,7 @@ func TestStaleRecordsGoBeforeThoseOfABusyKey(t *testing.T) {
 // With full shelves: a snapshot shows its beginning, a restored table forgets the same records, and
 // nothing is missing from where Reach says that the history is complete.
 func TestFullShelvesForgetTheSameEverywhereAndSaySo(t *testing.T) {
+	need.Slow(t)
 	random := rand.New(rand.NewPCG(need.Seed(t), 0))
 	n, long := newNight(nil), strings.Repeat("x", NameMax-10)
 	tables, tokens, refused := []*Table{n.Table}, map[string]uint64{}, map[string][]Time{}

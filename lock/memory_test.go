@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // bytesPerLock returns the memory that each of n locks takes under rules 5. acquire appends the commands for one.
@@ -35,6 +37,7 @@ func TestAPlainLockPaysNoMemoryForRules5(t *testing.T) {
 // Each job has come on a connection of its own, and has sent its ID as the note. The indexes grow by
 // doubling, and at this size they have just done so.
 func TestALockWithAHolderIDTakesAtMost500Bytes(t *testing.T) {
+	need.Slow(t)
 	for _, length := range []int{20, NoteMax} {
 		got := bytesPerLock(31_000, func(b []byte, number uint64, key []byte) []byte {
 			id := fmt.Appendf(nil, "%0*d", length, number)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // Where the keys begin in the records of rules 2.
@@ -61,6 +63,7 @@ func TestAnEmptyTableHasOneChunk(t *testing.T) {
 
 // Every flipped bit is caught, by a consistency check or by the digest.
 func TestSnapshotWithAFlippedBitIsRefused(t *testing.T) {
+	need.Slow(t)
 	for _, table := range []*Table{tableWithAll(), tableWithSets(), tableWithSharing()} {
 		whole := bytes.Join(records(table), nil)
 		for i := range len(whole) * 8 {

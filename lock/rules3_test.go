@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // applyAndSum adds to sum the outcomes of e, and the snapshot after it, which has the digest.
@@ -19,6 +21,7 @@ func applyAndSum(sum hash.Hash, table *Table, e entry) {
 // The sum was computed by the table of release 1.1.0, from the same commands, so members that
 // run that program agree with this one until rules 4 are active.
 func TestRules3BehaveAsInRelease110(t *testing.T) {
+	need.Slow(t)
 	sum := sha256.New()
 	for seed := range uint64(50) {
 		w := newPinnedWalk(seed)

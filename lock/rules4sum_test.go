@@ -4,11 +4,14 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // The sum covers outcomes, digests and snapshots. Members that disagree about any of them cannot form
 // a cluster, so a change that alters the sum needs a new Version, not a new sum.
 func TestRules4AreUnchanged(t *testing.T) {
+	need.Slow(t)
 	sum := sha256.New()
 	for seed := range uint64(20) {
 		w := newPinnedWalk(seed)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // The scenarios testdata/pools_* and testdata/holder_* have the rules themselves.
@@ -38,6 +40,7 @@ func jobCommands() [][]byte {
 // The sum covers outcomes, digests and snapshots. Members that disagree about any of them cannot form
 // a cluster, so a change that alters the sum needs a new Version, not a new sum.
 func TestRules5AreUnchanged(t *testing.T) {
+	need.Slow(t)
 	sum := sha256.New()
 	for seed := range uint64(20) {
 		w := newPinnedWalk(seed)
@@ -249,5 +252,6 @@ func tableOfEveryRules5Record() *Table {
 }
 
 func TestEveryBitOfASnapshotOfRules5Counts(t *testing.T) {
+	need.Slow(t)
 	checkEveryBit(t, tableOfEveryRules5Record())
 }

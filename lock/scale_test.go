@@ -15,6 +15,7 @@ func many() int {
 // A million leases end in one instant. The Expires come in slices, in order,
 // none is forgotten or comes twice, and requests between them are served.
 func TestAMillionDeadlinesAtOnce(t *testing.T) {
+	need.Slow(t)
 	const slice = 4096
 	n := many()
 	for _, lazy := range []bool{false, true} {
@@ -133,6 +134,7 @@ func TestAMillionHeldKeysCostLittle(t *testing.T) {
 
 // Many clients put the name of a job into the note, so no two notes are equal.
 func TestANoteOfItsOwnCostsLittleAndIsFreed(t *testing.T) {
+	need.Slow(t)
 	n := many()
 	fill := func(noteLen int) (*Table, float64) {
 		before := heapInUse()
@@ -166,6 +168,7 @@ func TestANoteOfItsOwnCostsLittleAndIsFreed(t *testing.T) {
 // When a burst is over, its memory goes back, but for a few chunks of each
 // container; a table that was small stays small.
 func TestTableFreesItsMemoryAfterABurst(t *testing.T) {
+	need.Slow(t)
 	table := New()
 	table.Start(0, roomy(false))
 	before := heapInUse()

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // meanwhile lists the changes that a key can undergo while a snapshot is read.
@@ -50,6 +52,7 @@ var meanwhile = map[string]func(table *Table, token uint64, key []byte){
 
 // No change to any key, at any point of the reading, affects the chunks.
 func TestASnapshotIsNotTouchedByAnyChange(t *testing.T) {
+	need.Slow(t)
 	const keys = 4
 	want := records(tableWithWaiters(keys))
 	for one, change := range meanwhile {

@@ -446,6 +446,7 @@ func TestSnapshotCanBeClosedEarly(t *testing.T) {
 
 // A long walk over thousands of keys: containers grow and shrink again.
 func TestALongWalkOverManyKeys(t *testing.T) {
+	need.Slow(t)
 	w := &walk{dice: seeded(t), table: New(), keys: 20_000, conns: 300}
 	other := New()
 	for round := range need.Size(2, 6) {
@@ -499,6 +500,7 @@ func (w *walk) pinnedEntry(i int, adjust func(*Settings)) entry {
 // The sum was computed by the table of release 1.0.0, from the same commands. It covers all
 // outcomes, digests and snapshots, so members that run that program agree with this one.
 func TestRules2BehaveAsInRelease100(t *testing.T) {
+	need.Slow(t)
 	sum := sha256.New()
 	for seed := range uint64(100) {
 		w := newPinnedWalk(seed)

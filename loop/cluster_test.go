@@ -25,6 +25,7 @@ import (
 	"ticketing/proto/peer"
 	"ticketing/storage/storagetest"
 	"ticketing/test/faultproxy"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -257,6 +258,7 @@ func (c *cluster) fill(prefix string, keys int) {
 }
 
 func TestThreeServersFormAClusterAndServe(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	leader := c.leader(-1)
@@ -312,6 +314,7 @@ func TestAStartWithoutItsPortsLeavesTheStoreAsItWas(t *testing.T) {
 
 // Requests before a malformed frame are answered first, although they need a majority.
 func TestABrokenStreamInAClusterIsRefusedAfterWhatCameBefore(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	leader := c.leader(-1)
@@ -332,6 +335,7 @@ func TestABrokenStreamInAClusterIsRefusedAfterWhatCameBefore(t *testing.T) {
 }
 
 func TestClientsAreNotifiedWhenTheLeaderStops(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	old := c.leader(-1)
@@ -357,6 +361,7 @@ func TestClientsAreNotifiedWhenTheLeaderStops(t *testing.T) {
 }
 
 func TestMembersFindEachOtherAgain(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	leader := c.leader(-1)
@@ -385,6 +390,7 @@ func TestMembersFindEachOtherAgain(t *testing.T) {
 }
 
 func TestALeaderThatIsCutOffIsReplacedAndComesBack(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	old := c.leader(-1)
@@ -426,6 +432,7 @@ func (c *cluster) cut(i int, off bool) {
 }
 
 func TestAMemberThatWasAwayFetchesASnapshot(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	away := (c.leader(-1) + 1) % 3
@@ -450,6 +457,7 @@ func TestAMemberThatWasAwayFetchesASnapshot(t *testing.T) {
 
 // A wiped store is rejected until an operator replaces the old one with it. Then it catches up.
 func TestAWipedStoreIsRejectedUntilItReplacesTheOldOne(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	leader := c.leader(-1)

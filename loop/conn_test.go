@@ -15,6 +15,7 @@ import (
 
 	"ticketing/node/edge"
 	"ticketing/proto"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -136,6 +137,7 @@ func TestTooManyConnectionsAreRejected(t *testing.T) {
 // Thousands of connections at once, each served, and afterwards memory
 // and descriptors are where they were.
 func TestThousandsOfConnections(t *testing.T) {
+	need.Slow(t)
 	const conns = 3000
 	ts := start(t, nil)
 	before, heapBefore := openFiles(t), heapBytes()

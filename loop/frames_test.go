@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"ticketing/proto"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -78,6 +79,7 @@ func (c *client) answers() string {
 // A thousand requests give the same answers in one segment, byte by
 // byte, and cut anywhere.
 func TestAnswersDoNotDependOnSegments(t *testing.T) {
+	need.Slow(t)
 	requests := 1000
 	if testing.Short() {
 		requests = 200

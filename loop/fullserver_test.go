@@ -32,6 +32,7 @@ const (
 )
 
 func TestAFullServerCostsNoLockAndIdleLeaksLockNobodyOut(t *testing.T) {
+	need.Slow(t)
 	first, seen := need.Seed(t), map[string]int{}
 	for i := range need.SizeUnlessShort[uint64](40, 2000) {
 		if err := runFullServer(t, first+i, seen); err != nil {

@@ -9,10 +9,12 @@ import (
 	"ticketing/node/exchange"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
 func TestWaiterKeepsItsPositionAtTheSuccessor(t *testing.T) {
+	need.Slow(t)
 	c := newCluster(t)
 	old := c.leader(-1)
 	client := c.procs[old].connect(t)

@@ -22,6 +22,7 @@ import (
 	"ticketing/node"
 	"ticketing/proto/peer"
 	"ticketing/test/nameserver"
+	"ticketing/test/need"
 )
 
 var joiner = peer.JoinRequest{Store: consensus.StoreID{9}, Addresses: consensus.Addresses{Client: "new:1", Peer: "new:2"}, Replaces: 3}
@@ -110,6 +111,7 @@ func TestJoinGoesToTheLeader(t *testing.T) {
 }
 
 func TestJoinGetsPastTheFirstAddressOfAName(t *testing.T) {
+	need.Slow(t)
 	names, err := nameserver.Start("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

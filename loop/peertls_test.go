@@ -11,6 +11,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto/peer"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -227,6 +228,7 @@ func TestStoppingClosesMemberConnectionsOverTLS(t *testing.T) {
 
 // The last messages before a stop, such as a leadership transfer, are not lost.
 func TestThreeServersOverTLS(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newClusterWith(t, func(cfg *Config) { cfg.Transport.TLS = good })
 	old := c.leader(-1)

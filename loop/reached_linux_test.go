@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/node"
+	"ticketing/test/need"
 	"ticketing/test/require"
 	"ticketing/test/vanish"
 )
@@ -75,6 +76,7 @@ func TestHealthChecksAndTheGatewayAreNoLockClients(t *testing.T) {
 }
 
 func TestOneLiveMachineCountsAmongManySilentOnes(t *testing.T) {
+	need.Slow(t)
 	clock := newTestClock()
 	ts := start(t, func(cfg *Config) {
 		withClock(clock)(cfg)

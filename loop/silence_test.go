@@ -3,11 +3,13 @@ package loop
 import (
 	"testing"
 
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
 // Package node checks how long this takes, in virtual time.
 func TestMembersDialAgainWhenAProxySwallowsEverything(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newCluster(t)
 	before, _ := c.status(c.leader(-1))

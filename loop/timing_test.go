@@ -9,6 +9,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -94,6 +95,7 @@ func newDistantCluster(t *testing.T, electionTimeout time.Duration, change func(
 }
 
 func TestTheLogSaysThatRoundTripsAreTooLong(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newDistantCluster(t, 500*time.Millisecond, func(*Config) {})
 	require.Eventually(t, "a member says why no leader lasts", func() (said bool) {
@@ -114,6 +116,7 @@ func TestTheLogSaysThatALinkIsTooSlowForTheHandshake(t *testing.T) {
 func shortHandshake(cfg *Config) { cfg.Limits.Peer.Handshake = time.Second }
 
 func TestDistantMembersServeWithTheAdvisedTimeout(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newDistantCluster(t, 3*time.Second, shortHandshake)
 	var leader int

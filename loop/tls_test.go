@@ -12,6 +12,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/loop/internal/socket"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -282,6 +283,7 @@ func TestHalfClosedTLSClientGetsEveryGrantThatIsNotReleased(t *testing.T) {
 // Connections that come and go leave no descriptor and no goroutine behind
 // (goleak looks for the latter in the end).
 func TestManyTLSConnections(t *testing.T) {
+	need.Slow(t)
 	ts := start(t, withTLS)
 	before := openFiles(t)
 	var left []*client

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ticketing/proto/wire3"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -71,6 +72,7 @@ func answersTo3(t *testing.T, b []byte, cuts ...int) string {
 }
 
 func TestAnswersOnWire3DoNotDependOnSegments(t *testing.T) {
+	need.Slow(t)
 	b := script3(400)
 	want := answersTo3(t, b)
 	if got := strings.Count(want, "\n"); got != 400 {

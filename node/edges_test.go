@@ -9,6 +9,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 // The log bounds what it keeps for followers by the lengths of its entries.
@@ -122,6 +123,7 @@ func TestAnEdgeIsBusyWhileTheSequencerTakesNothing(t *testing.T) {
 }
 
 func TestAStalledSequencerCostsOnlyTheHeaviestConnection(t *testing.T) {
+	need.Slow(t)
 	r := newReplica(t, func(c *Config) { c.MaxInflight = 1 << 30 })
 	release := proto.AppendRelease(nil, 7, bytes.Repeat([]byte("k"), 128))
 	send := func(c *edge.Conn, releases int) {

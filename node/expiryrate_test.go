@@ -6,6 +6,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
+	"ticketing/test/need"
 )
 
 // roundTripRounds is how many rounds of a slowTrio, of 1 ms each, an entry needs to be chosen.
@@ -55,6 +56,7 @@ func (s *slowTrio) roundTrip(perRound, keyLength int, leaseMillis uint32) int {
 // Clients that never release leave no more dead keys than the cluster grants in a few round
 // trips, even if they ask for more than one entry of Expires per round trip can free.
 func TestExpiryKeepsUpWithAnyRateOfGrants(t *testing.T) {
+	need.Slow(t)
 	for name, load := range map[string]struct{ perRound, keyLength int }{
 		"a high rate":                      {800, 8},
 		"more than the Expires could name": {1200, lock.KeyMax},

@@ -11,6 +11,7 @@ import (
 	"ticketing/lock"
 	"ticketing/node/edge"
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 // withQuota gives the name "team" a quota, and lifts the caps.
@@ -90,6 +91,7 @@ func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
 
 // With members far apart, each further commit costs a round trip.
 func TestAQuotaOfWaitersSlowsNoAcquireThatDoesNotWait(t *testing.T) {
+	need.Slow(t)
 	for name, send := range map[string]func(r *replica, c *edge.Conn, i uint64){
 		"tries at free keys":       func(r *replica, c *edge.Conn, i uint64) { r.acquire(c, fmt.Sprint(i), 0, 60, i) },
 		"tries at one key":         func(r *replica, c *edge.Conn, i uint64) { r.acquire(c, "k", 0, 60, i) },

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/test/need"
 )
 
 // idleClients plays the driver of one member, and its clients, which send nothing unless they are asked.
@@ -99,6 +100,7 @@ func newSettledTrio(t *testing.T) *calledTrio {
 const phases = consensus.MonotonicTime(8)
 
 func TestALeaderWhoseClientsMissTheRollCallMakesWayWithinThreeSeconds(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	for phase := range phases {
 		c := newSettledTrio(t)
@@ -110,6 +112,7 @@ func TestALeaderWhoseClientsMissTheRollCallMakesWayWithinThreeSeconds(t *testing
 }
 
 func TestALeaderStaysWhenItsClientsHaveMerelyGoneAway(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	c := newSettledTrio(t)
 	for _, outage := range []consensus.MonotonicTime{second / 2, 4 * second} {
@@ -131,6 +134,7 @@ func TestALeaderStaysWhenItsClientsHaveMerelyGoneAway(t *testing.T) {
 }
 
 func TestARollCallMovesNoLeaderWithoutProof(t *testing.T) {
+	need.Slow(t)
 	for name, change := range map[string]func(*calledTrio){
 		"the leader's clients answer late":             func(c *calledTrio) { c.atLeader.answer = AnsweredLate },
 		"a client of the leader cannot be asked":       func(c *calledTrio) { c.atLeader.unaskable = true },

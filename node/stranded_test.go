@@ -7,6 +7,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/edge"
+	"ticketing/test/need"
 )
 
 // spares plays clients that probe their spare connections to a follower.
@@ -37,6 +38,7 @@ func (s *spares) probe(conns []*edge.Conn, times int, pause consensus.MonotonicT
 }
 
 func TestAFollowerNamesOnlyHostsWhoseClientsKeepSearching(t *testing.T) {
+	need.Slow(t)
 	const host, other = "192.0.2.7", "192.0.2.8"
 	keepSearching := func(s *spares) { s.probe(s.connect(host, 2), 8, second) }
 	for name, c := range map[string]struct {

@@ -5,11 +5,13 @@ import (
 
 	"ticketing/lock"
 	"ticketing/node/exchange"
+	"ticketing/test/need"
 )
 
 // If the virtual time of a share runs too fast, small runs get more than their part. The large ones then fall behind, until
 // all of them are due at once and ahead of any newcomer.
 func TestANewRequestWaitsForAboutItsOwnSizeOfEachConnection(t *testing.T) {
+	need.Slow(t)
 	const lightBytes, largeBytes, light = 30, 4000, lock.Conn(1 << 20)
 	for _, mix := range []struct{ large, small, smallBytes int }{{10, 10, 30}, {400, 200, 126}, {400, 400, 30}, {2000, 100, 500}} {
 		q := newQueues()

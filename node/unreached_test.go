@@ -7,6 +7,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/edge"
+	"ticketing/test/need"
 )
 
 func askForALock(r *replica) { r.acquire(r.open(edge.V2{}), "k", 0, 5, 1) }
@@ -35,6 +36,7 @@ func (tr *trio) visit(r *replica, seconds int, client func(*replica)) {
 }
 
 func TestALeaderMakesWayOnlyForAFollowerThatKeepsRedirecting(t *testing.T) {
+	need.Slow(t)
 	probe := func(r *replica) { r.release(r.open(edge.V2{}), "k", 1) }
 	callOverHTTP := func(r *replica) { r.acquire(r.open(edge.Gateway{}), "k", 0, 5, 1) }
 	keepAlive := func(r *replica) { r.edge.Receive(r.open(edge.V2{}), []byte("\n")) }

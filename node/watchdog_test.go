@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/test/need"
 )
 
 // wait lets d pass.
@@ -18,6 +19,7 @@ func (r *replica) id() consensus.NodeID { return r.node.cfg.Consensus.Node }
 func (r *replica) seesUp(other *replica) bool { return r.node.Up(other.id()) }
 
 func TestAnySetOfSilentConnectionsRecoversWithinThreeSeconds(t *testing.T) {
+	need.Slow(t)
 	links := []link{{1, 2}, {1, 3}, {2, 1}, {2, 3}, {3, 1}, {3, 2}}
 	for set := 1; set < 1<<len(links); set++ {
 		tr := newTrio(t)

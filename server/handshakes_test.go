@@ -10,10 +10,12 @@ import (
 
 	"ticketing/internal/proxied"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // Without any slot, every handshake meets what it would meet in a storm.
 func TestEveryPortForTLSQueuesItsHandshakesAndNoticesWhoHasLeft(t *testing.T) {
+	need.Slow(t)
 	for _, header := range []string{"", "PROXY TCP4 192.0.2.7 192.0.2.1 4000 5227\r\n"} {
 		cfg := inMemory()
 		cfg.Addresses.TLS, cfg.Addresses.Wire3TLS, cfg.Addresses.HTTPS = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"

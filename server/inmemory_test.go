@@ -10,6 +10,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/bootstrap"
 	"ticketing/proto/peer"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -38,6 +39,7 @@ func awaitStatus(t *testing.T, m *MemoryMember, what string, holds func(*api.Sta
 
 // A forgotten member that has a leader, or a store, asks no questions. It only dials.
 func TestAMemberInMemoryReportsWhoDialsItWithOtherSettings(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	_, members := startTwoOfThree(t, "127.0.78.10")
 	m := members[0]
@@ -56,6 +58,7 @@ func TestAMemberInMemoryReportsWhoDialsItWithOtherSettings(t *testing.T) {
 }
 
 func TestARestartedMemberInMemoryIsShownAsWaitingAndADeadOneIsNot(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	const ip = "127.0.78.11"
 	machines, members := startTwoOfThree(t, ip)

@@ -15,6 +15,7 @@ import (
 	"ticketing/internal/bootstrap"
 	"ticketing/internal/dial"
 	"ticketing/internal/memberlist"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -60,6 +61,7 @@ func hang(t *testing.T) error {
 
 // A founding opens all ports again, and makes every kind of connection between members.
 func TestAClusterIsFoundedOnTheLastAnswersOfItsNameServer(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	faults := map[string]func(t *testing.T, isOwnName bool) error{
 		"lookups hang": func(t *testing.T, _ bool) error { return hang(t) },
@@ -147,6 +149,7 @@ func applyAndStart(ctx context.Context, cfg Config, plan *bootstrap.Plan) (s *Se
 }
 
 func TestAWaitingMachineBlamesTheLookupAndNotItsPeer(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	machines := namedMachines(t)
 	cfg, plan := namedMember(machines, machines[0], func(_ context.Context, host string) ([]string, error) {

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"ticketing/server/internal/admin"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
 // The first token lies far above 0, and a restart or a floor skips further ones. Neither is a grant, nor an outage.
 func TestRatesCountGrantsWhereverTheTokensBegin(t *testing.T) {
+	need.Slow(t)
 	cfg := onDisk(t)
 	for _, about := range []string{"a new store", "a restart with a token floor"} {
 		s := start(t, cfg)

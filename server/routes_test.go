@@ -11,6 +11,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 func TestEachRouteReturnsWhatIsDocumented(t *testing.T) {
@@ -73,6 +74,7 @@ func TestEachRouteReturnsWhatIsDocumented(t *testing.T) {
 
 // A very long list is complete and ordered, and does not delay lock clients.
 func TestListOfManyLocks(t *testing.T) {
+	need.Slow(t)
 	const keys = 100_000
 	cfg := inMemory()
 	cfg.MaxInflight = keys

@@ -8,11 +8,13 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/proto"
+	"ticketing/test/need"
 	"ticketing/test/rawclient"
 )
 
 // The hosts are the callers of a gateway, which needs no connection for each.
 func TestTheHostAndPrefixOfALeakAreFoundAmongAHundredThousandHolders(t *testing.T) {
+	need.Slow(t)
 	const hosts, perWrite, heavy = 100_000, 1000, "192.0.2.7"
 	s := start(t, inMemory())
 	must(t)(s.connect().Ask(acquire(0, 600, 1, "first"))) // the rules are active from now on

@@ -251,6 +251,7 @@ func (img image) inLast(name string, from, to int) bool {
 }
 
 func TestDamagedByteIsRefusedOrHarmless(t *testing.T) {
+	need.Slow(t)
 	img := makeImage(t, 300)
 	rng := rand.New(rand.NewPCG(storagetest.Seed(t, 1), 1))
 	for _, name := range slices.Sorted(maps.Keys(img.files)) {
@@ -271,6 +272,7 @@ func TestDamagedByteIsRefusedOrHarmless(t *testing.T) {
 
 // A log file is deleted once it is flushed. Then only the MANIFEST refers to its data.
 func TestADamagedManifestIsBlamedOnceTheLogsAreGone(t *testing.T) {
+	need.Slow(t)
 	for starts := 1; starts <= 3; starts++ {
 		img, name := makeFlushedImage(t, starts)
 		data := img.files[name]

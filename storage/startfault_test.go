@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
+	"ticketing/test/need"
 )
 
 // smallStore returns the files of a closed store that has tables and a log, and what it holds.
@@ -40,6 +41,7 @@ func smallStore(t *testing.T) (map[string][]byte, *storagetest.Model) {
 // Whichever operation fails, reads included, the caller learns the cause. An error of the disk is
 // never taken for corruption, because the advice for that is to give up the store.
 func TestEveryFailureOutsideWriteIsReportedAsItself(t *testing.T) {
+	need.Slow(t)
 	whole, model := smallStore(t)
 	withOldName := maps.Clone(whole)
 	withOldName[unfinishedFile] = whole[identityFile]

@@ -13,6 +13,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/storage/storagetest"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -111,6 +112,7 @@ func holds(fs vfs.FS, dir string, id Identity, want *storagetest.Model) error {
 }
 
 func TestAConversionSurvivesACrashAtEachStep(t *testing.T) {
+	need.Slow(t)
 	fs, contents := usedStore(t, standalone)
 	oldFile, err := readTextFile(fs, "/data/STORE")
 	require.NoError(t, err)
@@ -134,6 +136,7 @@ func TestAConversionSurvivesACrashAtEachStep(t *testing.T) {
 
 // A rename between directories is atomic on a real file system, but not in this one with half of its changes.
 func TestSupersedingSurvivesACrashAtEachStep(t *testing.T) {
+	need.Slow(t)
 	old := testOptions(nil).Identity
 	old.Store = ID{1}
 	fs, contents := usedStore(t, old)

@@ -11,6 +11,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/storage"
 	"ticketing/storage/storagetest"
+	"ticketing/test/need"
 )
 
 func options(fs vfs.FS) storage.Options {
@@ -31,6 +32,7 @@ func disk(dir string, fs vfs.FS) storagetest.Disk {
 }
 
 func TestStoreOnDisk(t *testing.T) {
+	need.Slow(t)
 	storagetest.Run(t, func(t *testing.T) storagetest.Disk {
 		return disk(filepath.Join(t.TempDir(), "data"), nil)
 	})

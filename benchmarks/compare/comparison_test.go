@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/test/need"
 )
 
 // Each figure is a separate median, whichever round it comes from.
@@ -28,6 +29,7 @@ func TestARecordTakesTheMedians(t *testing.T) {
 }
 
 func TestPartsAreChosenByName(t *testing.T) {
+	need.Slow(t)
 	var c comparison
 	if got, err := c.choose(usualGroups); err != nil ||
 		len(got) != len(c.headlineParts())+len(c.rivalParts())+len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts(1)) {
@@ -45,6 +47,7 @@ func TestPartsAreChosenByName(t *testing.T) {
 }
 
 func TestEveryFormerNameStillChoosesAPart(t *testing.T) {
+	need.Slow(t)
 	for _, names := range formerNames {
 		if parts, err := new(comparison).choose(names); err != nil || len(parts) == 0 {
 			t.Errorf("%q: error %v", names, err)

@@ -15,6 +15,7 @@ import (
 )
 
 func TestAllRoutesGetTheCongestionControlAndOnlyTheServersTheTimeout(t *testing.T) {
+	need.Slow(t)
 	need.Capability(t, testbed.Missing("netns"))
 	network := require.Value(newFaultNetwork(t.TempDir()))
 	t.Cleanup(func() { require.NoError(t, network.Close()) })

@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 func TestTheRunsOfFleetsTakeTurns(t *testing.T) {
+	need.Slow(t)
 	var c comparison
 	t.Setenv("FLEET_RUNS", "2")
 	parts, err := c.choose([]string{"fleet-haproxy", "fleet-java"})

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"ticketing/benchmarks"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
 func TestTheSummaryShowsEveryRowThatIsLost(t *testing.T) {
+	need.Slow(t)
 	for ours, cell := range map[float64]string{50: " 100 (0.50×, **we lose**) |", 90: " 100 (0.90×, level) |", 200: " 100 (2.00×) |"} {
 		summary := generated(t, updateSummary, rivalsRun("1", ours), summaryBegin+summaryEnd)
 		if strings.Count(summary, cell) != len(questions)*len(headlineRivals) {
@@ -22,6 +24,7 @@ func TestTheSummaryShowsEveryRowThatIsLost(t *testing.T) {
 }
 
 func TestAnIncompleteRunDoesNotChangeTheHeadline(t *testing.T) {
+	need.Slow(t)
 	incomplete := slices.DeleteFunc(rivalsRun("2", 200), func(r record) bool { return r.Load == mostInFlight })
 	if got := append(rivalsRun("1", 50), incomplete...).answers(); len(got) != len(questions) || got[1].Ours.Time != "1" {
 		t.Errorf("got %+v", got)

@@ -80,6 +80,7 @@ func TestServersAndGeneratorsStartOnTheirOwnProcessors(t *testing.T) {
 }
 
 func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
+	need.Slow(t)
 	var got []string
 	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "rivals"})
 	for _, p := range parts {

@@ -112,6 +112,7 @@ func generated(t *testing.T, write func(results, string) error, all results, tex
 }
 
 func TestThePictureHasEveryCellOfTheTable(t *testing.T) {
+	need.Slow(t)
 	panels := rivalsRun("1", 50).panels()
 	if len(panels) != len(questions) {
 		t.Fatalf("got %v", panels)
@@ -154,6 +155,7 @@ func TestResultsAreStoredInOneFilePerComparison(t *testing.T) {
 }
 
 func TestTheSummaryGoesBetweenTheMarkers(t *testing.T) {
+	need.Slow(t)
 	for _, text := range []string{"nothing", summaryBegin, summaryEnd + summaryBegin} {
 		if err := updateSummary(sample(), tempFile(t, text)); err == nil {
 			t.Errorf("%q passes", text)

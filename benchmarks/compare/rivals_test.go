@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/test/need"
 )
 
 // rivalsRun has a record for each load of each server that meets a rival. Each rival makes 100 pairs a second.
@@ -32,6 +33,7 @@ func rivalsRun(time string, ours float64) (all results) {
 }
 
 func TestTheRivalsMeasureExactlyWhatTheReportShows(t *testing.T) {
+	need.Slow(t)
 	t.Setenv("BASELINE", "")
 	all := rivalsRun("1", 50)
 	if rows := all.rivalRows(allMatchups); len(rows) != len(allMatchups) {
@@ -46,6 +48,7 @@ func TestTheRivalsMeasureExactlyWhatTheReportShows(t *testing.T) {
 }
 
 func TestBothSidesOfARowComeFromOneRun(t *testing.T) {
+	need.Slow(t)
 	onlyOurs := slices.DeleteFunc(rivalsRun("3", 300), func(r record) bool { return r.Target != membersOnDisk })
 	got := generated(t, writeReport, slices.Concat(rivalsRun("1", 50), rivalsRun("2", 200), onlyOurs), "")
 	for _, want := range []string{
@@ -72,6 +75,7 @@ func TestRivalsWithAMissingRoundAreNotRecorded(t *testing.T) {
 }
 
 func TestFormerNamesLeadToTheRivals(t *testing.T) {
+	need.Slow(t)
 	parts, err := new(comparison).chooseFigure([]string{"go-alone", "recommended-go"})
 	if err != nil || len(parts) != 1 || parts[0].name != rivalsGo {
 		t.Errorf("got %v, error %v", parts, err)
@@ -82,6 +86,7 @@ func TestFormerNamesLeadToTheRivals(t *testing.T) {
 }
 
 func TestIdleHoldersTakeTurnsWithTheBaseline(t *testing.T) {
+	need.Slow(t)
 	t.Setenv("FLEET_RUNS", "2")
 	for baseline, want := range map[string]string{"": "ticketd ticketd ticketd", "other": "ticketd ticketd baseline baseline ticketd"} {
 		t.Setenv("BASELINE", baseline)

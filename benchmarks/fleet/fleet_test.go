@@ -9,6 +9,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/server/servertest"
+	"ticketing/test/need"
 )
 
 const size = 5
@@ -36,6 +37,7 @@ func start(t *testing.T, servers *servertest.Servers, cfg Config) *Fleet {
 }
 
 func TestAChangeOfLeaderCostsDialsAndNoLock(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	servers := servertest.Cluster(t, 3)
 	f := start(t, servers, Config{Clients: size})
@@ -46,6 +48,7 @@ func TestAChangeOfLeaderCostsDialsAndNoLock(t *testing.T) {
 }
 
 func TestALostLockIsCountedOnceAndTakenAgain(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	servers := servertest.Start(t)
 	f := start(t, servers, Config{Clients: size})
@@ -81,6 +84,7 @@ func TestARunThatEndsDuringADisturbanceSaysSo(t *testing.T) {
 }
 
 func TestCallersTakeFreeKeys(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := start(t, servertest.Start(t), Config{Clients: size, CallerEvery: 2})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -15,6 +15,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"ticketing/benchmarks"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -170,6 +171,7 @@ func TestTextFromALogIsNoMarkup(t *testing.T) {
 }
 
 func TestThePageOfTenHoursIsSmallAndShowsItsOneBadSecond(t *testing.T) {
+	need.Slow(t)
 	page := draw(t, "", tenHours(t, 10))
 	wantCounts(t, page, map[string]int{"3 pairs failed at": 1, "Each point stands for 75 seconds": 1, ">hours</text>": 2, fmt.Sprintf(" %d.0L", plotBottom): 1})
 	if len(page) > 100_000 {

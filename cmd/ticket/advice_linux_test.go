@@ -9,10 +9,12 @@ import (
 	"ticketing/client"
 	"ticketing/lock"
 	"ticketing/server"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
 func TestBusyNamesTheLimitsThatCountThePoolsKeys(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	keys := numberedKeys(lock.PoolMax)
 	wantBusy := func(s *stage, cause string) {

@@ -36,6 +36,7 @@ import (
 const day = 24 * time.Hour
 
 func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, func(_ int, cfg *server.Config) { cfg.GrantAfter = time.Millisecond }) // without one, --json has a note
 	s.wantSilence("just started")
@@ -61,6 +62,7 @@ func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 }
 
 func TestDoctorSaysNothingAboutAHealthyServer(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	for _, memory := range []bool{false, true} {
 		s := stageStandalone(t, func(cfg *server.Config) { cfg.Memory = memory })
@@ -85,6 +87,7 @@ func TestDoctorMentionsAMissingWaitingPeriodAndSucceeds(t *testing.T) {
 }
 
 func TestDoctorFindsAMemberThatIsNotAtItsListedAddresses(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, unchanged)
 	s.awaitFormed()
@@ -155,6 +158,7 @@ func TestDoctorFindsASlowDisk(t *testing.T) {
 }
 
 func TestDoctorFindsAFullDisk(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, func(node int, cfg *server.Config) {
 		if node == 3 {
@@ -232,6 +236,7 @@ func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
 }
 
 func TestDoctorFindsAClientThatAloneIsCutOffFromTheLeader(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, func(_ int, cfg *server.Config) { cfg.ElectionTimeout = 2 * time.Second }) // an election would end the fault
 	s.awaitFormed()
@@ -264,6 +269,7 @@ func TestDoctorFindsAClientThatAloneIsCutOffFromTheLeader(t *testing.T) {
 }
 
 func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	const rights = "[billing]\nsecrets = [%q]\nwrite = [%s]\n"
 	s := stageCluster(t, func(node int, cfg *server.Config) {
@@ -325,6 +331,7 @@ func (s *stage) trust(ca *certtest.Authority) {
 }
 
 func TestDoctorFindsCertificatesThatExpireSoon(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	ca := certtest.NewAuthorityFor(20 * day)
 	s := stageCluster(t, func(node int, cfg *server.Config) {
@@ -354,6 +361,7 @@ func TestDoctorFindsAnExpiringCAThatOnlyClientsHave(t *testing.T) {
 }
 
 func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageStandalone(t, func(cfg *server.Config) {
 		cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey, cfg.MaxHTTPWaiters, cfg.MaxConns, cfg.MaxWatchers = 10, 3, 2, 3, 20, 1
@@ -388,6 +396,7 @@ func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 }
 
 func TestAFullTableIsNotOK(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	small := func(cfg *server.Config) { cfg.MaxKeys = 1 }
 	for _, s := range []*stage{stageStandalone(t, small), stageCluster(t, func(_ int, cfg *server.Config) { small(cfg) })} {
@@ -432,6 +441,7 @@ func TestDoctorFindsAHeapNearItsLimit(t *testing.T) {
 }
 
 func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	ca := certtest.NewAuthority()
 	secrets := []string{"admin-4f7a", "admin-next-91c2", "cluster-07be", "client-d35e", "named-6a18", "key-of-a-team", "note-of-a-team"}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
+	"ticketing/test/need"
 )
 
 // examineHealthy examines a made-up cluster of three that has no fault. Its members run on the hosts
@@ -54,6 +55,7 @@ func examineHealthy(t *testing.T, given string, listed [3]string, open map[strin
 }
 
 func TestDoctorTellsWhatItCannotAskFromWhatIsWrong(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	public, all := [3]string{"m1:5280", "m2:5280", "m3:5280"}, map[string]int{"m1:5280": 1, "m2:5280": 2, "m3:5280": 3}
 	for name, c := range map[string]struct {

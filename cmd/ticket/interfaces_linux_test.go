@@ -15,6 +15,7 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/lock"
 	"ticketing/server"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -205,6 +206,7 @@ func TestJobsNeedTheRightToEveryKeyAndAnIDBelongsToItsSecret(t *testing.T) {
 }
 
 func TestAQuotaRefusesNoHolderThatEntersAgain(t *testing.T) {
+	need.Slow(t)
 	forEachInterface(t, func(t *testing.T, connect func(*stage, string) jobUser) {
 		b := connect(stageTeams(t), "beta")
 		b(acquiring("b/1 b/2", "job", 0), succeeds)
@@ -218,6 +220,7 @@ func TestAQuotaRefusesNoHolderThatEntersAgain(t *testing.T) {
 }
 
 func TestTheLimitOnLeasesHoldsForJobs(t *testing.T) {
+	need.Slow(t)
 	forEachInterface(t, func(t *testing.T, connect func(*stage, string) jobUser) {
 		s := stageForJobs(t, func(*server.Config) {}) // a store that has been used has no waiting period
 		s.restart(1, func(cfg *server.Config) { cfg.MaxLease = time.Hour })
@@ -233,6 +236,7 @@ func TestTheLimitOnLeasesHoldsForJobs(t *testing.T) {
 }
 
 func TestAWaitingPeriodHoldsForJobs(t *testing.T) {
+	need.Slow(t)
 	forEachInterface(t, func(t *testing.T, connect func(*stage, string) jobUser) {
 		user := connect(stageForJobs(t, func(cfg *server.Config) { cfg.GrantAfter = time.Hour }), "")
 		user(acquiring("a b", "", 1), mustWait)
@@ -267,6 +271,7 @@ func TestUsersFromBeforeTheSwitchToRules5FindJobsAfterIt(t *testing.T) {
 }
 
 func TestAnHTTPCallerFindsAndReleasesItsLostGrant(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageTeams(t)
 	s.post("alpha", "acquire?key=a/0&lease=1h")

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // fakeMembers serves all hosts but "down" from one listener, and counts the changes
@@ -55,6 +57,7 @@ func fakeMembers(t *testing.T, g globals) (*adminClient, *atomic.Int32) {
 }
 
 func TestCommandsFindAndNameTheirServer(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	force := (&forceFlags{Key: new(lockKey("k"))}).Run
 	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run

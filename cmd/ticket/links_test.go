@@ -5,11 +5,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // ticket only asks servers. Their handlers would make it larger and slower to start, which
 // a script pays for with every lock.
 func TestTicketLinksNoPartOfTheServer(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", ".").Output()
 	linked := strings.Fields(string(out))

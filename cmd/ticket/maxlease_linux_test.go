@@ -12,6 +12,7 @@ import (
 	"ticketing/server"
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -43,6 +44,7 @@ func TestCommandsNameTheLimitOnLeases(t *testing.T) {
 }
 
 func TestAtLeastMayExceedTheLimitIfTicketStaysToRenew(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	for name, flags := range map[string]string{"renewing": "", "renewing only after the command": "--no-keep", "a semaphore": "--limit 2"} {
 		t.Run(name, func(t *testing.T) {
@@ -62,6 +64,7 @@ func TestAtLeastMayExceedTheLimitIfTicketStaysToRenew(t *testing.T) {
 
 // The conformance suite has the default lease that follows the limit.
 func TestRunShortensNoLeaseThatWasChosenOrWouldBeTooShort(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		limit time.Duration
@@ -97,6 +100,7 @@ func (s *stage) limitLeases(limit time.Duration, nodes ...int) {
 }
 
 func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, unchanged)
 	lead := func(node string) {

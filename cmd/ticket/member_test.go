@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"ticketing/internal/memberaddr"
+	"ticketing/test/need"
 )
 
 // changingCluster is members with the HTTP hosts n1 to n3. The host "all" leads to the leader,
@@ -61,6 +62,7 @@ func (c *changingCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	type selector = memberaddr.Selector
 	type script = []func(*changingCluster, http.ResponseWriter)

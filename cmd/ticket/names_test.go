@@ -20,6 +20,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberaddr"
+	"ticketing/test/need"
 )
 
 // namedMember is a fake member that is a "leader", a "follower", "cut off" or "silent". No member
@@ -104,6 +105,7 @@ func behindOneName(t *testing.T, scheme string, kinds ...string) (*adminClient, 
 }
 
 func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	commands := map[string]struct {
 		run     func(*adminClient, *output) error

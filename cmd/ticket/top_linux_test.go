@@ -24,6 +24,7 @@ import (
 	"ticketing/internal/quota"
 	"ticketing/server"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
 )
@@ -66,6 +67,7 @@ func callFrom(t *testing.T, host byte, member *server.Server, secret, request st
 
 // Nobody has a secret. The connections leak at a follower, and the HTTP caller asks one.
 func TestTopHasTheCulpritsHostFirstForEachResource(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, unchanged)
 	s.awaitFormed()
@@ -105,6 +107,7 @@ func TestTopHasTheCulpritsHostFirstForEachResource(t *testing.T) {
 }
 
 func TestTopAndTheMetricsShowATeamOnlyItself(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := stageStandalone(t, func(cfg *server.Config) {
 		cfg.Credentials.Clients = &credentials.Clients{Rights: rightsOf(t, `

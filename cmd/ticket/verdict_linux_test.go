@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ticketing/server"
+	"ticketing/test/need"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
 )
@@ -59,6 +60,7 @@ func (s *stage) fillConnections(node int) {
 }
 
 func TestTheVerdictOnAClusterThatRunsOutOfRoom(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	var taken [3]atomic.Uint64
 	s := stageCluster(t, func(node int, cfg *server.Config) {
@@ -92,6 +94,7 @@ func TestTheVerdictOnAClusterThatRunsOutOfRoom(t *testing.T) {
 }
 
 func TestTheVerdictOnAStandaloneServerThatRunsOutOfRoom(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	var taken atomic.Uint64
 	s := stageStandalone(t, func(cfg *server.Config) {

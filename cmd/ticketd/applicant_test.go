@@ -19,6 +19,7 @@ import (
 	lockclient "ticketing/client"
 	"ticketing/internal/bootstrap"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -152,6 +153,7 @@ func (r *rack) expectRefused(key string) {
 }
 
 func TestAWaitingMachineIsAliveAndGrantsNothing(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r, systemd := newRack(t, 3), newFakeSystemd(t)
 	p := r.launch(withEnv(r.command(0), systemd.env...))
@@ -180,6 +182,7 @@ func TestAWaitingMachineIsAliveAndGrantsNothing(t *testing.T) {
 }
 
 func TestTheSameLineFoundsRepairsAndGrowsACluster(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r := newRack(t, 5)
 	r.start(2, 0, 1)
@@ -231,6 +234,7 @@ func TestAMachineWithoutItsAddressAnswersProbes(t *testing.T) {
 }
 
 func TestTheLossOfTwoStoresNeedsARecoveryAndOfAllAWaitingPeriod(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r := newRack(t, 3)
 	r.start(0, 1, 2)

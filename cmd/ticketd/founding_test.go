@@ -12,6 +12,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/bootstrap"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -37,6 +38,7 @@ func (r *rack) nextToken(key string) (token uint64) {
 }
 
 func TestANewClusterHasTheSafeguardsOfAFounderThatDoesNotLead(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	const floor = 1 << 60
 	waits := func(r *rack) {
@@ -79,6 +81,7 @@ func TestANewClusterHasTheSafeguardsOfAFounderThatDoesNotLead(t *testing.T) {
 }
 
 func TestARecoveredClusterHarmsNoLaterOne(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r := newRack(t, 3)
 	r.start(0, 1, 2)
@@ -113,6 +116,7 @@ func TestARecoveredClusterHarmsNoLaterOne(t *testing.T) {
 }
 
 func TestMachinesFoundNoClusterWhileTheirSecretsLeadToAnother(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	secrets := t.TempDir()
 	certs(t, secrets, "127.0.0.1", "127.0.0.12")
@@ -143,6 +147,7 @@ func TestMachinesFoundNoClusterWhileTheirSecretsLeadToAnother(t *testing.T) {
 }
 
 func TestAMachineWithAFullDiskDoesNotJoin(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r := newRack(t, 3)
 	r.start(0, 1, 2)
@@ -161,6 +166,7 @@ func TestAMachineWithAFullDiskDoesNotJoin(t *testing.T) {
 }
 
 func TestAReimagedMachineIsNotWarnedOfItsAddress(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r := newRack(t, 3)
 	r.start(0, 1, 2)

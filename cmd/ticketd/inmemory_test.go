@@ -95,6 +95,7 @@ func (r *memoryRack) expectHeld(held *lockclient.Lock) {
 }
 
 func TestAClusterInMemoryIsFoundedWithoutOneMachineAndKeepsItsLocksThroughRestarts(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	authority := certtest.NewAuthority()
 	const lease = 20 * time.Second // which must outlast an election on a machine that stalls
@@ -125,6 +126,7 @@ func TestAClusterInMemoryIsFoundedWithoutOneMachineAndKeepsItsLocksThroughRestar
 }
 
 func TestAClusterInMemoryRepairsItselfAndGrantsNoHeldKeyEarly(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	for name, loss := range map[string]struct {
 		off, restarted []int
@@ -173,6 +175,7 @@ func TestAClusterInMemoryRepairsItselfAndGrantsNoHeldKeyEarly(t *testing.T) {
 }
 
 func TestAfterALossCallersHearWhenGrantsResumeIfTheyHaveTheRight(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	r := newMemoryRack(t, time.Second, "--grant-after=1h", "--rights-file", fileMaker(t, t.TempDir())("rights.toml", teams))
 	try := func(key string) error {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 	"ticketing/test/rawclient"
 )
 
@@ -102,6 +103,7 @@ func wantReleaseRefused(t *testing.T, s *process) {
 
 // At level debug, gnet and Pebble log too.
 func TestStalledLogStopsNeitherLocksNorShutdown(t *testing.T) {
+	need.Slow(t)
 	s := newStalledLog(t).serve("--data-dir", t.TempDir(), "--log-level", "debug")
 	wrongSecret, err := rawclient.Dial(s.Addr, "wrong") // logged on the event loop
 	if err != nil {
@@ -117,6 +119,7 @@ func TestStalledLogStopsNeitherLocksNorShutdown(t *testing.T) {
 
 // At level error the audit line is the first to meet the full pipe.
 func TestStalledLogShowsOnlyReleasesThatHappened(t *testing.T) {
+	need.Slow(t)
 	for _, level := range []string{"info", "error"} {
 		t.Run(level, func(t *testing.T) {
 			l := newStalledLog(t)
@@ -154,6 +157,7 @@ func TestStalledLogWhoseReaderExits(t *testing.T) {
 }
 
 func TestStalledLogDoesNotKeepAFailedServerAlive(t *testing.T) {
+	need.Slow(t)
 	for flag, want := range map[string]int{"--require-store": exitFailure, "--max-keys=0": exitUsage} {
 		cmd := newStalledLog(t).redirect(command(serveArgs("--data-dir", t.TempDir(), flag)...))
 		if code, _, stderr := outcome(t, cmd); code != want || stderr != "" {

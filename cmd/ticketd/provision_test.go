@@ -35,6 +35,7 @@ func freeAddress(t *testing.T) (flag, peer string) {
 }
 
 func TestWrongUseOfTheCommandsThatMakeAStore(t *testing.T) {
+	need.Slow(t)
 	parent := t.TempDir()
 	dir := " --data-dir " + filepath.Join(parent, "data")
 	_, nobody := freeAddress(t)

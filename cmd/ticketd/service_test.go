@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/internal/memorycluster"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -105,6 +106,7 @@ func TestTheServiceKeepsItsDataDirectoryAndSaysSo(t *testing.T) {
 }
 
 func TestTheServiceRequiresAStoreOnceOneHasAppeared(t *testing.T) {
+	need.Slow(t)
 	for _, appears := range []bool{true, false} {
 		s := newServiceScript(t)
 		server := exec.CommandContext(t.Context(), "sleep", "600")

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/test/need"
 )
 
 // An invalid flag gives exit code 2, is named, and changes nothing.
 func TestWrongUsage(t *testing.T) {
+	need.Slow(t)
 	dir := t.TempDir()
 	file := fileMaker(t, dir)
 	blank := file("blank", "\n")
@@ -69,6 +71,7 @@ func TestWrongUsage(t *testing.T) {
 
 // So do invalid secrets and certificates, and non-loopback addresses without them.
 func TestWrongCredentials(t *testing.T) {
+	need.Slow(t)
 	dir := t.TempDir()
 	file := fileMaker(t, dir)
 	empty, blank, utf16 := file("empty", ""), file("blank", "\n"), file("wide", "\xff\xfeo\x00n\x00e\x00")

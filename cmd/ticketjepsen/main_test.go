@@ -13,6 +13,7 @@ import (
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/testbed"
+	"ticketing/test/need"
 )
 
 func write(t *testing.T, path, text string) string {
@@ -54,6 +55,7 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 const attach = "--attach=1=127.0.0.1:0,2=127.0.0.1:0,3=127.0.0.1:0"
 
 func TestWrongUsage(t *testing.T) {
+	need.Slow(t)
 	for args, want := range map[string]string{
 		"--fly":                                    "unknown flag --fly",
 		"--for 1s":                                 "--for 1s",

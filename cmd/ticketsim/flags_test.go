@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // ticketsim requires an exit code and returns the output.
@@ -73,5 +75,6 @@ func TestTheCommandRepeatsEveryReduction(t *testing.T) {
 }
 
 func TestCoverageListsSituations(t *testing.T) {
+	need.Slow(t)
 	wantIn(t, ticketsim(t, exitFine, "--coverage"), "\nResumedByOwner ", "\nfault depose ", "0 violations")
 }

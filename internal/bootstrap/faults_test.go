@@ -22,6 +22,7 @@ const (
 )
 
 func TestRandomFaultsEndInServiceOrADocumentedRepair(t *testing.T) {
+	need.Slow(t)
 	first, repairs := need.Seed(t), map[string]int{}
 	for i := range need.Size[uint64](80, 5000) {
 		if w := run(first+i, repairs); w.err != nil {

@@ -19,6 +19,7 @@ import (
 // return as a majority.
 
 func TestAClustersPastCannotHarmIt(t *testing.T) {
+	need.Slow(t)
 	first, repairs := need.Seed(t), map[string]int{}
 	for i := range need.Size[uint64](30, 1000) {
 		if w := runHistory(first+i, repairs); w.err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/test/need"
 )
 
 // watching is a Watcher that runs until the test ends.
@@ -196,6 +197,7 @@ func TestAPairIsRenewedAsAWhole(t *testing.T) {
 
 // A certificate that expires soon, or has expired, is logged daily until it is replaced.
 func TestCertificateExpiryIsLoggedInTime(t *testing.T) {
+	need.Slow(t)
 	const soon, expired = "certificate expires soon", "certificate expired"
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFolder(t), certtest.NewAuthority()

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"ticketing/test/need"
 )
 
 func newQueue(slots int) (*Queue, *strings.Builder) {
@@ -145,6 +147,7 @@ func TestAWaitEndsWithoutASlot(t *testing.T) {
 
 // The clients give up after 2 s and dial again at once, as those of release 1.2.0 do.
 func TestAStormEndsAtTheBestRateHoweverLargeItIs(t *testing.T) {
+	need.Slow(t)
 	const slots, cost, patience = 2, 10 * time.Millisecond, 2 * time.Second
 	for _, clients := range []int{10, 500, 3000} {
 		synctest.Test(t, func(t *testing.T) {

@@ -27,6 +27,7 @@ var kinds = []struct {
 }
 
 func TestSimulatedClustersKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
 	first := need.Seed(t)
 	receipts := 0
 	for i := range need.Size[uint64](42, 2800) {

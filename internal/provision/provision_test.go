@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/storage"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -271,6 +272,7 @@ func TestAnInterruptedRecoveryIsFinishedByTheNext(t *testing.T) {
 
 // A failure inside the engine must come back as an error too: these commands have no log.
 func TestAFullDiskIsReportedWhereverItStrikes(t *testing.T) {
+	need.Slow(t)
 	for name, prepare := range map[string]func() (vfs.FS, func(vfs.FS) error){
 		"recover": func() (vfs.FS, func(vfs.FS) error) {
 			fs, _ := survivorStore(t, consensus.MembershipRecord{})

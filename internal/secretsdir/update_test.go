@@ -18,6 +18,7 @@ import (
 
 	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -253,6 +254,7 @@ func TestEachSecretCanBeRotatedWithoutAGap(t *testing.T) {
 }
 
 func TestASkippedStepOfARotationIsPointedOut(t *testing.T) {
+	need.Slow(t)
 	for _, name := range secretFiles {
 		for _, c := range []struct{ before, after, want string }{
 			{"old", "new", "belongs on the second line"},

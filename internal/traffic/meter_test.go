@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/lock"
+	"ticketing/test/need"
 )
 
 func TestRatesCoverTheLatestCompleteSeconds(t *testing.T) {
@@ -34,6 +35,7 @@ func TestRatesCoverTheLatestCompleteSeconds(t *testing.T) {
 
 // The heavy host sends less at a time than the others, and begins when they have filled the meter.
 func TestAHeavyHostIsFoundAmongAHundredThousandInBoundedMemory(t *testing.T) {
+	need.Slow(t)
 	const hosts, begins, every = 100_000, 20_000, 20
 	var m Meter
 	heavy := lock.User{Host: "heavy"}

@@ -10,6 +10,7 @@ import (
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
+	"ticketing/test/need"
 )
 
 func storyOf(t *testing.T, text string) *story {
@@ -112,6 +113,7 @@ func TestARecordedHistoryIsJudgedByWhatItHas(t *testing.T) {
 }
 
 func TestAKeyTooBusyToSearchIsInconclusive(t *testing.T) {
+	need.Slow(t)
 	ops := make([]history.Op, 100_001)
 	for i := range ops {
 		at := int64(i) * 2 * second

@@ -12,6 +12,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
+	"ticketing/test/need"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "seed of the first random run")
@@ -164,6 +165,7 @@ func (g *generated) violated(t *testing.T, seed uint64) (checks []string) {
 // A right run passes; each mutation makes it wrong whatever the run is, and must
 // be found every time, by the check that it names.
 func TestMutatedRunsAreViolated(t *testing.T) {
+	need.Slow(t)
 	found := map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+runs; seed++ {
 		if checks := generate(seed).violated(t, seed); len(checks) > 0 {

@@ -103,6 +103,7 @@ func TestAWipedNode(t *testing.T) {
 // Only the leader's clock drives log time. If a jump costs it the leadership before it
 // takes effect, the next leader's clock jumps.
 func TestABentClock(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := begin(t, Options{Program: buildMutant(t), Clocks: true})
 	jump := func() {

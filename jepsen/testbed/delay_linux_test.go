@@ -9,6 +9,7 @@ import (
 )
 
 func TestADelayBetweenNamespacesAlsoHoldsBackTCPsOwnPackets(t *testing.T) {
+	need.Slow(t)
 	need.Capability(t, Missing("netns"))
 	if _, err := os.Stat("/dev/net/tun"); err != nil {
 		need.Capability(t, "the device /dev/net/tun")

@@ -13,6 +13,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/proto/peer"
 	"ticketing/test/faultproxy"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -264,6 +265,7 @@ func TestNoServerBehindAProxy(t *testing.T) {
 // A delay holds back each piece and the end, keeps their order, and is of one
 // direction.
 func TestADelay(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	w := newTestLinks(t, false)
 	const delay, long = 300 * time.Millisecond, 2 * time.Second

@@ -8,6 +8,7 @@ import (
 )
 
 func TestLostPacketsAreCountedAndSentAgain(t *testing.T) {
+	need.Slow(t)
 	need.Program(t, "nft")
 	need.Capability(t, Missing("nftables"))
 	w := newTestLinks(t, true)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
 // logTime is the highest that a node shows, after an entry more.
@@ -19,6 +21,7 @@ func (s *scene) logTime(key string) (most time.Duration) {
 // With slow clocks time goes slowly in the log, over restarts too; and a node's log
 // is kept whole over them.
 func TestSlowClocksOverRestarts(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := begin(t, Options{Program: buildMutant(t), Clocks: true})
 	s.abreast()

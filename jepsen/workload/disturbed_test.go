@@ -11,6 +11,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
@@ -124,6 +125,7 @@ func TestClientsKilledOneAfterTheOther(t *testing.T) {
 }
 
 func TestABlackHoleNeitherReadsNorSendsNorHangsUp(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 1)
 	c := begin(t, f, 2, "soak")
@@ -212,6 +214,7 @@ func TestAClientKilledInABlackHole(t *testing.T) {
 }
 
 func TestRedirectsAreFollowed(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 3)
 	c := begin(t, f, 20, "contend", "soak") // not all of them begin at the leader
@@ -230,6 +233,7 @@ func TestRedirectsAreFollowed(t *testing.T) {
 }
 
 func TestNewsOfALeaderAreFollowed(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 3)
 	c := begin(t, f, 1, "soak")
@@ -277,6 +281,7 @@ func (d deaf) Dial(ctx context.Context, n int) (net.Conn, error) {
 }
 
 func TestNodesThatCannotBeTalkedToArePassedBy(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 3)
 	c := begin(t, deaf{f, 2, 3}, 6, "contend")
@@ -296,6 +301,7 @@ func TestAHangUpLeavesOutcomesUnknown(t *testing.T) {
 }
 
 func TestStopWaitsForAnswersAndNoLongerThanItMay(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 1)
 	waiting := func(o *record.Op) bool { return o.Return == 0 && o.Wait > 0 }

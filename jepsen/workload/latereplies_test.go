@@ -7,11 +7,13 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto"
 	"ticketing/test/history"
+	"ticketing/test/need"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
 )
 
 func TestAnAnswerOfADeposedLeaderIsRecorded(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 1)
 	c := begin(t, f, 1, "contend")

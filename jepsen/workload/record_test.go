@@ -56,6 +56,7 @@ func TestTimesEncloseWhatTheServerSaw(t *testing.T) {
 }
 
 func TestConnectionsOwnersAndKeysAreUnique(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	f := newFake(t, 1)
 	lacking := []string{Sharing, HTTP, Inspect, Pools, HolderIDs} // in the fake

@@ -17,6 +17,7 @@ func jobsContest() contest {
 
 // This test goes on until the table has met every case.
 func TestTableAgreesWithModelOnJobs(t *testing.T) {
+	need.Slow(t)
 	const logsMax = 50_000
 	c := jobsContest()
 	c.reached = tally{}
@@ -169,6 +170,7 @@ func waitingPeriodFor(length uint64) *Settings {
 }
 
 func TestTheCapOnLargeWaiters(t *testing.T) {
+	need.Slow(t)
 	const full, rest = lock.LargeWaiterKeysMax / poolMax, lock.LargeWaiterKeysMax % poolMax
 	retry, successor := largeWaiter(0, poolMax), largeWaiter(1, poolMax)
 	retry.Try++
@@ -202,6 +204,7 @@ func TestTheCapOnLargeWaiters(t *testing.T) {
 
 // A few large waiters use up the real limits of an entry. Then the holder IDs of the last ones are used again.
 func TestTableAgreesWithModelOnJobsThatAreLeftOver(t *testing.T) {
+	need.Slow(t)
 	const many = 2*lock.RemovalsPerEntry/poolMax + 10
 	acquire, try, find := largeWaiter(many-1, poolMax), largeWaiter(many-2, poolMax), largeWaiter(many-3, poolMax)
 	acquire.Owner = 9000

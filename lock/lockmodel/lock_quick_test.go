@@ -49,15 +49,18 @@ func (c contest) fail(t *testing.T, seed uint64, log []step, difference string) 
 }
 
 func TestTableAgreesWithModel(t *testing.T) {
+	need.Slow(t)
 	mustAgree(t, contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable}, 1_000_000)
 }
 
 func TestTableAgreesWithModelWithManyWaiters(t *testing.T) {
+	need.Slow(t)
 	mustAgree(t, contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, large: true}, 100_000)
 }
 
 // Random logs rarely pause a hand-off or fill the history, so this log exceeds each bound.
 func TestTableAgreesWithModelAtItsBounds(t *testing.T) {
+	need.Slow(t)
 	const many = lock.SharersPerEntry + 10
 	settings := &Settings{Version: extendedVersion, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 20, TakeOverExpired: true}
 	readers := func(from uint64) []Command {
@@ -102,6 +105,7 @@ func TestAFailureIsShrunk(t *testing.T) {
 // Two states never have the same digest: neither in one log, nor in logs that
 // differ by one field of one command.
 func TestDigestTellsStatesApart(t *testing.T) {
+	need.Slow(t)
 	first := firstSeed(t)
 	for seed := first; seed < first+need.Size[uint64](40, 400); seed++ {
 		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0})

@@ -18,6 +18,7 @@ import (
 
 // The HTTP calls that wait at a follower share such a connection, and would lose their positions with it.
 func TestOneLostPacketDoesNotEndAnIdleConnectionBetweenMembers(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	ln := require.Value(socket.Listen("127.0.0.1:0", &tcpTimeouts))
 	defer ln.Close()
@@ -29,6 +30,7 @@ func TestOneLostPacketDoesNotEndAnIdleConnectionBetweenMembers(t *testing.T) {
 
 // With its defaults, the kernel sends a packet five times before the connection times out.
 func TestBothEndsOfAConnectionBetweenMembersRepeatALostPacketOften(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	const want = 8
 	if _, err := os.Stat("/proc/sys/net/ipv4/tcp_rto_max_ms"); err != nil { // it came together with the socket options

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"ticketing/server/servertest"
+	"ticketing/test/need"
 )
 
 func TestOnlyTheServingLeaderPassesTheLeaderProbe(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	s := servertest.Cluster(t, 3)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}

@@ -13,6 +13,7 @@ import (
 )
 
 func TestAClusterInMemoryKeepsItsLocksWithoutAMinorityAndLosesThemWithAll(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	const maxLease = 20 * time.Second // the locks must outlast an election on a machine that stalls
 	for _, size := range []int{3, 5} {

@@ -17,6 +17,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/release"
 	"ticketing/server/servertest"
+	"ticketing/test/need"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreCurrent()) }
@@ -56,6 +57,7 @@ func take(t *testing.T, c *client.Client, key string, options ...client.AcquireO
 }
 
 func TestForceReleaseEndsEveryHoldOfOneKey(t *testing.T) {
+	need.Slow(t)
 	eachSize(t, func(t *testing.T, s *servertest.Servers, _ int) {
 		const key = "a&b=%/é"
 		c := dial(t, s)
@@ -74,6 +76,7 @@ func TestForceReleaseEndsEveryHoldOfOneKey(t *testing.T) {
 }
 
 func TestLocksSurviveStopLeaderUntilTheMajorityIsGone(t *testing.T) {
+	need.Slow(t)
 	eachSize(t, func(t *testing.T, s *servertest.Servers, size int) {
 		c := dial(t, s)
 		lock := take(t, c, "k")

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
@@ -106,6 +108,7 @@ func TestASeedDeterminesItsSchedule(t *testing.T) {
 
 // A margin that is too wide, or trouble that is too hard, would let every client pass.
 func TestSchedulesDemandMuchButNotEverything(t *testing.T) {
+	need.Slow(t)
 	var uses, served, kept, released int
 	for seed := range uint64(200) {
 		o := newOracle(drawSchedule(seed), time.Second)

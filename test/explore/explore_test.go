@@ -55,6 +55,7 @@ func TestTheShortCutsLeaveOutNoSituation(t *testing.T) {
 // The model stands one state in for all that have its digest, and runs each member alone. A whole
 // simulation must go through the same states. That fails if an exception hides a field that matters.
 func TestTheModelAgreesWithAWholeSimulation(t *testing.T) {
+	need.Slow(t)
 	list, err := Large(os.DirFS(scenarioFolder))
 	if err != nil {
 		t.Fatal(err)

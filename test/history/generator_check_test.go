@@ -8,6 +8,7 @@ import (
 
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
+	"ticketing/test/need"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "seed of the first random history")
@@ -40,6 +41,7 @@ func TestWhatARightServerAnswersIsExplained(t *testing.T) {
 
 // With times that are not calm in between, and leases and waits across them.
 func TestWhatARightServerAnswersBetweenStallsIsExplained(t *testing.T) {
+	need.Slow(t)
 	late := 0
 	for seed := *firstSeed; seed < *firstSeed+60; seed++ {
 		rules := generatedRules(seed%2 == 0)
@@ -74,6 +76,7 @@ func outcome(want history.Outcome) func(*history.Op) bool {
 // Each way of falsifying a right history must be noticed nearly always. Where
 // it is not, the false history happens to be right too.
 func TestFalsifiedHistoriesAreRefused(t *testing.T) {
+	need.Slow(t)
 	f := func(name string, atLeast int, falsify func(ops []history.Op, rng *rand.Rand) bool) {
 		t.Helper()
 		tried, caught := 0, 0

@@ -11,12 +11,14 @@ import (
 
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
+	"ticketing/test/need"
 )
 
 // What is left out of the search for being right in every explanation of the others
 // changes no verdict, in histories whose time-outs came at other times, and of which
 // less is known.
 func TestWhatIsLeftOutOfTheSearchChangesNoVerdict(t *testing.T) {
+	need.Slow(t)
 	verdicts := map[porcupine.CheckResult]int{}
 	for seed := *firstSeed; seed < *firstSeed+400; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 1))

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
+	"ticketing/test/need"
 )
 
 func TestRightStoriesOfSetsAreExplained(t *testing.T) {
@@ -146,6 +147,7 @@ func TestAWaitMayEndEarlyByAsMuchAsIsSaid(t *testing.T) {
 }
 
 func TestWhatARightServerAnswersToSetsIsExplained(t *testing.T) {
+	need.Slow(t)
 	granted, mismatched := 0, 0
 	for seed := *firstSeed; seed < *firstSeed+60; seed++ {
 		lazy := seed%2 == 0
@@ -171,6 +173,7 @@ func TestWhatARightServerAnswersToSetsIsExplained(t *testing.T) {
 
 // Each way of falsifying a right history of sets must be noticed nearly always.
 func TestFalsifiedHistoriesOfSetsAreRefused(t *testing.T) {
+	need.Slow(t)
 	f := func(name string, atLeast int, falsify func(o *history.Op) bool) {
 		t.Helper()
 		tried, caught := 0, 0

@@ -92,6 +92,7 @@ func TestWrongStoriesOfSharing(t *testing.T) {
 }
 
 func TestWhatARightServerSharesIsExplained(t *testing.T) {
+	need.Slow(t)
 	rarelyShared := append(slices.Repeat([]int{1}, 30), 2)
 	mixes := [][]int{{1}, {2}, {history.Shared}, {history.Shared, 1, 2, 3}, rarelyShared}
 	for i := range need.Size(60, 1000) {
@@ -109,6 +110,7 @@ func TestWhatARightServerSharesIsExplained(t *testing.T) {
 }
 
 func TestAServerThatMisreadsLimitsIsNoticed(t *testing.T) {
+	need.Slow(t)
 	for applied, asked := range map[int]int{history.Shared: 1, 1: history.Shared, 2: 4} {
 		noticed := 0
 		for seed := range uint64(20) {

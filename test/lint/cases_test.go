@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 var failureModeRow = regexp.MustCompile(`(?m)^\| ([^|]+) \|(.*)\|$`)
@@ -11,6 +13,7 @@ var failureModeRow = regexp.MustCompile(`(?m)^\| ([^|]+) \|(.*)\|$`)
 // docs/internals/FAILURE-MODES.md lists known bugs of other lock servers, with the tests for each.
 // Without this check, a renamed or deleted test would leave its case unguarded in silence.
 func TestEveryKnownFailureModeHasATest(t *testing.T) {
+	need.Slow(t)
 	p := mustProject(t)
 	document := p.page("FAILURE-MODES.md")
 	_, table, _ := strings.Cut(string(p.files[document]), "| Bug | Tests |\n")

@@ -17,6 +17,7 @@ import (
 var unpackedManual = flag.String("manual", "", "check the manual in this `directory` of an unpacked package, instead of a new copy")
 
 func TestThePackagedManual(t *testing.T) {
+	need.Slow(t)
 	manual := readDirectory(t, manualDirectory(t))
 	for _, finding := range slices.Concat(checkLinks(manual), checkReleasedAnchors(manual)) {
 		t.Error(finding)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 const keepDeterministic = "The simulator needs this package to be deterministic: do it in the caller and pass the result in. " +
@@ -41,6 +43,7 @@ var rules = []struct {
 }
 
 func TestTheProjectKeepsEveryRule(t *testing.T) {
+	need.Slow(t)
 	p := mustProject(t)
 	for _, rule := range rules {
 		t.Run(rule.name, func(t *testing.T) {

@@ -131,6 +131,7 @@ func listFiles(root string) ([]string, error) {
 
 func mustProject(t *testing.T) *tree {
 	t.Helper()
+	need.Slow(t)
 	if _, err := os.Stat("../../.git"); err != nil {
 		need.Capability(t, "a git clone")
 	}

@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
+
+	"ticketing/test/need"
 )
 
 const (
@@ -26,6 +28,7 @@ const (
 // One file name that is invalid on some system, such as "nul", or two that differ
 // only in case, would keep every Go tool from fetching the repository.
 func TestTheTrackedFilesMakeAModuleZip(t *testing.T) {
+	need.Slow(t)
 	version := module.Version{Path: host + "/ticketing.git", Version: tag}
 	if err := zip.CreateFromDir(io.Discard, version, copyTrackedFiles(t)); err != nil {
 		t.Fatal(err)
@@ -34,12 +37,15 @@ func TestTheTrackedFilesMakeAModuleZip(t *testing.T) {
 
 const program = `package main
 
-import "ticketing/client"
+import (
+	"ticketing/client"
+)
 
 func main() { println(client.DefaultLease) }
 `
 
 func TestTheDocumentedReplaceDirectivesWork(t *testing.T) {
+	need.Slow(t)
 	repository := copyTrackedFiles(t)
 	env := append(gitEnv(t, repository), goEnv(t)...)
 	for _, line := range []string{"git init", "git add --force .", "git commit --message=release", "git tag " + tag} {
@@ -64,6 +70,7 @@ func TestTheDocumentedReplaceDirectivesWork(t *testing.T) {
 // Go raises an application's libraries to the versions in our go.mod, whether or not it links the
 // code that uses them. Empty stand-ins save the downloads; they do not change which version wins.
 func TestAnApplicationKeepsItsVersionsOfTheLibrariesOfOurTests(t *testing.T) {
+	need.Slow(t)
 	ours, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)

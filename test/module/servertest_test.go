@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ticketing/test/markdown"
+	"ticketing/test/need"
 )
 
 // leakCheck fails the package if a goroutine that was started during its tests outlives them.
@@ -22,6 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreCurrent()) }
 `
 
 func TestTheDocumentedTestPassesInAnotherModuleAndLeaksNothing(t *testing.T) {
+	need.Slow(t)
 	t.Parallel()
 	clone, err := filepath.Abs(root)
 	if err != nil {

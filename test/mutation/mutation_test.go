@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"ticketing/test/need"
 )
 
 var project = os.DirFS("../..")
@@ -23,6 +25,7 @@ func mutate(tree, bugFiles fs.FS) (map[string]string, error) {
 }
 
 func TestEveryBugFits(t *testing.T) {
+	need.Slow(t)
 	files, err := mutate(project, bugFiles)
 	if err != nil {
 		t.Fatal(err)
@@ -35,6 +38,7 @@ func TestEveryBugFits(t *testing.T) {
 }
 
 func TestBugsAreNamedOnlyBelowTest(t *testing.T) {
+	need.Slow(t)
 	bugs := Bugs()
 	err := fs.WalkDir(project, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad".
@@ -51,6 +53,7 @@ func TestKeepGoingRunsEveryPartAndListsAllFailures(t *testing.T) {
 }
 
 func TestChosenPartsRunAfterTheBuildWithTheSettingsOfTheirStage(t *testing.T) {
+	need.Slow(t)
 	stages := []string{"build mutants a", "--then", "SIZE=1", "b c", "d", "--then", "e"}
 	for only, want := range map[string]string{
 		"":    "a b1 build c1 d1 e mutants",

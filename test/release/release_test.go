@@ -51,6 +51,7 @@ func TestThePackagesAgreeOnTheNumber(t *testing.T) {
 }
 
 func TestReleaseMakesNotesAndTag(t *testing.T) {
+	need.Slow(t)
 	const notes = "# ticketd 1.2.3\n\n### Added\n\n- New."
 	r := newRepository(t)
 	if _, err := r.try("BUILD_STATUS=1 deploy/release 1.2.3"); err == nil {
@@ -110,6 +111,7 @@ func TestAFailedReleaseCanBeRevertedAndMadeAgain(t *testing.T) {
 }
 
 func TestReleaseRefusesMistakes(t *testing.T) {
+	need.Slow(t)
 	for script, want := range map[string]string{
 		"deploy/release 8f22b58":                     "not a version",
 		"touch new.go; deploy/release 1.2.3":         "uncommitted changes",
@@ -128,6 +130,7 @@ func TestReleaseRefusesMistakes(t *testing.T) {
 }
 
 func TestGoInstallShowsTheNumberAndTheCommit(t *testing.T) {
+	need.Slow(t)
 	r := newRepository(t)
 	r.write("go.mod", "module ticketing\n\ngo 1.26.0\n")
 	r.write("cmd/show/main.go", `package main; import "ticketing/cmd/internal/build"; func main() { print(build.Version()) }`)
@@ -138,6 +141,7 @@ func TestGoInstallShowsTheNumberAndTheCommit(t *testing.T) {
 }
 
 func TestReleasedServerRefusesAClockBeforeItsBuild(t *testing.T) {
+	need.Slow(t)
 	dir := t.TempDir()
 	compile := exec.Command(projectRoot+"/deploy/packaging/compile", "1.2.3", dir)
 	compile.Env = append(os.Environ(), "SOURCE_DATE_EPOCH=7258118400") // in 2200

@@ -10,6 +10,7 @@ import (
 )
 
 func TestTheToolsHaveAPackageAndAnArchiveOfTheirOwn(t *testing.T) {
+	need.Slow(t)
 	need.Program(t, "dpkg-deb")
 	root, err := filepath.Abs(projectRoot)
 	if err != nil {

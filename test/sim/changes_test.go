@@ -10,6 +10,7 @@ import (
 )
 
 func TestClustersThatChangeKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
 	Many(*firstSeed, need.Size(6, 200), 0, func(uint64) Options { return Options{Changes: true} }, func(r Result) bool {
 		if r.Failed() {
 			t.Errorf("%v (again: ticketsim --changes --seed %d)", r.Failure, r.Seed)

@@ -5,12 +5,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // short keeps a run cheap.
 var short = Reduction{Requests: 500, HealAt: 10 * second}
 
 func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
+	need.Slow(t)
 	// An inspect is not in the log, and so has no explanation.
 	seeds := jobSeeds(2, func(p *Params) bool { return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && p.InspectEvery == 0 })
 	for i := range uint64(8) {
@@ -65,6 +68,7 @@ func TestFiltersFollowARequestOrAKey(t *testing.T) {
 
 // Otherwise shrinking could produce a failure of its own.
 func TestReducedRunsPass(t *testing.T) {
+	need.Slow(t)
 	for i, r := range []Reduction{
 		{Faults: []int{}, Clients: []int{}},
 		{Clients: []int{3}, Tasks: 1},
@@ -79,6 +83,7 @@ func TestReducedRunsPass(t *testing.T) {
 }
 
 func TestShrinkingDropsEverythingAndKeepsTheFailure(t *testing.T) {
+	need.Slow(t)
 	opt := Options{watch: func(sim *Simulation) {
 		if sim.requests == 0 {
 			checkTokens.failf("a smaller failure of another kind")

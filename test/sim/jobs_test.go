@@ -37,11 +37,13 @@ func requireSituations(t *testing.T, seeds []uint64, names ...string) {
 }
 
 func TestRunsWithPoolsAndHolderIDsKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
 	seeds := jobSeeds(need.Size(4, 40), func(p *Params) bool { return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && !p.changesMembers() })
 	requireSituations(t, seeds, "PoolGrants", "EnteredAgain", "SupersededByID", "RenewalsByID", "ReleasesByID")
 }
 
 func TestMembersChangeUnderRules4(t *testing.T) {
+	need.Slow(t)
 	seeds := jobSeeds(need.Size(3, 30), func(p *Params) bool { return p.StayOnOldRules })
 	requireSituations(t, seeds, "ListsUnderRules4")
 }

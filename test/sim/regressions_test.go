@@ -8,6 +8,7 @@ import (
 	"ticketing/internal/quota"
 	"ticketing/lock"
 	"ticketing/test/history"
+	"ticketing/test/need"
 )
 
 // regressions stage bugs, mostly past ones, that random runs rarely meet. They are scripts,
@@ -28,6 +29,7 @@ var regressions = []struct {
 }
 
 func TestRegressionScenariosPass(t *testing.T) {
+	need.Slow(t)
 	for _, r := range regressions {
 		for seed := range r.seeds {
 			if f := r.run(seed); f != nil {
@@ -167,6 +169,7 @@ func TestSlowClientsAreNotTakenForStuck(t *testing.T) {
 
 // A crowd fills even the usual window, so any leader may hold a try back until it has been withdrawn.
 func TestATryThatIsWithdrawnBehindACrowdMayTimeOutWithoutTheLog(t *testing.T) {
+	need.Slow(t)
 	sim := quietRun(1, 3, 20*second, ChangeParams{SwitchOff: 1}) // such a run has the newest rules
 	p := &sim.params
 	sim.reduction.Clients, p.Overload, p.Quota, p.SyncTime = nil, OverloadParams{}, quota.Quota{}, 50*millisecond

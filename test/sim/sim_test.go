@@ -38,6 +38,7 @@ func TestASingleServerKeepsItsPromises(t *testing.T) { keepTheirPromises(t, alon
 func TestClustersKeepTheirPromises(t *testing.T) { keepTheirPromises(t, asDrawn) }
 
 func TestNoClientPaysForTheLoadOfOthers(t *testing.T) {
+	need.Slow(t)
 	Many(*firstSeed, max(1, *runCount/4), 0, func(uint64) Options { return Options{Load: true} }, func(r Result) bool {
 		if r.Failed() {
 			t.Errorf("seed %d: %v (again: ticketsim --load --seed %[1]d)", r.Seed, r.Failure)
@@ -53,6 +54,7 @@ func TestTheSameSeedGivesTheSameRunWithLoad(t *testing.T) {
 }
 
 func TestRunsWithDeferredCommandsKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
 	for kind, seeds := range map[string][]uint64{"renewals": {52, 72}, "acquires": {43, 53}, "both": {42, 62}} {
 		deferrals := 0
 		for _, seed := range seeds {
@@ -69,6 +71,7 @@ func TestRunsWithDeferredCommandsKeepTheirPromises(t *testing.T) {
 }
 
 func TestTheSameSeedGivesTheSameSimulation(t *testing.T) {
+	need.Slow(t)
 	for seed := *firstSeed; seed < *firstSeed+need.Size[uint64](2, 5); seed++ {
 		var hashes []uint64
 		for _, processors := range []int{4, 4, 1} {

@@ -48,6 +48,7 @@ func TestSimulatedDisksPassTheStoreSuite(t *testing.T) {
 
 // The real store must change nothing: neither what happens nor when.
 func TestASimulationOnTheRealStoreIsTheSameSimulation(t *testing.T) {
+	need.Slow(t)
 	crashes := 0
 	for seed := *firstSeed; seed < *firstSeed+need.Size[uint64](3, 8); seed++ {
 		on := func(real bool) Result {

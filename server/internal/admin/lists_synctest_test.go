@@ -16,6 +16,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/safejson"
+	"ticketing/test/need"
 )
 
 const longRows = 2 * smallListRows
@@ -148,6 +149,7 @@ func TestACrowdThatDoesNotReadKeepsNobodyOutForLong(t *testing.T) {
 }
 
 func TestSteadyReadersKeepTheirSlots(t *testing.T) {
+	need.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := servePipes(t, Config{Source: sourceOf(longRows)})
 		var readers sync.WaitGroup
@@ -168,6 +170,7 @@ func TestSteadyReadersKeepTheirSlots(t *testing.T) {
 }
 
 func TestMemoryDoesNotGrowWithTheCallersThatDoNotRead(t *testing.T) {
+	need.Slow(t)
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()

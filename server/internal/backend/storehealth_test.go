@@ -14,11 +14,13 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/storage"
+	"ticketing/test/need"
 )
 
 // A disk can begin to hang at any operation. If the probes were stuck in one that the store does
 // not time, an idle server would stay ready for ever.
 func TestTheStoreTimesEveryOperationOfTheProbes(t *testing.T) {
+	need.Slow(t)
 	const measurements = 3 // of the free space, with a probe between each two
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()

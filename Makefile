@@ -12,7 +12,7 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 CHECKER_DIR  = $(CURDIR)/.cache/$(notdir $(STATICCHECK))-$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))
 CHECKER      = $(CHECKER_DIR)/staticcheck
 # Each of these runs many other targets. docs/internals/TESTING.md says when to run which.
-GROUPS      := ci nightly check-scale check-deployments check-integrations check-mutations check-speed
+GROUPS      := ci nightly check-scale check-deployments check-clients check-integrations check-mutations check-speed
 # Programs are built as they are shipped, with no cgo and no local paths, and a group tests them so. A single target's
 # tests keep Go's defaults, so that they share the build cache with plain `go test`.
 build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
@@ -171,10 +171,12 @@ check-scale: ## before a release: the tests at their largest sizes, the large ex
 check-deployments: ## before a release: the packages, systemd, Ansible, containers, Kubernetes and the manual's procedures
 	@$(LONG_RUN) "procedures proxies together image-check kubernetes-check" "deploy-check ansible-check" "release-check"
 
-check-integrations: ## before a release: other projects' clients, frameworks, databases, CI runners and browsers
+check-clients: ## before a release: third-party clients, and ours once installed, in frameworks and with the server's code for macOS
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop" "python-newest" \
-	  --then "pipelines installed shedlock spring jpa portable" \
-	  "report-browser cross-site recipes demo-fencing fencing-all python-frameworks redis-py opentelemetry"
+	  --then "installed portable" "python-frameworks redis-py opentelemetry"
+
+check-integrations: ## before a release: Spring, databases, CI runners and browsers
+	@$(LONG_RUN) "pipelines shedlock spring jpa" "report-browser cross-site recipes demo-fencing fencing-all"
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
 	@$(LONG_RUN) "conformance-canary jepsen-canary" "sim-canary random-mutants"

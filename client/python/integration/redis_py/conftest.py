@@ -118,13 +118,18 @@ def our_lock(request):
             grants.pop()[0].release()
 
 
-@pytest.fixture(autouse=True)
-def time_limit():
-    """Without a server, an acquire that has no blocking_timeout waits for ever."""
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call():
+    """Limit each test's time, since without a server, an acquire that has no blocking_timeout waits for ever.
+
+    A fixture's alarm could also go off while pytest describes a failure, which would end the whole run.
+    """
     signal.signal(signal.SIGALRM, lambda *_: pytest.fail("the test is still waiting"))
     signal.alarm(int(os.environ.get("TIME_LIMIT", PATIENCE)))
-    yield
-    signal.alarm(0)
+    try:
+        return (yield)
+    finally:
+        signal.alarm(0)
 
 
 def watch(acquire, name, **options):

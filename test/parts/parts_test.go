@@ -2,14 +2,18 @@
 package parts
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad".
@@ -71,5 +75,34 @@ func TestAnUnknownPartIsRefusedBeforeAnythingRuns(t *testing.T) {
 	code, last, made := run(t, "--only", "a typo", "build a", "--then", "SIZE=1", "b")
 	if code != 2 || last != `there is no part "typo"; choose from: build a b` || made != "" {
 		t.Errorf("exit code %d after %q, and %q", code, made, last)
+	}
+}
+
+// A signal to make's process group arrives twice, because make passes it on.
+func TestRepeatedSignalsLeaveNoLaneRunning(t *testing.T) {
+	fake := filepath.Join(t.TempDir(), "make")
+	require.NoError(t, os.WriteFile(fake, []byte("echo >&4; exec sleep 40"), 0o600))
+	fromParts, toTest, err := os.Pipe()
+	require.NoError(t, err)
+	defer fromParts.Close()
+	require.NoError(t, fromParts.SetReadDeadline(time.Now().Add(30*time.Second)))
+
+	cmd := exec.Command("../../.ci/parts", "a", "b")
+	cmd.Env = append(os.Environ(), "MAKE=bash "+fake)
+	cmd.ExtraFiles = []*os.File{nil, toTest}
+	require.NoError(t, cmd.Start())
+	toTest.Close()
+	_, err = io.ReadFull(fromParts, make([]byte, 2))
+	require.NoError(t, err)
+	go func() {
+		for cmd.Process.Signal(syscall.SIGTERM) == nil {
+			time.Sleep(time.Microsecond)
+		}
+	}()
+	if cmd.Wait() == nil {
+		t.Error("an interrupted run has passed")
+	}
+	if _, err := io.ReadAll(fromParts); err != nil {
+		t.Errorf("a part still holds its pipe open: %v", err)
 	}
 }

@@ -169,7 +169,7 @@ check-scale: ## before a release: the tests at their largest sizes, the large ex
 	@$(LONG_RUN) "test-large race-tools" "lint-other actionlint explore"
 
 check-deployments: ## before a release: the packages, systemd, Ansible, containers, Kubernetes and the manual's procedures
-	@$(LONG_RUN) "procedures proxies together image-check kubernetes-check" "deploy-check ansible-check" "release-check"
+	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "ansible-check" "release-check"
 
 check-clients: ## before a release: third-party clients, and ours once installed, in frameworks and with the server's code for macOS
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop" "python-newest" \

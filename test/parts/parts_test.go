@@ -30,7 +30,8 @@ func run(t *testing.T, args ...string) (code int, lastLine, made string) {
 	if err := os.WriteFile(fake, []byte(fakeMake), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("../../.ci/parts", args...)
+	// Only root may regain a priority, so the lanes must not ask for more than they inherit.
+	cmd := exec.Command("nice", append([]string{"../../.ci/parts"}, args...)...)
 	cmd.Env = append(os.Environ(), "MAKE=bash "+fake, "SIZE=")
 	out, _ := cmd.CombinedOutput()
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")

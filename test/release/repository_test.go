@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 const projectRoot = "../.."
@@ -26,6 +28,7 @@ type repository struct {
 
 // newRepository commits the release scripts, with stand-ins for those that compile.
 func newRepository(t *testing.T) repository {
+	need.Program(t, "git")
 	r := repository{t, t.TempDir()}
 	for _, name := range append([]string{
 		".gitignore", "deploy/release", "deploy/packaging/version", "deploy/packaging/set-version", "deploy/packaging/date",

@@ -36,6 +36,12 @@ func (m *Model) Holders(key string) []Grant { return copies(m.holders[key]) }
 // Holds reports whether token holds key.
 func (m *Model) Holds(key string, token uint64) bool { return m.holder(key, token) != nil }
 
+// CountByHolder counts the waiters and the live grants that have the holder ID of c and one of its keys.
+func (m *Model) CountByHolder(c Command) int {
+	waiters, grants := m.byHolder(c)
+	return len(waiters) + len(grants)
+}
+
 // LastEnd returns the newest record of the history.
 func (m *Model) LastEnd() (End, bool) {
 	if len(m.history) == 0 {

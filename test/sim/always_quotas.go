@@ -61,8 +61,20 @@ func (sim *Simulation) sendPipeline() {
 // alwaysQuotas checks that a name stays within its quota, and that the quota costs nobody else anything, nor
 // a waiter its position. Nor does it keep a holder from entering again.
 type alwaysQuotas struct {
-	repeated map[sentRequest]*waiter   // the waiter that a leader's log had when it got the repeat
-	entering map[sentRequest]*heldLock // the lock that a process relied on when the leader got an acquire with its holder ID
+	repeated map[sentRequest]*waiter // the waiter that a leader's log had when it got the repeat
+	entering map[sentRequest]*reentry
+}
+
+// reentry is an acquire with a holder ID, and the lock that a process relied on when the leader got it.
+type reentry struct {
+	acquire lockmodel.Command
+	lock    *heldLock
+}
+
+// conflicts reports whether the acquire also names a key of another lock or a waiter of its holder ID. It then
+// enters nothing, with or without a quota.
+func (r *reentry) conflicts(sim *Simulation) bool {
+	return sim.checks.replay.model.CountByHolder(r.acquire) > 1
 }
 
 type sentRequest struct {
@@ -78,7 +90,7 @@ func (a *alwaysQuotas) submits(e *hostEdge) {
 	}
 	if a.repeated == nil {
 		a.repeated = map[sentRequest]*waiter{}
-		a.entering = map[sentRequest]*heldLock{}
+		a.entering = map[sentRequest]*reentry{}
 	}
 	commands, _ := modelCommands(e.up.Commands) // the check of the answers reports a malformed batch
 	for _, c := range commands {
@@ -92,8 +104,8 @@ func (a *alwaysQuotas) submits(e *hostEdge) {
 			}
 		}
 		for _, l := range checks.holders.locks {
-			if l.mayBeEnteredBy(&c) {
-				a.entering[sent] = l
+			if r := (reentry{c, l}); l.mayBeEnteredBy(&c) && !r.conflicts(h.sim) {
+				a.entering[sent] = &r
 			}
 		}
 	}
@@ -119,8 +131,8 @@ func (a *alwaysQuotas) refused(s *session, f *reply) {
 	if w := a.repeated[sentRequest{s, f.Owner}]; w != nil && slices.Contains(checks.order.waiters, w) {
 		checkQuotas.failf("%v has refused c%d the repeat of a waiter for %v", s.host, s.client.id, keyList(w.keys))
 	}
-	if l := a.entering[sentRequest{s, f.Owner}]; l != nil && l.valid(s.sim) {
-		checkQuotas.failf("%v has not let c%d enter again, although %v holds", s.host, s.client.id, l.op)
+	if r := a.entering[sentRequest{s, f.Owner}]; r != nil && r.lock.valid(s.sim) && !r.conflicts(s.sim) {
+		checkQuotas.failf("%v has not let c%d enter again, although %v holds", s.host, s.client.id, r.lock.op)
 	}
 }
 

@@ -42,6 +42,12 @@ func TestRunsWithPoolsAndHolderIDsKeepTheirPromises(t *testing.T) {
 	requireSituations(t, seeds, "PoolGrants", "EnteredAgain", "SupersededByID", "RenewalsByID", "ReleasesByID")
 }
 
+// In this run, a name at its quota sends an acquire with the keys of two locks of one holder ID.
+func TestAQuotaMayRefuseAHolderConflict(t *testing.T) {
+	need.Slow(t)
+	requireSituations(t, []uint64{1074826626}, "OverQuota", "Conflicts")
+}
+
 func TestMembersChangeUnderRules4(t *testing.T) {
 	need.Slow(t)
 	seeds := jobSeeds(need.Size(3, 30), func(p *Params) bool { return p.StayOnOldRules })

@@ -16,10 +16,12 @@ import (
 	"ticketing/test/require"
 )
 
-// fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad".
+// fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad", and
+// "fatal" ends its lane.
 const fakeMake = `#!/bin/bash
 target=${*: -1}
 echo "$target$SIZE" >>"$0.log"
+[[ $target != fatal ]] || kill $PPID
 [[ $target != bad* ]]
 `
 
@@ -53,6 +55,12 @@ func TestTheFirstFailureStopsTheRun(t *testing.T) {
 func TestKeepGoingRunsEveryPartAndListsAllFailures(t *testing.T) {
 	code, last, made := run(t, "--keep-going", "bad1 a", "--then", "bad2 b", "c", "--then", "d bad3", "--then", "e")
 	if code != 1 || last != "FAILED: bad1 bad2 bad3" || made != "a b bad1 bad2 bad3 c d e" {
+		t.Errorf("exit code %d after %q, and %q", code, made, last)
+	}
+}
+
+func TestALaneThatDiesFailsTheRun(t *testing.T) {
+	if code, last, made := run(t, "--keep-going", "fatal a", "b", "--then", "c"); code != 1 || strings.Contains(made, "c") {
 		t.Errorf("exit code %d after %q, and %q", code, made, last)
 	}
 }

@@ -88,6 +88,8 @@ func TestCommandLinesWithAPool(t *testing.T) {
 		"no command":     {run, 2, "", "<command>"},
 		"unknown flag":   {run + "--tkae 2 -- true", 2, "", "unknown flag --tkae"},
 		"two pools":      {run + "--pool p true", 2, "", "more than once"},
+		"empty pool":     {"ticket run --pool '' true", 2, "", "--pool is empty"},
+		"empty, with =":  {"ticket inspect --pool=", 2, "", "--pool is empty"},
 		"two checks":     {run + "--check a --check b true", 2, "", "more than once"},
 		"empty check":    {run + "--check '' true", 2, "", "is empty"},
 		"check alone":    {"ticket run --check true k true", 2, "", "needs --pool"},

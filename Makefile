@@ -19,6 +19,8 @@ build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
 build mutants bench-guard $(GROUPS): export GOFLAGS := $(GOFLAGS) -trimpath
 # By default each process with the race detector sleeps for a second before it exits.
 export GORACE := atexit_sleep_ms=0
+# Many container images set this. Each of the tests' interpreters would then compile Ansible, Django or pytest again.
+unexport PYTHONDONTWRITEBYTECODE
 # Only a VERSION from the command line is stamped or tagged. Otherwise the programs know their own.
 RELEASE     := $(if $(filter command,$(origin VERSION)),$(VERSION))
 LDFLAGS     := -X ticketing/cmd/internal/build.version=$(RELEASE)

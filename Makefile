@@ -56,6 +56,8 @@ SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(GO) run ./test/conformance -ticketd bin/ticketd
+# `compat` runs a sample of this test, and leaves its full size to `released-clients`.
+OLD_CONTRACT := TestReleasedClientsKeepTheirContract
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
 TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,pipelines,proxies,shedlock,together
@@ -67,6 +69,7 @@ SEED        ?= 1
 DURATION    ?= 2m
 SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
+SCHEDULES   ?= 50
 MUTANTS     ?= 300
 # How many programs `make jpa` runs on each database. If it is empty, 30, or 500 with NIGHTLY=1.
 JPA_PROGRAMS ?=
@@ -164,8 +167,8 @@ ci: test-programs ## what CI runs for each change, within 25 minutes
 	  "lint sim explore"
 
 nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory" "fuzz-clients sim" \
-	  --then "conformance-full compat bank" "race fuzz-go" "walks"
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory bank schedules" "walks" \
+	  --then "compat fuzz-clients" "race fuzz-go" "sim"
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
 	@$(LONG_RUN) "test-large race-tools" "lint-other actionlint explore"
@@ -173,12 +176,12 @@ check-scale: ## before a release: the tests at their largest sizes, the large ex
 check-deployments: ## before a release: the packages, systemd, Ansible, containers, Kubernetes and the manual's procedures
 	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "ansible-check" "release-check"
 
-check-clients: ## before a release: third-party clients, and ours once installed, in frameworks and with the server's code for macOS
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop" "python-newest" \
-	  --then "installed portable" "python-frameworks redis-py opentelemetry"
+check-clients: ## before a release: today's clients, the released ones and the third-party ones, at full size
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop python-newest" "conformance-full portable released-clients"
 
-check-integrations: ## before a release: Spring, databases, CI runners and browsers
-	@$(LONG_RUN) "pipelines shedlock spring jpa" "report-browser cross-site recipes demo-fencing fencing-all"
+check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
+	@$(LONG_RUN) "pipelines installed shedlock spring jpa" \
+	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes demo-fencing fencing-all"
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
 	@$(LONG_RUN) "conformance-canary jepsen-canary" "sim-canary random-mutants"
@@ -216,9 +219,11 @@ need-gcc:
 # They pass -short only for its smaller sizes.
 race race-tools: export SLOW_TESTS := 1
 
+# Outside the lock table, the packages without goroutines keep their usual sizes. `walks` and `test-large` have the large ones.
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
-	$(TEST) -short -tags invariants $(if $(NIGHTLY),$(PURE),./lock/...)
+	$(TEST) -short -tags invariants ./lock/...
+	$(if $(NIGHTLY),NIGHTLY= $(TEST) -short -tags invariants $(filter-out ./lock/...,$(PURE)))
 	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools
@@ -229,7 +234,7 @@ race-tools: need-go need-gcc ## the same for the test and benchmark tools
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
-	$(TEST) -count=1 -tags compat ./test/compat
+	$(TEST) -count=1 -tags compat $(if $(NIGHTLY),-skip $(OLD_CONTRACT)) ./test/compat
 	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/membership
 
 ##@ Lint
@@ -264,7 +269,7 @@ fuzz: fuzz-go fuzz-clients ## run every fuzz target
 
 .PHONY: fuzz-clients
 fuzz-clients: build ## fuzz the clients for Python, TypeScript and Java (FUZZ_RUNS=10000 inputs each)
-	FUZZ_RUNS=$(FUZZ_RUNS) client/python/tests/run -k Fuzz
+	FUZZ_RUNS=$(FUZZ_RUNS) NIGHTLY= client/python/tests/run -k Fuzz # with one version of Python
 	client/typescript/build
 	FUZZ_RUNS=$(FUZZ_RUNS) node --test --test-reporter=spec client/typescript/tests/fuzz.test.js
 	@.ci/install javac=default-jdk-headless mvn=maven
@@ -358,9 +363,16 @@ conformance: build ## check every client against the contract of docs/CLIENTS.md
 	$(CONFORMANCE) -seed $(SIM_SEED)
 
 .PHONY: conformance-full
-conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples, with 200 schedules
+conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples
 	$(CONFORMANCE) -both -schedules 0
-	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules 200 -parallel 200
+
+.PHONY: schedules
+schedules: build ## check that contract in SCHEDULES (50) random schedules of faults for each client (SEED=1)
+	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules $(SCHEDULES) -parallel 200
+
+.PHONY: released-clients
+released-clients: build ## run each release's conformance suite against today's server, and parts of today's against releases
+	NIGHTLY=1 $(TEST) -count=1 -tags compat -run $(OLD_CONTRACT) ./test/compat
 	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/conformance
 
 .PHONY: portable

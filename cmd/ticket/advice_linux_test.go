@@ -33,10 +33,14 @@ func TestBusyNamesTheLimitsThatCountThePoolsKeys(t *testing.T) {
 		require.Value(c.Acquire(t.Context(), key, client.WithLease(client.MaxLease)))
 	}
 	const fitting = lock.LargeWaiterKeysMax / lock.PoolMax
-	for range fitting {
+	// All at once, they would starve every server of this process when it has the race detector.
+	const batch = 50
+	for sent := 1; sent <= fitting; sent++ {
 		go c.AcquireSet(t.Context(), keys, client.WithTake(1))
+		if sent%batch == 0 || sent == fitting {
+			require.Eventually(t, "the waiters to arrive", func() bool { return require.Value(c.Inspect(t.Context(), keys[0])).Waiters == sent })
+		}
 	}
-	require.Eventually(t, "the cap to be reached", func() bool { return require.Value(c.Inspect(t.Context(), keys[0])).Waiters == fitting })
 	cause := fmt.Sprintf("%d,000 keys for all waiters that name more than %d", lock.LargeWaiterKeysMax/1000, lock.SetMax)
 	wantBusy(s, cause)
 	if status, body := s.post("", "acquire?take=1&wait=30&keys="+strings.Join(keys, "&keys=")); status != http.StatusTooManyRequests || !strings.Contains(body, cause) {

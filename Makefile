@@ -140,7 +140,7 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, 
 	cd test/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
 	  diff <(cat "$$page"/*.go) <(gofmt "$$page"/*.go); $(GO) vet "$$page"/*.go; '$(CHECKER)' "$$page"/*.go
 
-##@ Run a group of the targets below (root on Debian; PARTS="bank sim" runs only those)
+##@ Run a group of the targets below (root on Debian; PARTS="race sim" runs only those)
 
 .PHONY: test-programs
 test-programs:
@@ -167,8 +167,8 @@ ci: test-programs ## what CI runs for each change, within 25 minutes
 	  "lint sim explore"
 
 nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory bank schedules" "walks" \
-	  --then "compat fuzz-clients" "race fuzz-go" "sim"
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory schedules" "walks sim" \
+	  --then "compat race" --then "fuzz-go" "fuzz-clients"
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
 	@$(LONG_RUN) "test-large race-tools" "lint-other actionlint explore"
@@ -180,7 +180,7 @@ check-clients: ## before a release: today's clients, the released ones and the t
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop python-newest" "conformance-full portable released-clients"
 
 check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
-	@$(LONG_RUN) "pipelines installed shedlock spring jpa" \
+	@$(LONG_RUN) "pipelines installed shedlock spring jpa bank" \
 	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes demo-fencing fencing-all"
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
@@ -211,6 +211,7 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 .PHONY: test-large
 test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
 	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures),$(TESTED))
+	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/...
 
 .PHONY: need-gcc
 need-gcc:
@@ -219,11 +220,10 @@ need-gcc:
 # They pass -short only for its smaller sizes.
 race race-tools: export SLOW_TESTS := 1
 
-# Outside the lock table, the packages without goroutines keep their usual sizes. `walks` and `test-large` have the large ones.
+# The packages without goroutines keep their usual sizes. `walks` and `test-large` have the large ones.
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
-	$(TEST) -short -tags invariants ./lock/...
-	$(if $(NIGHTLY),NIGHTLY= $(TEST) -short -tags invariants $(filter-out ./lock/...,$(PURE)))
+	NIGHTLY= $(TEST) -short -tags invariants $(if $(NIGHTLY),$(PURE),./lock/...)
 	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools

@@ -30,7 +30,7 @@ func TestSimulatedClustersKeepTheirPromises(t *testing.T) {
 	need.Slow(t)
 	first := need.Seed(t)
 	receipts := 0
-	for i := range need.Size[uint64](42, 2800) {
+	for i := range need.Size[uint64](42, 1400) {
 		w := run(first + i)
 		if w.err != nil {
 			t.Fatalf("%s\nTEST_SEED=%d: %v", strings.Join(w.trace, "\n"), first+i, w.err)

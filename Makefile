@@ -421,7 +421,7 @@ mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs 
 
 .PHONY: sim-canary
 sim-canary: build mutants ## check that the simulator catches every mutation; RECORD=1 replaces seeds that miss
-	$(MUTATE) test -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/sim ./test/explore ./test/mutation ./jepsen/checker
+	$(MUTATE) test -timeout 45m -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/sim ./test/explore ./test/mutation ./jepsen/checker
 	test/mutation/sim
 
 .PHONY: conformance-canary

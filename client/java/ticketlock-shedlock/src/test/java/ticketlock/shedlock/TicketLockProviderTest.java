@@ -218,12 +218,13 @@ class TicketLockProviderTest {
     @Test
     void anExtensionOutlastsAnOutageOfMoreThanSixSeconds() throws Exception {
         SimpleLock lock = lock(HOUR, ZERO);
-        signalServer("STOP");
+        // The server's threads go on answering until one of them has been scheduled to take the signal.
+        withServerPid("kill -STOP $1 && while grep -qs '^State:.[RSD]' /proc/$1/task/*/status; do :; done");
         var extended = CompletableFuture.supplyAsync(() -> lock.extend(ofHours(5), ZERO));
         try {
             assertThrows(TimeoutException.class, () -> extended.get(7, TimeUnit.SECONDS));
         } finally {
-            signalServer("CONT");
+            withServerPid("kill -CONT $1");
         }
         SimpleLock next = extended.get().orElseThrow();
         assertRemaining(ofHours(5));
@@ -272,10 +273,10 @@ class TicketLockProviderTest {
         assertTrue(assertThrows(IllegalStateException.class, () -> JobLock.current(name)).getMessage().contains(quoted));
     }
 
-    private static void signalServer(String signal) throws Exception {
+    private static void withServerPid(String script) throws Exception {
         ProcessHandle process = ProcessHandle.current().descendants()
                 .filter(child -> child.info().command().orElse("").endsWith("ticketd")).findAny().orElseThrow();
-        assertEquals(0, new ProcessBuilder("sh", "-c", "kill -" + signal + " " + process.pid()).start().waitFor());
+        assertEquals(0, new ProcessBuilder("sh", "-c", script, "sh", Long.toString(process.pid())).start().waitFor());
     }
 
     private static LockConfiguration configuration(String name, Duration atMost, Duration atLeast) {

@@ -17,11 +17,11 @@ import (
 )
 
 // fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad", and
-// "fatal" ends its lane.
+// one that is named after a signal sends that to its lane.
 const fakeMake = `#!/bin/bash
 target=${*: -1}
 echo "$target$SIZE" >>"$0.log"
-[[ $target != fatal ]] || kill $PPID
+[[ $target != SIG* ]] || kill -s $target $PPID
 [[ $target != bad* ]]
 `
 
@@ -60,8 +60,10 @@ func TestKeepGoingRunsEveryPartAndListsAllFailures(t *testing.T) {
 }
 
 func TestALaneThatDiesFailsTheRun(t *testing.T) {
-	if code, last, made := run(t, "--keep-going", "fatal a", "b", "--then", "c"); code != 1 || strings.Contains(made, "c") {
-		t.Errorf("exit code %d after %q, and %q", code, made, last)
+	for _, lane := range []string{"SIGTERM a", "SIGKILL a"} {
+		if code, last, made := run(t, "--keep-going", lane, "b", "--then", "c"); code != 1 || strings.Contains(made, "c") {
+			t.Errorf("%q: exit code %d after %q, and %q", lane, code, made, last)
+		}
 	}
 }
 

@@ -31,7 +31,8 @@ PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,.
 # With the nightly sizes, one package can need a quarter of an hour of processor time.
 # `make lint` runs vet.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
-TEST        := $(GO) test -timeout 45m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
+TIME_LIMIT  := -timeout 45m
+TEST        := $(GO) test $(TIME_LIMIT) -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
 # Otherwise the tests keep their files in memory: see test/tempdir.
 ON_DISK     := TMPDIR=$${TMPDIR:-/tmp}
 # What users run or import. The product is these packages and all of ours that they import.
@@ -421,7 +422,7 @@ mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs 
 
 .PHONY: sim-canary
 sim-canary: build mutants ## check that the simulator catches every mutation; RECORD=1 replaces seeds that miss
-	$(MUTATE) test -timeout 45m -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/sim ./test/explore ./test/mutation ./jepsen/checker
+	$(MUTATE) test $(TIME_LIMIT) -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/sim ./test/explore ./test/mutation ./jepsen/checker
 	test/mutation/sim
 
 .PHONY: conformance-canary

@@ -11,7 +11,7 @@ import (
 
 type inspectFlags struct {
 	Key  lockKey `arg:"" help:"Key to ask about. Leave it out with --pool."`
-	Pool string  `type:"path" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of one key, show each device in this file, which is that of ticket run --pool (default: none)."`
+	Pool string  `type:"path" default:"" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of one key, show each device in this file, which is that of ticket run --pool (default: none)."`
 }
 
 // Help is printed below the flags.

@@ -28,10 +28,10 @@ func dropKeyForPool(parser *kong.Kong, args []string) error {
 	if timesGiven(traced, "pool") > 1 {
 		return errors.New("--pool is given more than once: use one ticket command for each pool")
 	}
-	if hasEmptyPool(args) {
+	flag := slices.IndexFunc(traced.Path, func(p *kong.Path) bool { return isPoolFlag(p.Flag) })
+	if traced.FlagValue(traced.Path[flag].Flag) == "" { // without its empty default, this would be the working directory
 		return errors.New("--pool is empty: is the variable that you gave it set?")
 	}
-	flag := slices.IndexFunc(traced.Path, func(p *kong.Path) bool { return isPoolFlag(p.Flag) })
 	if slices.ContainsFunc(traced.Path[:flag], func(p *kong.Path) bool { return p.Positional != nil }) {
 		return errKeyAndPool
 	}
@@ -41,19 +41,6 @@ func dropKeyForPool(parser *kong.Kong, args []string) error {
 		argument.Position--
 	}
 	return nil
-}
-
-// hasEmptyPool looks at the raw arguments, because the parser turns an empty path into the working directory.
-func hasEmptyPool(args []string) bool {
-	for i, arg := range args {
-		if arg == "--pool" {
-			return i+1 < len(args) && args[i+1] == ""
-		}
-		if file, ok := strings.CutPrefix(arg, "--pool="); ok {
-			return file == ""
-		}
-	}
-	return false
 }
 
 // checkWithPool is the part of Validate for --pool.

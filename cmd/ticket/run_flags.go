@@ -22,7 +22,7 @@ type runFlags struct {
 	Command []string `arg:"" passthrough:"" help:"Command and its arguments."`
 	lockFlags
 	// As with --take, a variable would also apply to each ticket that the command calls.
-	Pool  string  `type:"path" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of keys, lock devices from this file, and set their variables. It changes the defaults to --take 1, --wait 1h and --end-leftovers (default: none)."`
+	Pool  string  `type:"path" default:"" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of keys, lock devices from this file, and set their variables. It changes the defaults to --take 1, --wait 1h and --end-leftovers (default: none)."`
 	Check *string `env:"-" placeholder:"COMMAND" help:"With --pool, test each granted device with this shell command, and ask again without one that fails (default: none)."`
 
 	NoKeep           bool      `help:"Do not renew the lease while the command runs."`

@@ -29,6 +29,8 @@ var fixedLeases = []scenario{
 	{name: "a fixed lease whose grant came late ends in time if no server answers again", play: func(s *scene) {
 		s.setRule(proxy.Every(proxy.Granted, proxy.Action{Delay: s.lease * 2 / 3}))
 		c := s.start().holdHandle(ask{fixed: true, lease: fixedLeaseOf(s)})
+		// A busy machine can delay the grant until the client renews it first. The rest would then prove nothing.
+		s.require(len(s.frames(proxy.Renew)) == 0, "the client has renewed a grant that came only a little late")
 		s.setRule(proxy.Every(proxy.Renew, silence))
 		r := s.queueRival(s.key)
 		s.letPass(c.lease * 8 / 10)

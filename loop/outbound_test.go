@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -22,7 +23,7 @@ var hugeGrantBytes = len(proto.AppendAcquired(nil, 1, 1, []byte(hugeKey)))
 func (ts *testServer) shrinkSendBuffers(t *testing.T) {
 	t.Helper()
 	for _, ln := range ts.listeners {
-		if ln, ok := ln.(*net.TCPListener); ok {
+		if ln, ok := ln.(syscall.Conn); ok {
 			raw, err := ln.SyscallConn()
 			if err == nil {
 				_ = raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 128<<10) })

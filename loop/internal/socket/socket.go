@@ -19,6 +19,9 @@ const (
 	// acceptPause is how long Accept waits after an error, such as running out of descriptors.
 	acceptPause = 50 * time.Millisecond
 
+	// closePause is far longer than the kernel takes to handle one packet.
+	closePause = 2 * time.Millisecond
+
 	// probeInterval is how soon the kernel repeats an unanswered probe. It cannot be shorter.
 	probeInterval = time.Second
 )
@@ -54,7 +57,29 @@ type Delivery struct {
 func Listen(address string, t *Timeouts) (net.Listener, error) {
 	lc := net.ListenConfig{KeepAlive: -1, Control: t.Set} // -1: as inherited
 	lc.SetMultipathTCP(false)
-	return lc.Listen(context.Background(), "tcp", address)
+	ln, err := lc.Listen(context.Background(), "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return listener{ln.(*net.TCPListener)}, nil
+}
+
+type listener struct{ *net.TCPListener }
+
+// Close stops listening a moment before it gives up the port. If the port goes while Linux completes a TCP handshake,
+// it drops that connection without a reset. A third-party client would then wait for our greeting for ever, and
+// never connect to this server again.
+func (l listener) Close() error {
+	duplicate, err := l.File()
+	if err != nil { // it is closed already, or no descriptor is left
+		return l.TCPListener.Close()
+	}
+	defer duplicate.Close()
+	err = l.TCPListener.Close()
+	if unix.Shutdown(int(duplicate.Fd()), unix.SHUT_RD) == nil { // macOS refuses this
+		time.Sleep(closePause)
+	}
+	return err
 }
 
 // Set is the Control of net.ListenConfig and net.Dialer.

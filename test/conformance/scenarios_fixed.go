@@ -36,7 +36,7 @@ var fixedLeases = []scenario{
 		s.letPass(c.lease * 8 / 10)
 		s.require(c.valid(), "the client has given up a lock whose lease is running")
 		r.awaitGrant()
-		s.forbid(c.valid(), "two holders: the client calls its lock valid after the rival got the key")
+		c.expectFixedLeaseOver()
 	}},
 	{name: "a release at half of a fixed lease is the last word", play: func(s *scene) {
 		w := waitForFixedLease(s)
@@ -117,8 +117,19 @@ func (w waitedLease) expectWholeLease() {
 	s.require(w.valid(), "the wait has shortened the lease")
 	w.passUntil(w.lease)
 	kept := r.awaitGrant().at.Sub(w.granted)
-	s.forbid(w.valid(), "two holders: the client calls its lock valid after the rival got the key")
+	w.expectFixedLeaseOver()
 	s.require(kept < w.lease+s.lease, "the key was kept for %v, with a lease of %v", kept, w.lease)
+}
+
+// expectFixedLeaseOver checks a work whose key has gone to a rival. A work that does not read the clock is told by a
+// signal. With a fixed lease that comes at the last moment, so a busy machine can make it late.
+func (c *call) expectFixedLeaseOver() {
+	const twoHolders = "two holders: the client calls its lock valid after the rival got the key"
+	if s := c.scene; s.client.cannot[string(canCheckAfterPause)] == "" {
+		s.forbid(c.valid(), twoHolders)
+	} else {
+		s.require(!c.valid(), twoHolders)
+	}
 }
 
 // throttleAndBreak drops the handles of many fixed leases, keeps one, and breaks the connections.

@@ -178,7 +178,7 @@ check-deployments: ## before a release: the packages, systemd, Ansible, containe
 	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "ansible-check" "release-check"
 
 check-clients: ## before a release: today's clients, the released ones and the third-party ones, at full size
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop python-newest" "conformance-full portable released-clients"
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop python-newest" "released-clients portable conformance-full"
 
 check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
 	@$(LONG_RUN) "pipelines installed shedlock spring jpa bank" \

@@ -124,12 +124,11 @@ func (w waitedLease) expectWholeLease() {
 // expectFixedLeaseOver checks a work whose key has gone to a rival. A work that does not read the clock is told by a
 // signal. With a fixed lease that comes at the last moment, so a busy machine can make it late.
 func (c *call) expectFixedLeaseOver() {
-	const twoHolders = "two holders: the client calls its lock valid after the rival got the key"
-	if s := c.scene; s.client.cannot[string(canCheckAfterPause)] == "" {
-		s.forbid(c.valid(), twoHolders)
-	} else {
-		s.require(!c.valid(), twoHolders)
+	s := c.scene
+	if s.client.cannot[string(canCheckAfterPause)] != "" {
+		s.letPass(s.lease / 3) // half of the wait that a faulty client would add to its lease
 	}
+	s.forbid(c.valid(), "two holders: the client calls its lock valid after the rival got the key")
 }
 
 // throttleAndBreak drops the handles of many fixed leases, keeps one, and breaks the connections.

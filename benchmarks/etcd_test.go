@@ -119,6 +119,7 @@ func TestTheRepliesOfEtcd(t *testing.T) {
 		f.WritePing(false, [8]byte{7})
 		writeResponse(f, 5, appendNumber(appendBytes(nil, 1, []byte("header")), 2, 1))
 		writeResponse(f, 1, appendNumber(nil, 2, 1))
+		f.WriteRSTStream(1, http2.ErrCodeNo)
 		writeResponse(f, 7, nil)
 		writeResponse(f, 3, nil)
 	}) {

@@ -116,7 +116,9 @@ func (g *grpcConn) control(f http2.Frame) error {
 	case *http2.GoAwayFrame:
 		return lostError{fmt.Errorf("the server is closing the connection: %v %q", f.ErrCode, f.DebugData())}
 	case *http2.RSTStreamFrame:
-		return lostError{fmt.Errorf("the server reset stream %d: %v", f.StreamID, f.ErrCode)}
+		if f.ErrCode != http2.ErrCodeNo { // which may follow a complete response (RFC 9113, section 8.1)
+			return lostError{fmt.Errorf("the server reset stream %d: %v", f.StreamID, f.ErrCode)}
+		}
 	}
 	return nil
 }

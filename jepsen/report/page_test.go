@@ -106,7 +106,7 @@ func TestAPageLoadsNothing(t *testing.T) {
 // A long run with much in it still makes a small page.
 func TestThePageOfALongRunIsSmall(t *testing.T) {
 	need.Slow(t)
-	requests := need.Size(100_000, 3_000_000)
+	requests := need.SizeUnlessShort(100_000, 3_000_000)
 	r := badRun(1, time.Hour, 100, requests)
 	if len(r.Ops) < requests/2 {
 		t.Fatalf("only %d requests", len(r.Ops))

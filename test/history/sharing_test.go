@@ -95,7 +95,7 @@ func TestWhatARightServerSharesIsExplained(t *testing.T) {
 	need.Slow(t)
 	rarelyShared := append(slices.Repeat([]int{1}, 30), 2)
 	mixes := [][]int{{1}, {2}, {history.Shared}, {history.Shared, 1, 2, 3}, rarelyShared}
-	for i := range need.Size(60, 1000) {
+	for i := range need.SizeUnlessShort(60, 1000) {
 		seed := *firstSeed + uint64(i)
 		rules := generatedRules(seed%2 == 0)
 		ops := historytest.GenerateSharing(rand.New(rand.NewPCG(seed, 0)), rules.TakeOverExpired, mixes[seed%5]...)

@@ -172,7 +172,7 @@ nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, co
 	  --then "compat race" --then "fuzz-go" "fuzz-clients"
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
-	@$(LONG_RUN) "test-large race-tools" "lint-other actionlint explore"
+	@$(LONG_RUN) "race-tools test-large" "lint-other actionlint explore"
 
 check-deployments: ## before a release: the packages, systemd, Ansible, containers, Kubernetes and the manual's procedures
 	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "ansible-check" "release-check"
@@ -228,7 +228,7 @@ race: need-go need-gcc ## the product's tests, shortened, with the race detector
 	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools
-race-tools: need-go need-gcc ## the same for the test and benchmark tools
+race-tools: need-go need-gcc $(if $(NIGHTLY),procedure-programs) ## the same for the test and benchmark tools
 	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/sim -run TestASingleServer # many runs at a time
 	.ci/race $(TEST) -race -short -tags invariants $(TOOLS)
 
@@ -507,10 +507,13 @@ deploy-check: need-go ## install, run, upgrade and purge the package under syste
 ansible-check: need-go ## run the playbook against two clusters, one of which is upgraded and re-imaged under load (Debian, root)
 	deploy/trials/ansible
 
-.PHONY: procedures
-procedures: need-go ## follow docs/SETUP.md, MEMBERS.md, BENCHMARKING.md and FAULT-TESTING.md on machines made of namespaces (root)
+.PHONY: procedure-programs
+procedure-programs:
 	@.ci/install ip=iproute2 curl jq php=php-cli ruby /usr/bin/python3=python3
 	@.ci/install nft=nftables ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
+
+.PHONY: procedures
+procedures: need-go procedure-programs ## follow docs/SETUP.md, MEMBERS.md, BENCHMARKING.md and FAULT-TESTING.md on machines made of namespaces (root)
 	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
 
 .PHONY: proxies

@@ -26,6 +26,9 @@ const (
 	drawnRenewalsPerSecond = sizingRenewalsPerSecond / 2
 	// drawnCommit is what a commit may take beside a flood, without the round trip to a far member.
 	drawnCommit = 50 * time.Millisecond
+	// drawnReconnect is how much each client prolongs a reconnect storm. No load uses TLS, but one process plays
+	// thousands of clients on a fraction of a processor. That takes about as long as docs/SIZING.md plans for TLS.
+	drawnReconnect = 1200 * time.Microsecond
 	// drawnElectionTimeout is over five times the longest round trip, and over twice the longest stall.
 	drawnElectionTimeout = 1500 * time.Millisecond
 	// drawnFixedLease outlasts any run.
@@ -187,11 +190,14 @@ func (s scenario) isWithinSizing() bool {
 	if clients > sizingClients || keys > sizingKeys || locksPerSecond > sizingLocksPerSecond {
 		return false
 	}
-	// The rest is the rule of "Leases under overload" in docs/SIZING.md.
-	commits := sizingCommits * (drawnCommit + s.farMember)
+	// The rest follows "Leases under overload" and "Reconnecting" in docs/SIZING.md.
+	delay := sizingCommits * (drawnCommit + s.farMember)
+	if s.event == restartLeader { // it comes before the clients have connected to every member
+		delay += time.Duration(clients) * drawnReconnect
+	}
 	renewalsPerSecond := drawnRenewalsPerSecond / float64(len(renewedLocks))
 	for _, g := range s.groups {
-		needed := commits.Seconds() + float64(renewedLocks[g.SecretName])/renewalsPerSecond
+		needed := delay.Seconds() + float64(renewedLocks[g.SecretName])/renewalsPerSecond
 		if g.Renewed && g.Lease.Seconds()/3 <= needed {
 			return false
 		}

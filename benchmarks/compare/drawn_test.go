@@ -90,6 +90,27 @@ func TestALeaseMustHaveRoomForTheRenewalsOfItsName(t *testing.T) {
 	}
 }
 
+func TestALeaseMustHaveRoomForAllClientsToReconnect(t *testing.T) {
+	holders := func(clients int, lease time.Duration) group.Group {
+		return group.Group{Kind: group.Holders, SecretName: firstName, Clients: clients, PerClient: 1, Lease: lease, Renewed: true}
+	}
+	short, long := 7*time.Second, 30*time.Second
+	for name, c := range map[string]struct {
+		scenario scenario
+		within   bool
+	}{
+		"no restart":                    {scenario{groups: []group.Group{holders(4000, short)}}, true},
+		"few clients":                   {scenario{event: restartLeader, groups: []group.Group{holders(1000, short)}}, true},
+		"a long lease":                  {scenario{event: restartLeader, groups: []group.Group{holders(4000, long)}}, true},
+		"many clients":                  {scenario{event: restartLeader, groups: []group.Group{holders(4000, short)}}, false},
+		"many clients in another group": {scenario{event: restartLeader, groups: []group.Group{holders(1, short), holders(4000, long)}}, false},
+	} {
+		if got := c.scenario.isWithinSizing(); got != c.within {
+			t.Errorf("%s: within the sizes: %v", name, got)
+		}
+	}
+}
+
 // Otherwise a load could pass although locks were no longer renewed, or fail through its own fault.
 func TestEachLoadCanShowALossAndCausesNone(t *testing.T) {
 	all := slices.Clone(fixedScenarios)

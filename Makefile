@@ -164,12 +164,12 @@ $(filter-out ci,$(GROUPS)): nightly-programs
 ci: test-programs ## what CI runs for each change, within 25 minutes
 	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SIM_SEED=$(TREE_SEED) SEEDS=100 \
 	  "conformance interop-python python typescript java demo jpa jepsen compat" \
-	  "test-full race test-unprivileged" \
+	  "test-full race" \
 	  "lint sim explore"
 
 nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory schedules" "walks sim" \
-	  --then "compat race" --then "fuzz-go" "fuzz-clients"
+	  --then "compat race" --then "fuzz-go" "fuzz-clients test-unprivileged"
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
 	@$(LONG_RUN) "race-tools test-large" "lint-other actionlint explore"
@@ -202,7 +202,7 @@ demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the
 
 ##@ Test
 
-# CI runs as root, and would not notice a test that needs root's privileges. In this user namespace the tests have
+# The groups run as root, and would not notice a test that needs its privileges. In this user namespace the tests have
 # none, but can still use the caller's files and caches. -count=1 keeps Go from reusing the results that root got.
 .PHONY: test-unprivileged
 test-unprivileged: ## the quick tests as a user without privileges, even if you are root

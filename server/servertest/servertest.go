@@ -18,6 +18,7 @@ package servertest
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -127,17 +128,13 @@ func (s *Servers) ForceRelease(t testing.TB, key string) {
 }
 
 func (s *Servers) forceRelease(key string) error {
-	leader, err := s.awaitLeader()
+	query := "?key=" + url.QueryEscape(key)
+	list, err := s.askLeader(http.MethodGet, fmt.Sprint("/locks", query, "&limit=", api.RowsMax))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	// An idle connection would leave goroutines behind.
-	web := api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip}
-	locks, query := "http://"+leader.at.HTTP+"/locks", "?key="+url.QueryEscape(key)
 	var holders []api.Lock
-	if err := web.GetJSON(ctx, fmt.Sprint(locks, query, "&limit=", api.RowsMax), &holders); err != nil {
+	if err := json.Unmarshal(list, &holders); err != nil {
 		return err
 	}
 	switch len(holders) {
@@ -147,13 +144,33 @@ func (s *Servers) forceRelease(key string) error {
 		return fmt.Errorf("it has %d holders or more", api.RowsMax)
 	}
 	for _, holder := range holders {
-		_, err := web.Ask(ctx, http.MethodPost, fmt.Sprint(locks, "/release", query, "&token=", holder.Token))
-		// A conflict means that this holder has gone by itself since it was listed.
+		_, err := s.askLeader(http.MethodPost, fmt.Sprint("/locks/release", query, "&token=", holder.Token))
+		// A conflict means that this holder has gone since it was listed, by itself or through an earlier try.
 		if response, _ := errors.AsType[api.ResponseError](err); err != nil && response.Code != http.StatusConflict {
 			return err
 		}
 	}
 	return nil
+}
+
+// askLeader repeats the request if the leader changes meanwhile, which can happen at any time on a busy machine.
+func (s *Servers) askLeader(method, path string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	// An idle connection would leave goroutines behind.
+	web := api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip}
+	for {
+		leader, err := s.awaitLeader()
+		if err != nil {
+			return nil, err
+		}
+		body, err := web.Ask(ctx, method, "http://"+leader.at.HTTP+path)
+		response, _ := errors.AsType[api.ResponseError](err)
+		isTemporary := response.Code == http.StatusMisdirectedRequest || response.Code == http.StatusServiceUnavailable
+		if !isTemporary || !sleep.For(ctx, pollInterval) {
+			return body, err
+		}
+	}
 }
 
 // StopLeader stops the leader for good, in the graceful way of a deployment. If a majority of

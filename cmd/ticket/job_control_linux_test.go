@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -100,11 +101,11 @@ func TestCtrlCArrivesOnce(t *testing.T) {
 	need.Nightly(t)
 	for name, line := range placements {
 		atPrompt(t, name, func(s *scene, press keyboard) {
-			press(line)
-			s.awaitSupervised()
-			press(ctrlC)
-			s.await("done")
-			s.wantCount(got(syscall.SIGINT), 1)
+			press(strings.Replace(line, "slow", "stubborn", 1))
+			worker := s.awaitSupervised()
+			s.wantOnce(syscall.SIGINT, func() { press(ctrlC) })
+			s.must(syscall.Kill(worker, syscall.SIGKILL))
+			s.awaitExit(worker)
 		})
 	}
 }

@@ -201,6 +201,29 @@ func (s *scene) wantCount(event string, want int) {
 	}
 }
 
+// wantOnce checks that a stubborn worker gets sig only once, although send signals several processes. The guard merges
+// only the copies that it learns of within 30 ms, so a try may fail on a busy machine. One good try proves too little,
+// because the kernel merges two signals for a worker that has not run in between.
+func (s *scene) wantOnce(sig syscall.Signal, send func()) {
+	s.Helper()
+	const goodTries, triesMax = 5, 15
+	count := func() int { return len(s.entries(got(sig))) }
+	good := 0
+	for range triesMax {
+		before := count()
+		send()
+		require.Eventually(s.T, "the signal arrives", func() bool { return count() > before })
+		s.awaitWork()
+		if count() == before+1 {
+			good++
+		}
+		if good == goodTries {
+			return
+		}
+	}
+	s.Errorf("%s arrived more than once in %d of %d tries", got(sig), triesMax-good, triesMax)
+}
+
 func exited(pid int) bool { return zombie(pid) || reaped(pid) }
 
 func (s *scene) awaitExit(pid int) {

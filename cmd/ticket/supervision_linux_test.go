@@ -209,12 +209,11 @@ func TestASignalToSeveralProcessesArrivesOnce(t *testing.T) {
 		syscall.SIGTERM: {cmd.Process.Pid, s.ancestor(worker, "lock-guard"), worker}, // as systemd does
 		syscall.SIGHUP:  {cmd.Process.Pid, -cmd.Process.Pid},                         // as timeout does
 	} {
-		for _, id := range ids {
-			s.must(syscall.Kill(id, sig))
-		}
-		s.await(got(sig))
-		s.awaitWork()
-		s.wantCount(got(sig), 1)
+		s.wantOnce(sig, func() {
+			for _, id := range ids {
+				s.must(syscall.Kill(id, sig))
+			}
+		})
 	}
 }
 

@@ -169,7 +169,7 @@ ci: test-programs ## what CI runs for each change, within 25 minutes
 
 nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory schedules" "walks sim" \
-	  --then "compat race" --then "fuzz-go" "fuzz-clients test-unprivileged"
+	  --then "compat race" --then "fuzz-go" "fuzz-clients" --then test-unprivileged
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
 	@$(LONG_RUN) "race-tools test-large" "lint-other actionlint explore"

@@ -101,11 +101,11 @@ func TestCtrlCArrivesOnce(t *testing.T) {
 	need.Nightly(t)
 	for name, line := range placements {
 		atPrompt(t, name, func(s *scene, press keyboard) {
-			press(strings.Replace(line, "slow", "stubborn", 1))
-			worker := s.awaitSupervised()
-			s.wantOnce(syscall.SIGINT, func() { press(ctrlC) })
-			s.must(syscall.Kill(worker, syscall.SIGKILL))
-			s.awaitExit(worker)
+			s.wantOnce(syscall.SIGINT, func() {
+				press(strings.Replace(line, "slow", "stubborn", 1))
+				s.awaitSupervised()
+				press(ctrlC)
+			})
 		})
 	}
 }

@@ -201,20 +201,21 @@ func (s *scene) wantCount(event string, want int) {
 	}
 }
 
-// wantOnce checks that a stubborn worker gets sig only once, although send signals several processes. The guard merges
-// only the copies that it learns of within 30 ms, so a try may fail on a busy machine. One good try proves too little,
-// because the kernel merges two signals for a worker that has not run in between.
-func (s *scene) wantOnce(sig syscall.Signal, send func()) {
+// wantOnce checks that a worker gets sig only once. Each try starts a stubborn worker and signals several processes.
+// The guard merges only the copies that it learns of within 30 ms, so a try may fail on a busy machine. One good try
+// proves too little, because the kernel merges two signals for a worker that has not run in between.
+func (s *scene) wantOnce(sig syscall.Signal, try func()) {
 	s.Helper()
 	const goodTries, triesMax = 5, 15
-	count := func() int { return len(s.entries(got(sig))) }
 	good := 0
 	for range triesMax {
-		before := count()
-		send()
-		require.Eventually(s.T, "the signal arrives", func() bool { return count() > before })
+		s.must(os.Truncate(s.path("log"), 0))
+		try()
+		worker := s.await(got(sig)).pid
 		s.awaitWork()
-		if count() == before+1 {
+		s.must(syscall.Kill(worker, syscall.SIGKILL))
+		s.awaitExit(worker)
+		if len(s.entries(got(sig))) == 1 {
 			good++
 		}
 		if good == goodTries {

@@ -202,15 +202,12 @@ func TestEverySignalIsForwardedOnce(t *testing.T) {
 func TestASignalToSeveralProcessesArrivesOnce(t *testing.T) {
 	need.Nightly(t)
 	s := newScene(t)
-	cmd := s.start("ticket run k -- work stubborn")
-	worker := s.await("start").pid
-	s.awaitWork()
-	for sig, ids := range map[syscall.Signal][]int{
-		syscall.SIGTERM: {cmd.Process.Pid, s.ancestor(worker, "lock-guard"), worker}, // as systemd does
-		syscall.SIGHUP:  {cmd.Process.Pid, -cmd.Process.Pid},                         // as timeout does
-	} {
+	likeSystemd := func(ticket, worker int) []int { return []int{ticket, s.ancestor(worker, "lock-guard"), worker} }
+	likeTimeout := func(ticket, _ int) []int { return []int{ticket, -ticket} }
+	for sig, targets := range map[syscall.Signal]func(int, int) []int{syscall.SIGTERM: likeSystemd, syscall.SIGHUP: likeTimeout} {
 		s.wantOnce(sig, func() {
-			for _, id := range ids {
+			cmd := s.start("ticket run k -- work stubborn")
+			for _, id := range targets(cmd.Process.Pid, s.awaitSupervised()) {
 				s.must(syscall.Kill(id, sig))
 			}
 		})

@@ -18,6 +18,11 @@ func FuzzLine(f *testing.F) {
 			f.Add(line)
 		}
 	}
+	for _, answer := range []string{"A 1 2", "G 1 k 2 3 pinned", "I 1"} {
+		for end := range len(answer) {
+			f.Add("1 2 3 k I = " + answer[:end]) // an answer that is cut short must not panic
+		}
+	}
 	f.Fuzz(func(t *testing.T, line string) {
 		op, err := Line(line)
 		again, againErr := Line(" " + strings.Join(strings.Fields(line), "\t "))

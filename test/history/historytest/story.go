@@ -89,7 +89,7 @@ func Line(line string) (o history.Op, err error) {
 	default:
 		return o, fmt.Errorf("unknown request %q", parts[0])
 	}
-	a := append(strings.Fields(answer), "", "", "")
+	a := append(strings.Fields(answer), make([]string, 4)...)
 	switch {
 	case a[0] == "" || a[0] == "?":
 	case a[0] == "A":

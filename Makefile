@@ -17,6 +17,8 @@ GROUPS      := ci nightly check-scale check-deployments check-clients check-inte
 # tests keep Go's defaults, so that they share the build cache with plain `go test`.
 build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
 build mutants bench-guard $(GROUPS): export GOFLAGS := $(GOFLAGS) -trimpath
+# CI begins with an empty build cache. The compiler is faster if it collects its garbage less often, and its output is the same.
+ci: export GOFLAGS += "-toolexec=env GOGC=400"
 # By default each process with the race detector sleeps for a second before it exits.
 export GORACE := atexit_sleep_ms=0
 # Many container images set this. Each of the tests' interpreters would then compile Ansible, Django or pytest again.

@@ -105,6 +105,22 @@ func TestPromisesHoldWhenWorkIsLeftOver(t *testing.T) {
 	}
 }
 
+// A disconnect ends a reader's grant without an outcome, in its own entry or in the next. Only an expired reader is
+// left then, so a standalone server lets a newcomer pass the queue.
+func TestTheRefereeSeesGrantsEndWithoutAnOutcome(t *testing.T) {
+	for _, perEntry := range []int{1, 2} {
+		m := newReferee(perEntry, nil).model
+		m.Start(0, Settings{Version: jobsVersion, MaxKeys: 9, MaxWaiters: 9, MaxWaitersPerKey: 9, TakeOverExpired: true, ReleaseOnDisconnect: true})
+		m.Apply(0, parseBatch(t, "A c1 o1 w0 l60 a; Q c1 o2 w0 l60000 n0 y0 b; Q c2 o3 w0 l1000 n0 y0 b; A c3 o4 w60 l1 b; G c1"))
+		var outcomes []Outcome
+		if b := breachBy(func() { outcomes = m.Apply(2*second, parseBatch(t, "A c4 o5 w0 l1 b")) }); b.promise != "" {
+			t.Errorf("with %d removals in an entry, %v", perEntry, b)
+		} else if len(outcomes) != 1 || outcomes[0].Result != Granted || outcomes[0].Owner != 5 {
+			t.Errorf("with %d removals in an entry, the outcomes are %+v, want the newcomer's grant", perEntry, outcomes)
+		}
+	}
+}
+
 // runCrowd lets jobs with overlapping pools ask again as soon as they have released their keys. The
 // oldest grant is always the next to end. So the oldest waiter has its keys after one release
 // for each key, and a job can be behind all the others.

@@ -11,7 +11,7 @@ import (
 // concurrent use.
 type Model struct {
 	// Watch, if set, is called after each command with its outcomes, and with a nil
-	// command for the outcomes that an entry has before its commands.
+	// command whenever an entry has outcomes or ends grants before its commands.
 	Watch func(*Command, []Outcome)
 
 	perEntry   int
@@ -117,10 +117,10 @@ func (m *Model) mayRemove(c Claim) bool {
 }
 
 func (m *Model) step(c *Command, do func()) {
-	before := len(m.outcomes)
+	before, grants := len(m.outcomes), len(m.grants)
 	do()
 	m.handOff()
-	if m.Watch != nil && (c != nil || len(m.outcomes) > before) {
+	if m.Watch != nil && (c != nil || len(m.outcomes) > before || len(m.grants) < grants) {
 		m.Watch(c, m.outcomes[before:])
 	}
 }

@@ -43,6 +43,7 @@ func FuzzScenarioCommand(f *testing.F) {
 	}
 	f.Add("acquire c1 owner=1 wiat=5 lease=1 key=k")
 	f.Add("keep c1 token=1 lease=1 lease=2 key=k")
+	f.Add("identify c1 address=web-1 secret=op1 address")
 	f.Fuzz(func(t *testing.T, line string) {
 		words := strings.Fields(line)
 		command := commandOf(t, words)

@@ -374,8 +374,8 @@ func appendCommand(t testing.TB, b []byte, words []string) []byte {
 	}
 	named := map[string]bool{}
 	for _, word := range words {
-		name, _, hasValue := strings.Cut(word, "=")
-		if hasValue && named[name] {
+		name, _, _ := strings.Cut(word, "=")
+		if named[name] {
 			t.Fatalf("%q has %s twice", words, name)
 		}
 		named[name] = true

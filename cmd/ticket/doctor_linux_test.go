@@ -42,10 +42,8 @@ func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 	s.wantSilence("just started")
 	s.keepBusy(8)
 	s.wantSilence("busy")
-	for _, node := range []string{"2", "3"} { // at least one is a change
-		if code, _, stderr := s.ticket("member", "lead", node); code != 0 {
-			t.Fatal(stderr)
-		}
+	for _, node := range []int{2, 3} { // at least one is a change
+		s.lead(node)
 		s.wantSilence("with a new leader")
 	}
 	// Until here, silence could have come from a lack of figures.
@@ -131,13 +129,11 @@ func dialThreeAt(address string) func(consensus.Member) []string {
 func TestDoctorFindsABrokenLinkBetweenFollowers(t *testing.T) {
 	t.Parallel()
 	need.Nightly(t)
-	s := stageCluster(t, unchanged)
+	s := stageCluster(t, steadyLeader)
 	s.awaitFormed()
 	nowhere := fmt.Sprint("127.0.0.1:", require.Value(cluster.FreePorts(1))[0])
 	s.restart(2, func(cfg *server.Config) { cfg.Peers = dialThreeAt(nowhere) })
-	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
-		t.Fatal(stderr)
-	}
+	s.lead(1)
 	s.awaitFindings("link: Nodes 2 and 3 do not reach each other…firewall", "peer_address: Node 3 …Tried by node 2 (…"+nowhere)
 }
 
@@ -224,9 +220,7 @@ func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
 		delayLinkToThree(t, node, cfg, delay)
 	})
 	s.awaitFormed()
-	if code, _, stderr := s.ticket("member", "lead", "3"); code != 0 {
-		t.Fatal(stderr)
-	}
+	s.lead(3)
 	e := s.awaitFindings(`slow_leader: The leader, node 3, is far from the other members…"ticket member lead `)
 	command := strings.Fields(strings.Split(e.Findings[0].Advice, `"`)[1])
 	if code, _, stderr := s.ticket(command[1:]...); code != 0 {
@@ -238,11 +232,9 @@ func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
 func TestDoctorFindsAClientThatAloneIsCutOffFromTheLeader(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	s := stageCluster(t, func(_ int, cfg *server.Config) { cfg.ElectionTimeout = 2 * time.Second }) // an election would end the fault
+	s := stageCluster(t, steadyLeader)
 	s.awaitFormed()
-	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
-		t.Fatal(stderr)
-	}
+	s.lead(1)
 	s.keepBusy(1)
 	cutOff := require.Value(client.New(s.lockAddrs(), client.WithLeaderTimeout(patience),
 		client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {

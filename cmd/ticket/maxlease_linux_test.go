@@ -99,51 +99,62 @@ func (s *stage) limitLeases(limit time.Duration, nodes ...int) {
 	s.awaitFormed()
 }
 
+// free ends any locks on the keys. It repeats force-release, which fails during an election.
+func (s *stage) free(keys ...string) {
+	s.t.Helper()
+	for _, key := range keys {
+		require.Eventually(s.t, key+" is free", func() bool {
+			code, _, stderr := s.ticket("force-release", key)
+			return code == 0 || strings.Contains(stderr, "is not held")
+		})
+	}
+}
+
 func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	s := stageCluster(t, unchanged)
-	lead := func(node string) {
-		if code, _, stderr := s.ticket("member", "lead", node); code != 0 {
-			t.Fatal(stderr)
-		}
-	}
-	var addrs []string
-	for _, member := range s.servers {
-		addrs = append(addrs, member.Addresses().Listen)
-	}
-	s.flags = append(s.flags, "--addr", strings.Join(addrs, ","))
-	// Both the client and the HTTP call go to node 1 first.
+	s.flags = append(s.flags, "--addr", strings.Join(s.lockAddrs(), ","))
+	// Both the client and the HTTP call go to node 1 first, while node 2 leads.
 	acquire := func(key string, wantCode, wantStatus int, wantText string) {
 		t.Helper()
-		if code, _, stderr := s.ticket("acquire", key, "--lease", "2h"); code != wantCode {
+		var code, status int
+		var stderr, body string
+		s.underLeader(2, func() {
+			s.free(key, key+"/http") // an earlier try may have been granted
+			code, _, stderr = s.ticket("acquire", key, "--lease", "2h")
+			response := require.Value(http.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
+			defer response.Body.Close()
+			status, body = response.StatusCode, string(require.Value(io.ReadAll(response.Body)))
+		})
+		if code != wantCode {
 			t.Errorf("%s: exit code %d, %s", key, code, stderr)
 		}
-		response := require.Value(http.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
-		defer response.Body.Close()
-		if body := string(require.Value(io.ReadAll(response.Body))); response.StatusCode != wantStatus || !strings.Contains(body, wantText) {
-			t.Errorf("%s: over HTTP: %s, %s", key, response.Status, body)
+		if status != wantStatus || !strings.Contains(body, wantText) {
+			t.Errorf("%s: over HTTP: status %d, %s", key, status, body)
 		}
 	}
 
 	s.limitLeases(time.Minute, 1)
-	lead("2")
 	acquire("old", 0, http.StatusOK, "token")
 	const tooLong = "lease_too_long: A lease has …more than --max-lease "
 	s.awaitFindings("settings_differ: …--max-lease: 1m0s on node 1; not set on nodes 2 and 3", tooLong+"1m0s")
 
 	s.limitLeases(time.Hour, 2, 3)
 	s.limitLeases(3*time.Hour, 1)
-	lead("2")
 	acquire("new", exitNotAcquired, http.StatusBadRequest, `"max_lease_s":3600`)
 	s.awaitFindings("settings_differ: …--max-lease: 3h0m0s on node 1; 1h0m0s on nodes 2 and 3", tooLong+"1h0m0s")
 
 	s.limitLeases(time.Hour, 1)
 	s.awaitFindings(tooLong + "1h0m0s")
-	for _, args := range [][]string{{"force-release", "old"}, {"force-release", "old/http"}, {"acquire", "longest", "--lease", "1h"}} {
-		if code, _, stderr := s.ticket(args...); code != 0 {
-			t.Fatal(stderr)
+	for _, key := range []string{"old", "old/http"} {
+		if code, stdout, stderr := s.ticket("inspect", key); code != 0 || strings.Contains(stdout, "is not held") {
+			t.Errorf("%s should outlast the lower limit: %s%s", key, stdout, stderr)
 		}
+		s.free(key)
+	}
+	if code, _, stderr := s.ticket("acquire", "longest", "--lease", "1h"); code != 0 {
+		t.Fatal(stderr)
 	}
 	s.wantSilence("all leases are within the limit")
 }

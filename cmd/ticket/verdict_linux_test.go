@@ -66,12 +66,10 @@ func TestTheVerdictOnAClusterThatRunsOutOfRoom(t *testing.T) {
 	s := stageCluster(t, func(node int, cfg *server.Config) {
 		cfg.FS = shrinkingFS{cfg.FS, &taken[node-1]}
 		cfg.MaxConns = 3
-		cfg.ElectionTimeout *= 2 // the leader has to stay
+		steadyLeader(node, cfg)
 	})
 	s.awaitFormed()
-	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
-		t.Fatal(stderr)
-	}
+	s.lead(1)
 	s.fillConnections(2)
 	s.awaitVerdict("^OK", "")
 

@@ -51,8 +51,13 @@ func TestARunThroughAChangeOfLeaderHasItsResultAndFails(t *testing.T) {
 			if code != exitFailure || len(lines) != 4+1 || !strings.Contains(stderr.String(), "disrupted") {
 				t.Errorf("ended with %d: %s", code, stdout)
 			}
-			if r.Pairs+r.Errors != 400 || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 || r.Max < 0.9e6*r.LongestPause {
+			if r.Pairs+r.Errors != 400 || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 {
 				t.Errorf("got %#v", r)
+			}
+			// A pair that fails with its connection may end in the middle of the pause. The first one that
+			// does not fail waits to the end, but each of the failed ones puts it a step later in the schedule.
+			if waited := r.LongestPause - float64(r.Lost)/r.Rate; r.Max < 0.9e6*waited {
+				t.Errorf("a pair has waited for %v s, but the longest latency is %v µs", waited, r.Max)
 			}
 		})
 	}

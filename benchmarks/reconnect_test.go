@@ -130,15 +130,46 @@ func TestPairsThatHoldTheirKeysReleaseThemAtTheNextLeader(t *testing.T) {
 
 func TestARunEndsOnTimeIfNoLeaderComesBack(t *testing.T) {
 	shortDrain(t)
-	l := newTwoLeaders(t, time.Hour)
-	l.failure = proto.AppendError(nil, proto.NotActive)
-	cfg := Config{Target: "ticketd", Addrs: []string{l.first, l.next}, Conns: 1, Pipeline: 1, Rate: 1000, For: time.Second, Reconnect: true}
-	r, err := Run(t.Context(), cfg)
-	if !errors.Is(err, ErrDisrupted) || r.Pairs+r.Errors+r.Skipped != 1000 || r.Pairs > failAtRequest/2 || r.Lost != 1 {
+	cfg := Config{Target: "ticketd", Conns: 1, Pipeline: 1, Rate: 1000, Reconnect: true}
+	var r Result
+	var err error
+	// The run is repeated for longer if a busy machine has delayed the failure, since an earlier pause could then be the longest.
+	for cfg.For = time.Second; ; cfg.For *= 4 {
+		l := newTwoLeaders(t, time.Hour)
+		l.failure = proto.AppendError(nil, proto.NotActive)
+		cfg.Addrs = []string{l.first, l.next}
+		began := time.Now()
+		r, err = Run(t.Context(), cfg)
+		if at := l.failedAt.Load(); at != nil && at.Sub(began) < cfg.For/4 || cfg.For > patience {
+			break
+		}
+	}
+	if !errors.Is(err, ErrDisrupted) || r.Pairs+r.Errors+r.Skipped != uint64(cfg.Rate*cfg.For.Seconds()) || r.Pairs > failAtRequest/2 || r.Lost != 1 {
 		t.Errorf("got %#v, error %v", r, err)
 	}
 	if r.LongestPauseAt+r.LongestPause < cfg.For.Seconds() {
 		t.Errorf("the pause of %v s from %v s does not last to the end", r.LongestPause, r.LongestPauseAt)
+	}
+}
+
+// The first pair fails with its connection, and the second is due a second later.
+func TestTheGapAfterALostPairIsNoPause(t *testing.T) {
+	need.Slow(t)
+	t.Parallel()
+	var requests atomic.Int32
+	addr := fakeTicketd(t, func(*proto.Request) []byte {
+		if requests.Add(1) == 2 { // the first one finds the leader
+			return proto.AppendError(nil, proto.NoLeader)
+		}
+		return nil
+	})
+	r, err := Run(t.Context(), Config{Target: "ticketd", Addrs: []string{addr}, Conns: 1, Pipeline: 1, Rate: 1, For: 1100 * time.Millisecond, Reconnect: true})
+	if !errors.Is(err, ErrDisrupted) || r.Lost != 1 || r.Pairs != 1 {
+		t.Fatalf("got %#v, error %v", r, err)
+	}
+	// On a busy machine both pairs may wait, one after the other.
+	if halfAStep := 0.5 / r.Rate; r.LongestPause > 2*r.Max/1e6+halfAStep {
+		t.Errorf("a pause of %v s, although no pair has waited for more than %v µs", r.LongestPause, r.Max)
 	}
 }
 

@@ -134,6 +134,8 @@ func (w *worker) loop(ctx context.Context) error {
 		w.advance(now, ctx.Err() != nil)
 		if w.open > len(w.holders) {
 			w.pause.begin(now)
+		} else if w.recovering() { // all that waited have failed with their connections
+			w.pause.end(now)
 		}
 		if w.open == 0 && (w.stopped || w.cfg.Hold > 0) {
 			w.pause.end(now)

@@ -42,7 +42,7 @@ func TestARunThroughAChangeOfLeaderHasItsResultAndFails(t *testing.T) {
 				require.NoError(t, fault(c, leader))
 			})}
 			var stderr bytes.Buffer
-			code := run(strings.Fields("--conns=4 --pipeline=4 --rate=100 --for=4s --lease=2s --json --per-second=- --addr="+strings.Join(c.Addrs(), ",")), stdout, &stderr)
+			code := run(strings.Fields("--threads=1 --conns=4 --pipeline=4 --rate=100 --for=4s --lease=2s --json --per-second=- --addr="+strings.Join(c.Addrs(), ",")), stdout, &stderr)
 
 			lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
 			var r benchmarks.Result

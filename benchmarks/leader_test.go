@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -63,9 +64,15 @@ func TestTheFirstGrantComesAfterWhatFails(t *testing.T) {
 func TestAFollowersRedirectDoesNotHideTheLeadersFailure(t *testing.T) {
 	t.Parallel()
 	leader := freeAddr(t)
-	follower := fakeTicketd(t, func(*proto.Request) []byte { return proto.AppendMoved(nil, leader) })
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	var requests atomic.Int32
+	follower := fakeTicketd(t, func(*proto.Request) []byte {
+		if requests.Add(1) == 2 { // the leader has been tried since the first
+			cancel()
+		}
+		return proto.AppendMoved(nil, leader)
+	})
 	_, err := (&Config{Target: "ticketd", Addrs: []string{follower}}).findLeader(ctx)
 	if !errors.Is(err, syscall.ECONNREFUSED) || strings.Contains(err.Error(), "--addr") {
 		t.Errorf("error %v", err)

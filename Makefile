@@ -16,9 +16,9 @@ GROUPS      := ci nightly check-scale check-deployments check-clients check-inte
 # Programs are built as they are shipped, with no cgo and no local paths, and a group tests them so. A single target's
 # tests keep Go's defaults, so that they share the build cache with plain `go test`.
 build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
-build mutants bench-guard $(GROUPS): export GOFLAGS := $(GOFLAGS) -trimpath
+build mutants bench-guard $(GROUPS): export override GOFLAGS := $(GOFLAGS) -trimpath
 # CI begins with an empty build cache. The compiler is faster if it collects its garbage less often, and its output is the same.
-ci: export GOFLAGS += "-toolexec=env GOGC=400"
+ci: export override GOFLAGS += "-toolexec=env GOGC=400"
 # By default each process with the race detector sleeps for a second before it exits.
 export GORACE := atexit_sleep_ms=0
 # Many container images set this. Each of the tests' interpreters would then compile Ansible, Django or pytest again.
@@ -59,7 +59,7 @@ SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(GO) run ./test/conformance -ticketd bin/ticketd
-# `compat` runs a sample of this test, and leaves its full size to `released-clients`.
+# `compat` runs a sample of this test. With NIGHTLY=1 it leaves it to `released-clients`, which runs it at full size.
 OLD_CONTRACT := TestReleasedClientsKeepTheirContract
 WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
@@ -214,7 +214,7 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 .PHONY: test-large
 test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
 	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures),$(TESTED))
-	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/...
+	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/... ./test/sim
 
 .PHONY: need-gcc
 need-gcc:

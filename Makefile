@@ -213,7 +213,7 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 # Few packages run at a time, because trials of this size fail on a fraction of a processor.
 .PHONY: test-large
 test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
-	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures),$(TESTED))
+	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures ./test/sim),$(TESTED))
 	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/... ./test/sim
 
 .PHONY: need-gcc

@@ -53,12 +53,21 @@ func (s *Server) checkPortsFree() error {
 		ports = append(ports, port{address: s.cfg.Transport.Listen, name: peerPort})
 	}
 	for _, p := range ports {
-		ln, err := socket.Listen(p.address, &clientTimeouts)
-		if err != nil {
+		if err := TryPort(p.address); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
-		_ = ln.Close()
 	}
+	return nil
+}
+
+// TryPort returns why a server could not listen at address. It resets a client that connects meanwhile,
+// which a plain listener might leave waiting for a greeting.
+func TryPort(address string) error {
+	ln, err := socket.Listen(address, &clientTimeouts)
+	if err != nil {
+		return err
+	}
+	_ = ln.Close() // nothing was accepted
 	return nil
 }
 

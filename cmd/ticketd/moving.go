@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/memberaddr"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
+	"ticketing/loop"
 	"ticketing/server"
 )
 
@@ -215,11 +216,9 @@ func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old ser
 		if a.value == "" || slices.ContainsFunc(addressFlags(old), func(o flagged) bool { return n.overlap(ctx, o.value, a.value) }) {
 			continue
 		}
-		ln, err := net.Listen("tcp", next.Names.ForListener(a.value))
-		if err != nil {
+		if err := loop.TryPort(next.Names.ForListener(a.value)); err != nil {
 			return fmt.Errorf("%s: %w", a.flag, err)
 		}
-		_ = ln.Close() // nothing was accepted
 	}
 	return nil
 }

@@ -255,6 +255,14 @@ func TestABrokenAdapterIsReported(t *testing.T) {
 	}
 }
 
+func TestAFailureOfTheDriverCatchesNoMutant(t *testing.T) {
+	mutant := &client{name: "lucky"}
+	r := worldForTests(t).runJob(job{client: mutant, scenario: scenario{play: func(s *scene) { s.must(os.ErrNotExist) }}})
+	if text, all := listCatches([]*client{mutant}, []result{r}); r.failure == nil || all {
+		t.Errorf("got %s%s", r.describe(false), text)
+	}
+}
+
 func TestAMutantThatFailsNowhereIsNotCaught(t *testing.T) {
 	caught, missed := &client{name: "caught"}, &client{name: "missed"}
 	results := []result{{job: job{client: caught}, failure: &failure{}}, {job: job{client: caught}}, {job: job{client: missed}}}

@@ -64,7 +64,7 @@ func checkMutations(w *world) error {
 		}
 	}
 	results := w.runAll(jobs, func(r result) {
-		if w.verbose || r.client == sound && r.failure != nil {
+		if w.verbose || r.failure != nil && (r.client == sound || r.failure.ofDriver) {
 			fmt.Print(r.describe(w.verbose))
 		}
 	})
@@ -76,13 +76,13 @@ func checkMutations(w *world) error {
 	return nil
 }
 
-// listCatches says which scenarios have failed for each mutant.
+// listCatches says which scenarios have failed through the fault of each mutant.
 func listCatches(mutants []*client, results []result) (text string, allCaught bool) {
 	allCaught = true
 	for _, mutant := range mutants {
 		var catches []string
 		for _, r := range results {
-			if r.client == mutant && r.failure != nil {
+			if r.client == mutant && r.failure != nil && !r.failure.ofDriver {
 				catches = append(catches, fmt.Sprintf("      %s: %s\n", r.scenario, r.failure.text))
 			}
 		}

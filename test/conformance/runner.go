@@ -26,6 +26,8 @@ type failure struct {
 	text string
 	// violation marks a broken promise that no slowness of the machine can explain.
 	violation bool
+	// ofDriver marks a failed step of the driver, which says nothing about the client.
+	ofDriver bool
 }
 
 // result is the outcome of a job.

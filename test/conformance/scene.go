@@ -98,7 +98,11 @@ func (s *scene) forbid(happened bool, format string, args ...any) {
 }
 
 // must ends the scenario if the driver's own step has failed.
-func (s *scene) must(err error) { s.require(err == nil, "the driver: %v", err) }
+func (s *scene) must(err error) {
+	if err != nil {
+		panic(&failure{text: "the driver: " + err.Error(), ofDriver: true})
+	}
+}
 
 // await waits until a condition on the journal holds.
 func (s *scene) await(what string, done func() bool) {

@@ -12,7 +12,7 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 CHECKER_DIR  = $(CURDIR)/.cache/$(notdir $(STATICCHECK))-$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))
 CHECKER      = $(CHECKER_DIR)/staticcheck
 # Each of these runs many other targets. docs/internals/TESTING.md says when to run which.
-GROUPS      := ci nightly check-scale check-deployments check-clients check-integrations check-mutations check-speed
+GROUPS      := ci nightly check-scale check-deployments check-playbook check-clients check-integrations check-mutations check-speed
 # Programs are built as they are shipped, with no cgo and no local paths, and a group tests them so. A single target's
 # tests keep Go's defaults, so that they share the build cache with plain `go test`.
 build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
@@ -174,10 +174,14 @@ nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, co
 	  --then "compat race" --then "fuzz-go" "fuzz-clients" --then test-unprivileged
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
-	@$(LONG_RUN) "race-tools test-large" "lint-other actionlint explore"
+	@$(LONG_RUN) "race-tools test-large" "explore"
 
-check-deployments: ## before a release: the packages, systemd, Ansible, containers, Kubernetes and the manual's procedures
-	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "ansible-check" "release-check"
+check-deployments: ## before a release: the packages, other systems, systemd, containers, Kubernetes and the manual's procedures
+	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "release-check lint-other actionlint"
+
+# Ansible's steps run one after the other, and need more than the hour if they must share the processors.
+check-playbook: ## before a release: the playbook for Ansible
+	@$(LONG_RUN) ansible-check
 
 check-clients: ## before a release: today's clients, the released ones and the third-party ones, at full size
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop python-newest" "released-clients portable conformance-full"

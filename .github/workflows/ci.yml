@@ -12,7 +12,7 @@ on:
       checks:
         description: What to run on Linux. "release" is every group
         type: choice
-        options: [ci, nightly, release, check-scale, check-deployments, check-clients, check-integrations, check-mutations, check-speed]
+        options: [ci, nightly, release, check-scale, check-deployments, check-playbook, check-clients, check-integrations, check-mutations, check-speed]
 
 permissions:
   contents: read
@@ -32,7 +32,7 @@ jobs:
       matrix:
         target: >-
           ${{ fromJSON(inputs.checks == 'release'
-          && '["ci", "nightly", "check-scale", "check-deployments", "check-clients", "check-integrations", "check-mutations", "check-speed"]'
+          && '["ci", "nightly", "check-scale", "check-deployments", "check-playbook", "check-clients", "check-integrations", "check-mutations", "check-speed"]'
           || format('["{0}"]', inputs.checks || (github.event_name == 'schedule' && 'nightly' || 'ci'))) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90

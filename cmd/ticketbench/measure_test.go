@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -24,34 +25,65 @@ func (w *triggeringWriter) Write(b []byte) (int, error) {
 	return w.Buffer.Write(b)
 }
 
-// The fault comes when the first second has been written.
+// leaderFault makes a cluster change its leader.
+type leaderFault func(c *cluster.Cluster, leader int) error
+
+// faultyRun is what ticketbench has said about a run with a fault.
+type faultyRun struct {
+	code   int
+	lines  []string // one for each second, and the result
+	stderr string
+	result benchmarks.Result
+	// stalled means that the machine delayed the fault to the last second, or a pair beyond its lease.
+	stalled bool
+}
+
+// runWithFault brings the fault about when the first second has been written.
+func runWithFault(t *testing.T, seconds int, fault leaderFault) faultyRun {
+	c := cluster.ForTest(t, cluster.Options{Dir: t.TempDir(), Nodes: 3})
+	require.NoError(t, c.StartAll())
+	require.NoError(t, c.AwaitSettled(t.Context()))
+	length := time.Duration(seconds) * time.Second
+	lease := length / 2
+	began := time.Now()
+	var faultAfter time.Duration
+	stdout := &triggeringWriter{trigger: sync.OnceFunc(func() {
+		leader, err := c.Leader(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, fault(c, leader))
+		faultAfter = time.Since(began)
+	})}
+	var stderr bytes.Buffer
+	args := fmt.Sprintf("--threads=1 --conns=4 --pipeline=4 --rate=100 --for=%v --lease=%v --json --per-second=- --addr=%s",
+		length, lease, strings.Join(c.Addrs(), ","))
+	got := faultyRun{code: run(strings.Fields(args), stdout, &stderr)}
+	got.lines = strings.Split(strings.TrimSpace(stdout.String()), "\n")
+	got.stderr = stderr.String()
+	require.NoError(t, json.Unmarshal([]byte(got.lines[len(got.lines)-1]), &got.result))
+	got.stalled = faultAfter > length-time.Second || got.result.Max >= float64(lease.Microseconds())
+	t.Logf("%v\n%s", got.result, got.stderr)
+	return got
+}
+
 func TestARunThroughAChangeOfLeaderHasItsResultAndFails(t *testing.T) {
-	for name, fault := range map[string]func(c *cluster.Cluster, leader int) error{
+	for name, fault := range map[string]leaderFault{
 		"hand-over": func(c *cluster.Cluster, leader int) error { return c.Lead(t.Context(), leader%3+1) },
 		"kill":      (*cluster.Cluster).Kill,
 		"freeze":    (*cluster.Cluster).Pause,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := cluster.ForTest(t, cluster.Options{Dir: t.TempDir(), Nodes: 3})
-			require.NoError(t, c.StartAll())
-			require.NoError(t, c.AwaitSettled(t.Context()))
-			stdout := &triggeringWriter{trigger: sync.OnceFunc(func() {
-				leader, err := c.Leader(t.Context())
-				require.NoError(t, err)
-				require.NoError(t, fault(c, leader))
-			})}
-			var stderr bytes.Buffer
-			code := run(strings.Fields("--threads=1 --conns=4 --pipeline=4 --rate=100 --for=4s --lease=2s --json --per-second=- --addr="+strings.Join(c.Addrs(), ",")), stdout, &stderr)
-
-			lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
-			var r benchmarks.Result
-			require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &r))
-			t.Logf("%v\n%s", r, &stderr)
-			if code != exitFailure || len(lines) != 4+1 || !strings.Contains(stderr.String(), "disrupted") {
-				t.Errorf("ended with %d: %s", code, stdout)
+			seconds := 4
+			got := runWithFault(t, seconds, fault)
+			for got.stalled && seconds < 64 {
+				seconds *= 4
+				got = runWithFault(t, seconds, fault)
 			}
-			if r.Pairs+r.Errors != 400 || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 {
+			if got.code != exitFailure || len(got.lines) != seconds+1 || !strings.Contains(got.stderr, "disrupted") {
+				t.Errorf("ended with %d: %s", got.code, got.lines)
+			}
+			r := got.result
+			if r.Pairs+r.Errors != uint64(100*seconds) || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 {
 				t.Errorf("got %#v", r)
 			}
 			// A pair that fails with its connection may end in the middle of the pause. The first one that

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/internal/sleep"
 	"ticketing/test/cluster"
 	"ticketing/test/require"
 )
@@ -28,41 +30,55 @@ func (w *triggeringWriter) Write(b []byte) (int, error) {
 // leaderFault makes a cluster change its leader.
 type leaderFault func(c *cluster.Cluster, leader int) error
 
-// faultyRun is what ticketbench has said about a run with a fault.
-type faultyRun struct {
-	code   int
-	lines  []string // one for each second, and the result
-	stderr string
-	result benchmarks.Result
-	// stalled means that the machine delayed the fault to the last second, or a pair beyond its lease.
-	stalled bool
+// longestStall returns, once ctx has ended, the longest time for which the machine did not wake this goroutine.
+func longestStall(ctx context.Context) (longest time.Duration) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		sleep.For(ctx, 10*time.Millisecond)
+		longest = max(longest, time.Since(began))
+	}
+	return longest
 }
 
-// runWithFault brings the fault about when the first second has been written.
-func runWithFault(t *testing.T, seconds int, fault leaderFault) faultyRun {
+// runWithFault brings the fault about when the first second has been written, and returns what is wrong with the
+// outcome. A stall of the machine may be to blame, since it can end a lease, or delay the fault to the end of the run.
+func runWithFault(t *testing.T, seconds int, fault leaderFault) (stalled bool, wrong error) {
 	c := cluster.ForTest(t, cluster.Options{Dir: t.TempDir(), Nodes: 3})
 	require.NoError(t, c.StartAll())
 	require.NoError(t, c.AwaitSettled(t.Context()))
-	length := time.Duration(seconds) * time.Second
-	lease := length / 2
-	began := time.Now()
-	var faultAfter time.Duration
 	stdout := &triggeringWriter{trigger: sync.OnceFunc(func() {
 		leader, err := c.Leader(t.Context())
 		require.NoError(t, err)
 		require.NoError(t, fault(c, leader))
-		faultAfter = time.Since(began)
 	})}
 	var stderr bytes.Buffer
-	args := fmt.Sprintf("--threads=1 --conns=4 --pipeline=4 --rate=100 --for=%v --lease=%v --json --per-second=- --addr=%s",
-		length, lease, strings.Join(c.Addrs(), ","))
-	got := faultyRun{code: run(strings.Fields(args), stdout, &stderr)}
-	got.lines = strings.Split(strings.TrimSpace(stdout.String()), "\n")
-	got.stderr = stderr.String()
-	require.NoError(t, json.Unmarshal([]byte(got.lines[len(got.lines)-1]), &got.result))
-	got.stalled = faultAfter > length-time.Second || got.result.Max >= float64(lease.Microseconds())
-	t.Logf("%v\n%s", got.result, got.stderr)
-	return got
+	lease := time.Duration(seconds) * time.Second / 2
+	args := fmt.Sprintf("--threads=1 --conns=4 --pipeline=4 --rate=100 --for=%ds --lease=%v --json --per-second=- --addr=%s",
+		seconds, lease, strings.Join(c.Addrs(), ","))
+
+	running, end := context.WithCancel(t.Context())
+	stall := make(chan time.Duration, 1)
+	go func() { stall <- longestStall(running) }()
+	code := run(strings.Fields(args), stdout, &stderr)
+	end()
+	stalled = <-stall > lease/4
+
+	lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
+	var r benchmarks.Result
+	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &r))
+	t.Logf("%v\n%s", r, &stderr)
+	if code != exitFailure || len(lines) != seconds+1 || !strings.Contains(stderr.String(), "disrupted") {
+		return stalled, fmt.Errorf("ended with %d: %s", code, stdout)
+	}
+	if r.Pairs+r.Errors != uint64(100*seconds) || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 {
+		return stalled, fmt.Errorf("got %#v", r)
+	}
+	// A pair that fails with its connection may end in the middle of the pause. The first one that
+	// does not fail waits to the end, but each of the failed ones puts it a step later in the schedule.
+	if waited := r.LongestPause - float64(r.Lost)/r.Rate; r.Max < 0.9e6*waited {
+		return stalled, fmt.Errorf("a pair has waited for %v s, but the longest latency is %v µs", waited, r.Max)
+	}
+	return stalled, nil
 }
 
 func TestARunThroughAChangeOfLeaderHasItsResultAndFails(t *testing.T) {
@@ -73,23 +89,15 @@ func TestARunThroughAChangeOfLeaderHasItsResultAndFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			seconds := 4
-			got := runWithFault(t, seconds, fault)
-			for got.stalled && seconds < 64 {
-				seconds *= 4
-				got = runWithFault(t, seconds, fault)
-			}
-			if got.code != exitFailure || len(got.lines) != seconds+1 || !strings.Contains(got.stderr, "disrupted") {
-				t.Errorf("ended with %d: %s", got.code, got.lines)
-			}
-			r := got.result
-			if r.Pairs+r.Errors != uint64(100*seconds) || r.Reconnects < 4 || r.Errors != r.Lost || r.Unreleased > 0 {
-				t.Errorf("got %#v", r)
-			}
-			// A pair that fails with its connection may end in the middle of the pause. The first one that
-			// does not fail waits to the end, but each of the failed ones puts it a step later in the schedule.
-			if waited := r.LongestPause - float64(r.Lost)/r.Rate; r.Max < 0.9e6*waited {
-				t.Errorf("a pair has waited for %v s, but the longest latency is %v µs", waited, r.Max)
+			for seconds := 4; ; seconds *= 4 {
+				stalled, wrong := runWithFault(t, seconds, fault)
+				if wrong == nil {
+					return
+				}
+				if !stalled || seconds >= 64 {
+					t.Fatal(wrong)
+				}
+				t.Logf("repeating for longer, because the machine stalled: %v", wrong)
 			}
 		})
 	}

@@ -24,6 +24,7 @@ var rules = []struct {
 	{"pure packages call nothing random or printing", checkPureCalls, keepDeterministic},
 	{"pure packages see no map order", checkMapRanges,
 		"Iterate over a sorted slice or, if the order has no effect, write " + unordered + "REASON on the line above."},
+	{"ports for clients have no plain listener", checkListeners, "Use socket.Listen or loop.TryPort."},
 	{"no large files", checkFileSize, "Generate or compress the file: every clone carries it forever."},
 	{"tests skip only through test/need", checkSkips, "State what the test needs with test/need."},
 	{"packages are documented", checkPackageDocs, `Begin one file with "// Package NAME ..." or "// Command NAME ...".`},

@@ -179,7 +179,7 @@ check-scale: ## before a release: the tests at their largest sizes, the large ex
 check-deployments: ## before a release: the packages, other systems, systemd, containers, Kubernetes and the manual's procedures
 	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "release-check lint-other actionlint"
 
-# Ansible's steps run one after the other, and need more than the hour if they must share the processors.
+# Ansible's steps run one after the other, and can outlast the hour beside the other deployments.
 check-playbook: ## before a release: the playbook for Ansible
 	@$(LONG_RUN) ansible-check
 

@@ -27,9 +27,10 @@ func awaitWaiters(t *testing.T, s *servertest.Servers, key string, n int) {
 	})
 }
 
-// use holds key while work runs, and reports every failure.
+// use holds key while work runs, and reports every failure. Its wait must outlast the queueing of thousands
+// of calls, which can take over a minute on a busy machine.
 func use(t *testing.T, c *client.Client, key string, work func(*client.Lock), options ...client.AcquireOption) {
-	lock, err := c.Acquire(t.Context(), key, append(options, client.WithWait(time.Minute), client.WithLease(time.Hour))...)
+	lock, err := c.Acquire(t.Context(), key, append(options, client.WithWait(10*time.Minute), client.WithLease(time.Hour))...)
 	if err == nil {
 		work(lock)
 		err = lock.Release(t.Context())

@@ -579,6 +579,7 @@ def test_a_waiting_period_does_not_pass_for_another_holder(new_lock, request, ca
         lock = new_lock(name)
         assert lock.acquire(blocking=False) is False
         assert lock.locked() is True
-    refused, inspected = (record.getMessage() for record in caplog.records if record.name == "ticketlock")
+    # A client whose server has stopped may warn of that at any time, even one of an earlier test.
+    refused, inspected = (message for message in caplog.messages if f"'{name}'" in message)
     assert re.match(f"lock '{name}' was not granted .* grant no lock for another", refused)
     assert re.match(f"'{name}' cannot be inspected: .* grant no lock for another", inspected)

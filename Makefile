@@ -35,7 +35,7 @@ PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
 TIME_LIMIT  := -timeout 45m
 TEST        := $(GO) test $(TIME_LIMIT) -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
-# Otherwise the tests keep their files in memory: see test/tempdir.
+# Otherwise the tests keep their files in memory: see test/kit/tempdir.
 ON_DISK     := TMPDIR=$${TMPDIR:-/tmp}
 # What users run or import. The product is these packages and all of ours that they import.
 SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
@@ -53,7 +53,7 @@ RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storag
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
-TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
+TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
 # The scripts that ShellCheck lints. Add each new one.
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/pipelines/run
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
@@ -61,7 +61,7 @@ MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(GO) run ./test/conformance -ticketd bin/ticketd
 # `compat` runs a sample of this test. With NIGHTLY=1 it leaves it to `released-clients`, which runs it at full size.
 OLD_CONTRACT := TestReleasedClientsKeepTheirContract
-WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
+WITH_DATABASES := postgresql=$$(test/kit/database/install postgresql); mariadb=$$(test/kit/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
 TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,pipelines,proxies,shedlock,together
 # The budget of each fuzz target in Go: a time, or a number of inputs such as 100000x.
@@ -204,7 +204,7 @@ demo: build ## one server grows to three under load, and then loses its first ma
 
 .PHONY: demo-fencing
 demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
-	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
+	@postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
 
 ##@ Test
 
@@ -333,7 +333,7 @@ installed: need-go ## install the last commit's clients into projects outside th
 .PHONY: spring
 spring: need-go ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, databases and faults
 	@.ci/install javac=default-jdk-headless mvn=maven
-	$(if $(filter 1,$(NIGHTLY)),mysql=$$(test/database/install mysql); PATH=$$mysql:$$PATH;) \
+	$(if $(filter 1,$(NIGHTLY)),mysql=$$(test/kit/database/install mysql); PATH=$$mysql:$$PATH;) \
 	  $(WITH_DATABASES) $(TEST) -count=1 -tags installed -run TestSpring ./test/installed
 
 .PHONY: jpa
@@ -380,7 +380,7 @@ schedules: build ## check that contract in SCHEDULES (50) random schedules of fa
 .PHONY: released-clients
 released-clients: build ## run each release's conformance suite against today's server, and parts of today's against releases
 	NIGHTLY=1 $(TEST) -count=1 -tags compat -run $(OLD_CONTRACT) ./test/compat
-	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/conformance
+	postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/conformance
 
 .PHONY: portable
 portable: build modules ## run the conformance suite and servertest's tests on Linux with the code that macOS uses
@@ -478,7 +478,7 @@ jepsen-canary: build mutants ## check that runs with real processes catch mutati
 report-browser: need-go ## test the web UI and the reports of ticketjepsen and ticketbench in Chromium; screenshots go to .cache/pages
 	@.ci/install chromium
 	mkdir -p .cache/pages
-	$(TEST) -count=1 -tags browser ./test/browser
+	$(TEST) -count=1 -tags browser ./test/kit/browser
 	$(TEST) -count=1 -tags browser ./benchmarks/report ./jepsen/report ./server/internal/admin -args -pages "$$PWD/.cache/pages"
 	$(TEST) -count=1 -tags browser -run InABrowser ./cmd/ticketd -args -pages "$$PWD/.cache/pages"
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // The echo of a request is its answer, whichever way it is cut.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 var someTime = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)

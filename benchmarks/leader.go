@@ -16,7 +16,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/dial"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // leaderChecker is a driver for servers that can form a cluster.

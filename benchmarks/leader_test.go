@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/nameserver"
+	"ticketing/test/kit/nameserver"
 )
 
 // FirstGrant works with every kind of server, and leaves its key held.

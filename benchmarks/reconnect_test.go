@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // failAtRequest is the request of a load at which its first leader fails. The one before all others finds that leader.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // waitingConn has sent the acquires of its slots 0 and 1 in one write, and that of slot 2 in another.

@@ -16,8 +16,8 @@ import (
 
 	"ticketing/proto"
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // The figures are plausible, and an ordinary load has no errors.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 func TestTicketdIsAskedForItsSettingsAsFarAsItCanBe(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Half of the pairs want a held key and time out, at ticketd only after their full wait.

@@ -14,7 +14,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // The members of these tests. The third is down, so that its failure competes with the leader's.

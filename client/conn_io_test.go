@@ -13,7 +13,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // socketPair returns both ends of a TCP connection on loopback, and a Client that uses the first.

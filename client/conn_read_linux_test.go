@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // loneCaller is a Client whose reader has just stood aside.

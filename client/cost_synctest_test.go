@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // These tests bound what a program pays for each of many held locks. After a change of leader it pays for all of them at once,

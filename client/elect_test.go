@@ -12,8 +12,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/server/servertest"
-	"ticketing/test/nameserver"
-	"ticketing/test/require"
+	"ticketing/test/kit/nameserver"
+	"ticketing/test/kit/require"
 )
 
 func TestCandidatesLeadInTurn(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const opQ = proto.OpAcquireExtended

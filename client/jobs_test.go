@@ -8,7 +8,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/server/servertest"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestALockByIDOutlastsItsClientAndItsLeader(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const lease30 = 29940059940 * time.Nanosecond // 30 s · (1-ρ)/(1+ρ), rounded down

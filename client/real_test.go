@@ -18,8 +18,8 @@ import (
 	"ticketing/client"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 func dial(t *testing.T, addrs []string, options ...client.Option) *client.Client {

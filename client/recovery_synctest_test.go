@@ -14,7 +14,7 @@ import (
 	"weak"
 
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // This file tests the rules of "Recovery" in docs/CLIENTS.md.

@@ -14,7 +14,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/server/servertest"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func awaitWaiters(t *testing.T, s *servertest.Servers, key string, n int) {

@@ -4,9 +4,9 @@ import (
 	"net"
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
-	"ticketing/test/vanish"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/vanish"
 )
 
 // Wire 3 has no keep-alive frames, so only the kernel's probes cross an idle connection.

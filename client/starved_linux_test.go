@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // starvedConn belongs to a process that needs lag to get round to reading. Until then the bytes wait in a real socket.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // These tests are about a client without spares, whose handshake with the new leader waits behind those of a whole fleet.

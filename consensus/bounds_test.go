@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
+	"ticketing/test/kit/need"
 	"ticketing/test/logsim"
-	"ticketing/test/need"
 )
 
 // led returns a cluster of three with member 1 at its head and everything at

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
+	"ticketing/test/kit/need"
 	"ticketing/test/logsim"
-	"ticketing/test/need"
 )
 
 // TestWalkWithChanges runs simulations in which the members change among all other events. Then

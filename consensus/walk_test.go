@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
+	"ticketing/test/kit/need"
 	"ticketing/test/logsim"
-	"ticketing/test/need"
 )
 
 // drive advances a simulation by random events. Each run draws its own

@@ -8,7 +8,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // startCopies starts a copy of each node beside its original.

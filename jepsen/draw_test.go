@@ -11,7 +11,7 @@ import (
 	"time"
 
 	. "ticketing/jepsen"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // ordinary are the limits of servers with their usual settings.

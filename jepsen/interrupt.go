@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Interruption is what happens in the middle of each step of a change of the members. It is

@@ -15,8 +15,8 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // fakeMembers is a cluster with a member list. A command takes effect at its end, unless it is killed.

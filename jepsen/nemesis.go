@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // clients are those at work, as far as faults go.

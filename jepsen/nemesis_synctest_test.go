@@ -16,7 +16,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // fake is a cluster and clients that record the faults injected into them.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // start restarts nodes, all at once. A failure is the server's and not the harness's,

@@ -15,7 +15,7 @@ import (
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/workload"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Run lets clients work on a cluster, of which all nodes run, while the plan is

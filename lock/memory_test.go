@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // bytesPerLock returns the memory that each of n locks takes under rules 5. acquire appends the commands for one.

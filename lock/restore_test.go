@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // Where the keys begin in the records of rules 2.

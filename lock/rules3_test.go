@@ -6,7 +6,7 @@ import (
 	"hash"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // applyAndSum adds to sum the outcomes of e, and the snapshot after it, which has the digest.

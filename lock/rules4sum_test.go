@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // The sum covers outcomes, digests and snapshots. Members that disagree about any of them cannot form

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // The scenarios testdata/pools_* and testdata/holder_* have the rules themselves.

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // many is how many keys a large table has.

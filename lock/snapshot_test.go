@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // meanwhile lists the changes that a key can undergo while a snapshot is read.

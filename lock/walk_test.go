@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // A walk generates a log entry by entry. It reads the table, so that tokens are often

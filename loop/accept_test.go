@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/loop/internal/socket"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // tiredListener fails a few times before each connection.

@@ -17,7 +17,7 @@ import (
 	"ticketing/internal/proxied"
 	"ticketing/node/edge"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // site is a server with a stopped clock behind a proxy, which lets a test choose the host of each client.

@@ -24,9 +24,9 @@ import (
 	"ticketing/proto"
 	"ticketing/proto/peer"
 	"ticketing/storage/storagetest"
-	"ticketing/test/faultproxy"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/faultproxy"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // memoryStore is a store in memory that outlives its server.

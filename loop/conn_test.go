@@ -15,8 +15,8 @@ import (
 
 	"ticketing/node/edge"
 	"ticketing/proto"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // docs/internals/SPEC.md D12: a half-close is the end of the connection, and what was received

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/lock"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // docs/internals/SPEC.md D19: nothing is answered before it is durable.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // What is in flight is answered, what comes later gets

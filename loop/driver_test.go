@@ -12,7 +12,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // startReal runs a standalone server with a real sequencer, three loops and a TLS port.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"ticketing/proto"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // script is requests of all kinds, well and badly formed, whose answers do not

@@ -12,7 +12,7 @@ import (
 	"ticketing/node"
 	"ticketing/node/edge"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // The search for harm at a full server. A seed draws a server, and holders, leaks and newcomers with their names and

@@ -9,8 +9,8 @@ import (
 	"ticketing/node/exchange"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestWaiterKeepsItsPositionAtTheSuccessor(t *testing.T) {

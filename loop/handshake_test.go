@@ -12,7 +12,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/node/edge"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // testClock advances only when the test moves it.

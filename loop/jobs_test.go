@@ -10,7 +10,7 @@ import (
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // expectReceipt sends an S, which must get a new grant of keys for a minute.

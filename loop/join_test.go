@@ -21,8 +21,8 @@ import (
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/proto/peer"
-	"ticketing/test/nameserver"
-	"ticketing/test/need"
+	"ticketing/test/kit/nameserver"
+	"ticketing/test/kit/need"
 )
 
 var joiner = peer.JoinRequest{Store: consensus.StoreID{9}, Addresses: consensus.Addresses{Client: "new:1", Peer: "new:2"}, Replaces: 3}

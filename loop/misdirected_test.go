@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // The log tells an operator what kind of client has connected.

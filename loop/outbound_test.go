@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // hugeKey is answered with a thousand grants.

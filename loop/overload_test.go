@@ -9,7 +9,7 @@ import (
 	"ticketing/node"
 	"ticketing/node/exchange"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // overloadedSequencer has work for one round after another. In the round that takes a request it sends the next.

@@ -8,7 +8,7 @@ import (
 
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestANonMemberIsRejected(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestChunksAreReadOffTheLoop(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // hellos waits until the replica has been given n hellos.

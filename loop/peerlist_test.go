@@ -9,7 +9,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/node"
 	"ticketing/proto/peer"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // listen returns a port for a member that the test plays.

@@ -10,7 +10,7 @@ import (
 
 	"ticketing/internal/dial"
 	"ticketing/proto/peer"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // startWithOldAddress starts a member that lists node 2 by a name, and has once found that name at 127.0.0.2. Node 2

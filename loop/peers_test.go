@@ -16,7 +16,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestAConnectionBeginsWithTheHelloAndMessagesFollowInOrder(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto/peer"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // membersTLS presents a certificate from signer, and trusts the test's authority.

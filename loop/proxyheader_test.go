@@ -11,7 +11,7 @@ import (
 
 	"ticketing/internal/proxied"
 	"ticketing/node/edge"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 const (

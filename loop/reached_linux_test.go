@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"ticketing/node"
-	"ticketing/test/need"
-	"ticketing/test/require"
-	"ticketing/test/vanish"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/vanish"
 )
 
 // In these tests the server's clock moves only when they say so, whereas the kernel's runs.

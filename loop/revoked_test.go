@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ticketing/node/edge"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // siteRights may use every key until the site revokes its secret.

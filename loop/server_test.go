@@ -19,7 +19,7 @@ import (
 
 	"ticketing/internal/handshakes"
 	"ticketing/proto"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // share is a Q that waits for ever, for a lease of an hour.

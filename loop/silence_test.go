@@ -3,8 +3,8 @@ package loop
 import (
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // Package node checks how long this takes, in virtual time.

@@ -5,8 +5,8 @@ package loop
 import (
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/vanish"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/vanish"
 )
 
 // Wire 3 has no keep-alive frames, so only the kernel's probes cross an idle connection.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // docs/internals/SPEC.md D17: the loop sets its timer to exactly the time that the replica asks for,

@@ -9,8 +9,8 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // atLeast waits for a metric to reach a value.

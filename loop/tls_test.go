@@ -12,8 +12,8 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/loop/internal/socket"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // authority signs the certificates of these tests.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"ticketing/proto/wire3"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // script3 is requests of all kinds in wire 3, well and badly formed.

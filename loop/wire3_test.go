@@ -11,8 +11,8 @@ import (
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // withWire3 enables wire 3, as the third member.

@@ -9,7 +9,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // The log bounds what it keeps for followers by the lengths of its entries.

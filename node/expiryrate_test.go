@@ -6,7 +6,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // roundTripRounds is how many rounds of a slowTrio, of 1 ms each, an entry needs to be chosen.

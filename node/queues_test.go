@@ -11,7 +11,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // holder is a connection with the locks that it holds.

@@ -11,7 +11,7 @@ import (
 	"ticketing/lock"
 	"ticketing/node/edge"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // withQuota gives the name "team" a quota, and lifts the caps.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // idleClients plays the driver of one member, and its clients, which send nothing unless they are asked.

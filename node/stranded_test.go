@@ -7,7 +7,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/edge"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // spares plays clients that probe their spare connections to a follower.

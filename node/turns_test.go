@@ -5,7 +5,7 @@ import (
 
 	"ticketing/lock"
 	"ticketing/node/exchange"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // If the virtual time of a share runs too fast, small runs get more than their part. The large ones then fall behind, until

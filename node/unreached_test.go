@@ -7,7 +7,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/edge"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func askForALock(r *replica) { r.acquire(r.open(edge.V2{}), "k", 0, 5, 1) }

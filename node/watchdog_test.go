@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // wait lets d pass.

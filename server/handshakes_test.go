@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"ticketing/internal/proxied"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // Without any slot, every handshake meets what it would meet in a storm.

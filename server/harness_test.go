@@ -16,8 +16,8 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/logqueue"
 	"ticketing/proto"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // Every test also shows that its servers leave no goroutine behind.

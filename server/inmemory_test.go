@@ -10,8 +10,8 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/bootstrap"
 	"ticketing/proto/peer"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // startTwoOfThree returns once the first two of three machines are a cluster in memory. Their names lead to ip.

@@ -15,8 +15,8 @@ import (
 	"ticketing/internal/bootstrap"
 	"ticketing/internal/dial"
 	"ticketing/internal/memberlist"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // namedMachines returns three machines with names of their own. Their ports stay taken at 127.0.0.1, so that no other test gets

@@ -11,8 +11,8 @@ import (
 	"ticketing/internal/api"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // startLimited starts a server with a limit on leases. Its store is not new, so it has no waiting period.

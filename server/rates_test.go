@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"ticketing/server/internal/admin"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // The first token lies far above 0, and a restart or a floor skips further ones. Neither is a grant, nor an outage.

@@ -11,7 +11,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/proto"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestEachRouteReturnsWhatIsDocumented(t *testing.T) {

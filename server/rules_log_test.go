@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ticketing/node"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestTheLogFollowsTheSwitchToNewRules(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/proto"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
 )
 
 // The hosts are the callers of a gateway, which needs no connection for each.

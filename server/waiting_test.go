@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // There are more waiters than one visit to the loop looks at, and a late one is stored where an earlier one has left.

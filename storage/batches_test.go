@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/consensus"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // A lost batch shows as a missing number, so each must have the next one, whatever it is for.

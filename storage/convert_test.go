@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ticketing/consensus"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestAnotherIdentityIsAConversionOnlyUntilAMemberHasRunOnTheStore(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // smallMemTable makes the engine change its log and flush every few writes.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // crashableFS is Pebble's file system in memory, made safe to crash while an engine works on it.

@@ -17,7 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // image is a directory as a killed process left it, and what is in it.

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ticketing/consensus"
-	"ticketing/test/fuzzseed"
+	"ticketing/test/kit/fuzzseed"
 )
 
 // FuzzTextFiles: a file is either exactly what we would write, or refused as corrupt or newer.

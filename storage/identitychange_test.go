@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestEveryFailureWhileSupersedingIsReportedAsItself(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // dirWithRootsFile returns a directory of that user and group, with a store's file that root has made.

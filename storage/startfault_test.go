@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // smallStore returns the files of a closed store that has tables and a log, and what it holds.

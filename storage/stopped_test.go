@@ -13,8 +13,8 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/storage/storagetest"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/storage"
 	"ticketing/storage/storagetest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func options(fs vfs.FS) storage.Options {

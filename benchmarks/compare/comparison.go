@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // comparison is one run of this program.

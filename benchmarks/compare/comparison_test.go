@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // Each figure is a separate median, whichever round it comes from.

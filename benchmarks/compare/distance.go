@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/faultproxy"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/faultproxy"
 )
 
 // distantRoundTrip is the least that a proxy adds. Go's timers can fire up to a millisecond late in each direction.

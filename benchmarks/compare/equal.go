@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // These parts give both sides the same security: TLS on all connections, or on none.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // failover kills the leaders of idle clusters in turn, and measures the time until

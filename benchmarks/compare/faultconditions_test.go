@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/jepsen/testbed"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestAllRoutesGetTheCongestionControlAndOnlyTheServersTheTimeout(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // faultSystem is a column of the table of faults.

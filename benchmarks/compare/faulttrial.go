@@ -16,7 +16,7 @@ import (
 
 	"ticketing/internal/sleep"
 	"ticketing/jepsen/testbed"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"ticketing/benchmarks/fleet"
 	"ticketing/client"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

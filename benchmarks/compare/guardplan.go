@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const guardUsage = `usage: benchmarks/run guard [-build VERSION] [-against VERSION,...] [-seed N] [-lossless] [LOAD...]

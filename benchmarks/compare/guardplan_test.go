@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // findFake knows every build but "nothing".

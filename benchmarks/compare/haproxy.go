@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ticketing/test/cluster"
-	"ticketing/test/markdown"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/markdown"
 )
 
 // haproxyPage has the configuration, so that the benchmark measures what users are told to run.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"ticketing/benchmarks"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestTheSummaryShowsEveryRowThatIsLost(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/proto"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // batchTeam runs a batch job. It has no quota.

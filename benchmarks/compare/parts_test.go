@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // The parts overload their servers on purpose, so this test needs the machine to itself. Beside

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestPinningNeedsAProcessorForEachNodeAndOneForTheGenerator(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // sample is two comparisons. The second repeats part of the first, with worse results.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // The group "rivals" compares three members with TLS and a secret with what users would run instead, each through a

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // rivalsRun has a record for each load of each server that meets a rival. Each rival makes 100 pairs a second.

@@ -15,8 +15,8 @@ import (
 	"ticketing/benchmarks"
 	"ticketing/benchmarks/clients/go/group"
 	"ticketing/internal/sleep"
-	"ticketing/test/cluster"
-	"ticketing/test/faultproxy"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/faultproxy"
 )
 
 // The members of a scenario.

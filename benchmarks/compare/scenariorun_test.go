@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks/clients/go/group"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // The guard's loads are too large to try here, so these are small ones with the same ingredients.

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // server is a server or cluster that takes part in a comparison.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // fastDiskBytes is the size of a modelled disk. Only what is written to it takes memory.

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestEachNodeGetsAFastDiskOfItsOwn(t *testing.T) {

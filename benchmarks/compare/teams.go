@@ -14,8 +14,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/proto"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/server/servertest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const size = 5

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/browser"
-	"ticketing/test/require"
+	"ticketing/test/kit/browser"
+	"ticketing/test/kit/require"
 )
 
 var pages = flag.String("pages", "", "directory that keeps the pages and pictures of them")

@@ -9,8 +9,8 @@ import (
 	"ticketing/client"
 	"ticketing/lock"
 	"ticketing/server"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestBusyNamesTheLimitsThatCountThePoolsKeys(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 func TestAdviceNamesTheFileOfTheSecretsDirectory(t *testing.T) {

@@ -21,9 +21,9 @@ import (
 	"ticketing/internal/logqueue"
 	"ticketing/proto"
 	"ticketing/server"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // leak takes the keys "leak/0" and so on as fast as the server grants them.

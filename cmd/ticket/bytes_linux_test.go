@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Linux allows file names that are not UTF-8; other systems may not.

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/markdown"
-	"ticketing/test/need"
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 const ciPage = "../../docs/CI.md"

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // Users have copied these scripts from docs/CI.md of release 1.6.0. The table has what they did with that release's ticket.

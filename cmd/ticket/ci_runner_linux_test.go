@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // runner imitates how a CI system starts and cancels a step.

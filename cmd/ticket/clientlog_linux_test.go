@@ -14,9 +14,9 @@ import (
 
 	"ticketing/internal/caller"
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 func TestAWaitWithOnlyAFollowersAddressSaysWhereTheLeaderIs(t *testing.T) {

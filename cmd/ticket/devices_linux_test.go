@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // useDevices is the command of a job. It claims its devices as directories, which fails if another job has one of

@@ -26,11 +26,11 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/server"
-	"ticketing/test/cluster"
-	"ticketing/test/faultproxy"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/faultproxy"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 const day = 24 * time.Hour

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/markdown"
-	"ticketing/test/need"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/need"
 )
 
 // example is a fenced block of a document.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // examineHealthy examines a made-up cluster of three that has no fault. Its members run on the hosts

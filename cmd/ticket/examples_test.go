@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // examples are the lines below "Examples:" in a command's help.

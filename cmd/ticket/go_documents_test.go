@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // documentedAddr is where the documents' programs connect.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func TestALockByIDOutlastsItsProcessAndItsLeader(t *testing.T) {

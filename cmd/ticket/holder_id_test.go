@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestAJobEntersAgainAndIsReleasedByItsID(t *testing.T) {

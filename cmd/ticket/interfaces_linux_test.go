@@ -15,8 +15,8 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/lock"
 	"ticketing/server"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // These tests check that a real server treats pools and holder IDs alike through Go, ticket and HTTP.

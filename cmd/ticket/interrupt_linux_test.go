@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // diedOfSIGINT is how os.ProcessState describes that end.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // fakeMembers serves all hosts but "down" from one listener, and counts the changes

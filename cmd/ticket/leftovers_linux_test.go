@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // leaveBehind starts a job that runs the shell line, and queues the next holder. Then it lets the job's command exit with 7.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // ticket only asks servers. Their handlers would make it larger and slower to start, which

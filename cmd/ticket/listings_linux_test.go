@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func numberedKeys(n int) (keys []string) {

@@ -20,8 +20,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/api"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // beTicket makes the test binary run as ticket.

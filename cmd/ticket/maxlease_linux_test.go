@@ -11,9 +11,9 @@ import (
 
 	"ticketing/server"
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestCommandsNameTheLimitOnLeases(t *testing.T) {

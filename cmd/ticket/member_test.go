@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"ticketing/internal/memberaddr"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // changingCluster is members with the HTTP hosts n1 to n3. The host "all" leads to the leader,

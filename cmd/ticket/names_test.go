@@ -20,7 +20,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberaddr"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // namedMember is a fake member that is a "leader", a "follower", "cut off" or "silent". No member

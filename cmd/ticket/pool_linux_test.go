@@ -15,8 +15,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/pool"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 const threeDevices = "c DEV=3\nb DEV=2\na DEV=1\n"

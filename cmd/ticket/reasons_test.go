@@ -12,7 +12,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func wantFailure(t *testing.T, s *cluster.Server, code int, reason, advice string, args ...string) {

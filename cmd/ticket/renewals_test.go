@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // scriptedLock is renewed at every moment but those for which fails is true.

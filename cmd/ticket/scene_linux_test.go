@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/guard"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 func init() {

@@ -21,8 +21,8 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
 	"ticketing/internal/connection"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // secureTrio is three members on loopback that were set up with "ticketd certs".

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // serve starts a server for one test, inside this process. The result has only its addresses.

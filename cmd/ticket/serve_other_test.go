@@ -5,8 +5,8 @@ package main
 import (
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 func serve(t *testing.T) *cluster.Server {

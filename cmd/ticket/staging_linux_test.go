@@ -21,8 +21,8 @@ import (
 	"ticketing/internal/sleep"
 	"ticketing/internal/tomltext"
 	"ticketing/server"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // stage is real servers in this process, on which a test stages a problem for ticket doctor.

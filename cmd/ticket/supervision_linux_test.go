@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestAStoppedCommandHoldsTheLockUntilItsDescendantsExit(t *testing.T) {

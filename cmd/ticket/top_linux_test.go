@@ -23,10 +23,10 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/internal/quota"
 	"ticketing/server"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 func (s *stage) top(args ...string) (u clusterUsage) {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // A pool grants its lowest free keys, so these two are in the way most often.

@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ticketing/server"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // shrinkingFS says that its gigabyte is free, except for what a test has taken.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestOneKeysHoldersAndWaitersAreListed(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"ticketing/benchmarks"
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // The test binary is ticketbench itself if this variable is set.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"ticketing/benchmarks/fleet"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func TestAFleetThatCannotStartSaysWhy(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func echoServer(t *testing.T) string {

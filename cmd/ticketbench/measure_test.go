@@ -12,8 +12,8 @@ import (
 
 	"ticketing/benchmarks"
 	"ticketing/internal/sleep"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // triggeringWriter calls a function at its first write.

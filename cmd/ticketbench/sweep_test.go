@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ticketing/benchmarks"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestASweepBecomesAPage(t *testing.T) {

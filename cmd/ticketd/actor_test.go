@@ -10,8 +10,8 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/proto"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 // target is the server that scenarios run against.

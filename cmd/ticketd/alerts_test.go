@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // series maps a metric with its own labels to its values, in promtool's notation with a sample every

@@ -18,9 +18,9 @@ import (
 
 	lockclient "ticketing/client"
 	"ticketing/internal/bootstrap"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // rack is machines on loopback that all run "serve --members".

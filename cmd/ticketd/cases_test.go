@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // Other products' bugs with waiters and their connections (docs/internals/FAILURE-MODES.md), tested on

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ticketing/server"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // runHere runs a command that ends by itself in this process.

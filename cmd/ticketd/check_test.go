@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // wantCheck runs "ticketd check", which must end with this code and print these words.

@@ -9,7 +9,7 @@ import (
 
 	goclient "ticketing/client"
 	"ticketing/proto"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // askAs opens a connection, and returns it with the answer to its first request.

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 // diskBytes fits a store, several write-ahead logs, and the load of one test.

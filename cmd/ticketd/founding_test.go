@@ -12,8 +12,8 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/bootstrap"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // The random tests of package bootstrap try many histories. These show that the program does what they simulate.

@@ -8,7 +8,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // crossSiteCalls sends the parameters of a URL in every way that a page has. Five of them

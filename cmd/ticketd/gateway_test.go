@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // httpCaller makes lock calls on one node.

@@ -12,9 +12,9 @@ import (
 
 	"ticketing/proto"
 	"ticketing/server"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // The test binary doubles as the server, so the race detector covers that too.

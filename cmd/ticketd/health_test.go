@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // awaitPage waits until a route answers with a status code and a text.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func getList[T any](s *process, path string) (list []T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/internal/checkup"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // One page stays open from before the founding until the cluster has repaired a loss.

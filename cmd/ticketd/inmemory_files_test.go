@@ -12,8 +12,8 @@ import (
 	"time"
 
 	lockclient "ticketing/client"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // readOnlyAsNobody runs its arguments as another user, with all mounts read-only. It must have a mount namespace of its own.

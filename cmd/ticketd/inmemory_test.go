@@ -14,8 +14,8 @@ import (
 	lockclient "ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // memoryRack is a rack whose machines run with --memory, in a directory that must stay empty.

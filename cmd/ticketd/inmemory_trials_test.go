@@ -10,8 +10,8 @@ import (
 	"time"
 
 	lockclient "ticketing/client"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // These trials of a cluster in memory are at full size, and take minutes.

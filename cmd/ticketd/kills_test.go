@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
 )
 
 var killsFor = flag.Duration("kills-for", 0, "how long TestKillRandomNodesUnderLoad lasts; 0: a few kills")

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/test/fencing"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
 )
 
 // stalledLog is a pipe that is full before any server writes to it.

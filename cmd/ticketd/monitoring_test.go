@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var (

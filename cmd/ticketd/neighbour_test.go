@@ -12,8 +12,8 @@ import (
 
 	lockclient "ticketing/client"
 	"ticketing/proto"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // A service keeps 10,000 locks on one client, beside a job that has the same secret and 800 connections. After an

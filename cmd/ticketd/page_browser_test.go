@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	goclient "ticketing/client"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // The page of a real server lists holders, and a forced release grants the key to the next

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // A cluster answers like a standalone server. Each scenario runs against a standalone server

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/browser"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/browser"
+	"ticketing/test/kit/cluster"
 )
 
 var pages = flag.String("pages", "", "directory for screenshots of the page")

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // wantOutcome runs a command, which must print want.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	goclient "ticketing/client"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 func TestATeamAtItsQuotasIsRefusedAndNamed(t *testing.T) {

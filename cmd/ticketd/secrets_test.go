@@ -15,7 +15,7 @@ import (
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberlist"
 	"ticketing/server"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // until waits until cond holds.

@@ -16,7 +16,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/server"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func TestWithASecretsDirEveryPortSpeaksTLSAndWantsItsSecret(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ticketing/internal/memorycluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // serviceScript is a copy of the script of ticketd.service whose paths lead into dir, and

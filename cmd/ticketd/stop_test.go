@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ticketing/loop"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // docs/internals/SPEC.md D22: a signal stops the server, with exit code 0. Waiters

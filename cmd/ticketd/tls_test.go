@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 // authority is the CA that these tests trust.

@@ -14,9 +14,9 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/memberlist"
 	"ticketing/storage"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // patientElection prevents spurious elections on a busy machine.

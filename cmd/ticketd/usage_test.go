@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // An invalid flag gives exit code 2, is named, and changes nothing.

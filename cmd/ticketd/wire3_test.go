@@ -10,7 +10,7 @@ import (
 
 	goclient "ticketing/client"
 	"ticketing/proto/wire3"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // fingerprintIn returns the fingerprint that "ticketd version" prints for a store.

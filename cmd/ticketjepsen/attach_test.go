@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // attachTo gets as far as a run does before its first request. It also returns what was printed.

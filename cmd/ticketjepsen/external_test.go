@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
-	"ticketing/test/markdown"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/need"
 )
 
 const examples = "../../jepsen/examples/"

@@ -13,7 +13,7 @@ import (
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/testbed"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func write(t *testing.T, path, text string) string {

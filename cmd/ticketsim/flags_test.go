@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // ticketsim requires an exit code and returns the output.

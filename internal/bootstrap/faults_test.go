@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // severity says which faults a run has. Each includes those before it.

@@ -11,7 +11,7 @@ import (
 	"ticketing/internal/provision"
 	"ticketing/lock"
 	"ticketing/proto/peer"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // This file gives the machines a past: recoveries, new foundings, disks that come back or are mounted

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // watching is a Watcher that runs until the test ends.

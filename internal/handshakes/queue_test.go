@@ -14,7 +14,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func newQueue(slots int) (*Queue, *strings.Builder) {

@@ -9,7 +9,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/storage"
-	"ticketing/test/fuzzseed"
+	"ticketing/test/kit/fuzzseed"
 )
 
 // FuzzList: a list that is accepted, from flags or from a store, comes back from a store unchanged.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // These test what the random runs are too short or too coarse to show.

@@ -8,7 +8,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // In every run, no key may have two holders, no token may go back, and no cluster may be given up that has had a leader and

@@ -12,7 +12,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/memberlist"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // networkOf has one name with these IP addresses. Dialling one gives its error.

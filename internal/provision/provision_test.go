@@ -17,8 +17,8 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/storage"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // wantForceNeeded requires that a recovery is refused with a text, unless it is forced.

@@ -18,8 +18,8 @@ import (
 
 	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // folders is a directory of "ticketd certs".

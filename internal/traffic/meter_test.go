@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestRatesCoverTheLatestCompleteSeconds(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestTheSharedVectors(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 
 	"ticketing/internal/sleep"
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Options configure a bank.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // disturbance is what is done to a teller during one transfer.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // deskOf has a teller that runs script once it has read its first order. It needs no database.

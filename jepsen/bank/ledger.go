@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/database"
+	"ticketing/test/kit/database"
 )
 
 // Fence says what the database does with the tellers' tokens.

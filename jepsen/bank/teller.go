@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // teller is one process of a teller program, with which the bank exchanges lines.

@@ -10,7 +10,7 @@ import (
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func storyOf(t *testing.T, text string) *story {

@@ -9,8 +9,8 @@ import (
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/testbed"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // neverResumed is a cluster whose paused nodes stay stopped, unknown to the harness.

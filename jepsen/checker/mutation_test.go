@@ -12,7 +12,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "seed of the first random run")

@@ -10,7 +10,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/jepsen"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Cluster is one that somebody else runs. It is only observed and sent lock requests.

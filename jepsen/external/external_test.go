@@ -11,8 +11,8 @@ import (
 
 	"ticketing/internal/connection"
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
 	"ticketing/test/history"
+	"ticketing/test/kit/cluster"
 )
 
 func executable(t *testing.T, text string) string {

@@ -13,7 +13,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/report"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // These tests load pages into a real browser: .ci/report-browser sees to it that

@@ -11,7 +11,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/report"
 	"ticketing/test/history"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func htmlOf(t *testing.T, r *record.Run) string {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 	"ticketing/test/mutation"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

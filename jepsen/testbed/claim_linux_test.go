@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/jepsen/testbed"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // runUntilKilled is the harness of TestKilledRun, in a process of its own.

@@ -21,7 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 	"ticketing/test/mutation/active"
 )
 

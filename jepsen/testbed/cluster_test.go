@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // inEachWay runs a test with proxies, and with namespaces where that can be.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 	"ticketing/test/mutation/active"
 )
 

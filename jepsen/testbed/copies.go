@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // SnapshotDir is where Snapshot puts the store of node n.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestADelayBetweenNamespacesAlsoHoldsBackTCPsOwnPackets(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

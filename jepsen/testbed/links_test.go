@@ -12,9 +12,9 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/proto/peer"
-	"ticketing/test/faultproxy"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/faultproxy"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // testLinks are links whose ends are a test's connections instead of nodes.

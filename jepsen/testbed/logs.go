@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // maxLogDelay is how long a line may take to arrive. A larger difference comes from a

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func TestWhenALineWasWritten(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // missingForLosses tries it out, once: the kernel need not have nftables.

@@ -3,8 +3,8 @@ package testbed
 import (
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestLostPacketsAreCountedAndSentAgain(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

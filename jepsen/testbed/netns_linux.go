@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // namespaces are network namespaces, one for each node, and one for a router that

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

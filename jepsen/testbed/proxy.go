@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ticketing/proto/peer"
-	"ticketing/test/cluster"
-	"ticketing/test/faultproxy"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/faultproxy"
 )
 
 const (

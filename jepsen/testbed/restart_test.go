@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // logTime is the highest that a node shows, after an entry more.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const suspendTimeout = time.Minute

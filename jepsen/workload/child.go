@@ -9,7 +9,7 @@ import (
 
 	"ticketing/proto"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // childName as its first argument turns any program that links this package into a

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // Why a turn is cut short.

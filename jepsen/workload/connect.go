@@ -7,7 +7,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // connection returns one with a node that is known to lead.

@@ -11,8 +11,8 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // settledSince counts answers to requests that were sent after at.

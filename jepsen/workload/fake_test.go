@@ -16,8 +16,8 @@ import (
 	"ticketing/lock"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // fake is a cluster in this process: the real lock table behind nodes of which one

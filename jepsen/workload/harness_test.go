@@ -13,7 +13,7 @@ import (
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestMain(m *testing.M) {

@@ -6,7 +6,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestWhatAnHTTPResponseMeans(t *testing.T) {

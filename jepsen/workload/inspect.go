@@ -8,7 +8,7 @@ import (
 
 	"ticketing/proto"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // Inspect names the workload that requires servers with inspect.

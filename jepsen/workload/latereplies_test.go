@@ -7,9 +7,9 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto"
 	"ticketing/test/history"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 func TestAnAnswerOfADeposedLeaderIsRecorded(t *testing.T) {

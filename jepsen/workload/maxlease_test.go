@@ -6,8 +6,8 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // A server refuses a longer lease with an answer that would look wrong to the checks.

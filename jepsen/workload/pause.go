@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 const pausedWorkload = "paused"

@@ -29,7 +29,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // Cluster is the servers, as clients see them: numbered from 1. Any goroutine

@@ -9,7 +9,7 @@ import (
 	lockclient "ticketing/client"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // handshake authenticates a new connection to c's target node.

@@ -10,8 +10,8 @@ import (
 	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 func TestBothWiresWantTheSameKeys(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto"
 	"ticketing/test/history"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
 )
 
 func TestTimesEncloseWhatTheServerSaw(t *testing.T) {

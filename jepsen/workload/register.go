@@ -7,7 +7,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // guarded: each lock guards a register, which its holder reads and then writes. Some

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // jobCalls can come at any time, the acquires also as retries. Three acquires share a holder ID,

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func jobsContest() contest {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // firstSeed is the seed of the first run: LOCK_SEED, or any.

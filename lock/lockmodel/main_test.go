@@ -3,7 +3,7 @@ package lockmodel
 import (
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestMain(m *testing.M) { need.RunWithFewCollections(m) }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ticketing/lock"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestReleaseLater(t *testing.T) {

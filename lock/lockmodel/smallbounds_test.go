@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // Some rules apply only when an entry has left work over, such as the repeat of an

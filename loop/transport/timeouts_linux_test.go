@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"ticketing/loop/internal/socket"
-	"ticketing/test/need"
-	"ticketing/test/require"
-	"ticketing/test/vanish"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/vanish"
 )
 
 // The HTTP calls that wait at a follower share such a connection, and would lose their positions with it.

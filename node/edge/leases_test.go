@@ -9,7 +9,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node/exchange"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // tell delivers an answer about a token to c.

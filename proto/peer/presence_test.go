@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // meetWith returns what the other side has read, and what the visitor makes of the answer.

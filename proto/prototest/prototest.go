@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // Rand returns a generator seeded by need.Seed.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/server/servertest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestOnlyTheServingLeaderPassesTheLeaderProbe(t *testing.T) {

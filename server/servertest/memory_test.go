@@ -8,8 +8,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/server/servertest"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestAClusterInMemoryKeepsItsLocksWithoutAMinorityAndLosesThemWithAll(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/release"
 	"ticketing/server/servertest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreCurrent()) }

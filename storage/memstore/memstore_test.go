@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestASnapshotCanBeReadUntilTheNextIsActive(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // publicPackages are the only ones whose Go API is promised.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // unseenStore is a well-formed id that no store has.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // observeCommands notes exit codes, and the output that scripts read.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // Releases 1.0.0 and 1.1.0 send the first line of a secret file even if it starts with #. This follows

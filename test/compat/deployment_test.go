@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // electionTimeout is the default of --election-timeout.

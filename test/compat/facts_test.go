@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // facts are lines of the form "subject => value", in the order of observation.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // announcedLimit finds the milliseconds of --max-lease in a challenge.

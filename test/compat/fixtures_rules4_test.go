@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // observeDetailedRequests notes the answers to the frames X and D.

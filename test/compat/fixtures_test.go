@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 var record = flag.Bool("record", false, "record the fixtures that are missing, each from its release")

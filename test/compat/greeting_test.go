@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/require"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/testhttp"
 )
 
 // awaitReset waits until either side has ended the connection, and reads nothing from it.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // Members of releases 1.0.0 and 1.1.0 take today's health reports for plain pings, and send none themselves.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/testhttp"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // observeHistogramLog notes what ticketbench reads from a log that the ticketbench of release 1.5.0 has written with

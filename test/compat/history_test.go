@@ -10,7 +10,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/lock"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // A lock that the release granted ends after the switch. Its record survives a crash of

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/testhttp"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // observeTicketjepsen notes which flags get as far as running the server.

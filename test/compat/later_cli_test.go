@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Release 1.1.0 can neither release later nor name the holder in a refusal.

@@ -18,9 +18,9 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // A Go client of release 1.2.0 that nobody closes keeps a connection to the leader and one to a

@@ -11,7 +11,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/test/fencing"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 const (

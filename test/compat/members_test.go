@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // A cluster of a release replaces a machine, grows to five and shrinks to three. A standalone server of a

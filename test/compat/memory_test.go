@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // briefLease is the --max-lease of a test that keeps no lock, and so wants a short waiting period.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 var (

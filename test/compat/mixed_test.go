@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestRollingUpgradeAndBack(t *testing.T) {

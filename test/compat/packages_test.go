@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // observeNPM notes the entry points of the npm package, and their exports with types and members.

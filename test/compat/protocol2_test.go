@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // refusalHeaderBytes is the size of the fields of an H frame.

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 func observeProtocol3(t *testing.T, v version, f *facts) {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // observePython notes the API of the package ticketlock, and what it does with a server.

@@ -14,9 +14,9 @@ import (
 
 	"ticketing/client"
 	"ticketing/proto"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // serveNewestRules returns once the server offers all that its version has.

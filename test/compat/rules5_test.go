@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // tooOldToJoin is what a cluster on rules 5 tells a machine of a release with rules 4.

@@ -12,7 +12,7 @@ import (
 	"ticketing/client"
 	"ticketing/consensus"
 	"ticketing/storage"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // snapshotBytes is how much log makes a server take a snapshot.

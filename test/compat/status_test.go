@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // digestInterval is the number of log entries between two digests in /status.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 var rules3Stores = recordedStores{release110, "store-rules3", fillRules3Table, observeRules3Table}

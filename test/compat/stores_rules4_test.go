@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 var rules4Stores = recordedStores{release120, "store-rules4", fillRules4Table, observeRules4Table}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 var rules5Stores = recordedStores{release160, "store-rules5", fillRules5Table, observeRules5Table}

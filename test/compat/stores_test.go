@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // fixtureAddr is an address in the recorded stores. Members can't be given others later,

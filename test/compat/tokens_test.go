@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // tryAcquire asks for a new key. It returns the opcode of the answer, or "" if the server

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
-// wire is a connection for transcripts. Unlike test/rawclient it uses none of the
+// wire is a connection for transcripts. Unlike test/kit/rawclient it uses none of the
 // product's codecs, so a change that is made to both sides of a protocol still shows.
 type wire struct {
 	net.Conn

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/test/tempdir"
+	"ticketing/test/kit/tempdir"
 )
 
 // options are the command line.

@@ -15,10 +15,10 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/proto/prototest"
-	"ticketing/test/cluster"
-	"ticketing/test/database"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // locker is one way to lock a name.

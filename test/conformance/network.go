@@ -9,7 +9,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/conformance/internal/proxy"
-	"ticketing/test/nameserver"
+	"ticketing/test/kit/nameserver"
 )
 
 // The actions that scenarios give to the proxy's rules.

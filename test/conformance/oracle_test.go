@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

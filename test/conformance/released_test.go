@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // The clients of 1.2.0 lose locks and releases without need, so they show that the schedules can fail. The

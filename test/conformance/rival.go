@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/testhttp"
 )
 
 // The driver judges a client from outside, by competing for its key. It does so over the

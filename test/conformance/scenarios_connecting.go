@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/cluster"
 	"ticketing/test/conformance/internal/proxy"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 // The rules about reaching a server.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/test/cluster"
 	"ticketing/test/conformance/internal/proxy"
+	"ticketing/test/kit/cluster"
 )
 
 // A client's duties if the server has --max-lease.

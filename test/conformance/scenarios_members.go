@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"ticketing/test/cluster"
 	"ticketing/test/conformance/internal/proxy"
-	"ticketing/test/nameserver"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/nameserver"
 )
 
 // changeMembersBehindTheName gives the client one name for a cluster of one, and then replaces

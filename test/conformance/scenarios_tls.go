@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/nameserver"
+	"ticketing/test/kit/nameserver"
 )
 
 // The rules about certificates and names, where the TLS libraries of the languages differ. Each case that

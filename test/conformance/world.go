@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/test/nameserver"
+	"ticketing/test/kit/nameserver"
 )
 
 const (

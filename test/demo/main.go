@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
 	"ticketing/test/fencing"
-	"ticketing/test/tempdir"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/tempdir"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/test/kit/need"
 	"ticketing/test/logsim"
-	"ticketing/test/need"
 )
 
 const scenarioFolder = "../../consensus/testdata"

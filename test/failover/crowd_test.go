@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // A crowd is a process with many clients, each with its own connections:

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ticketing/jepsen/testbed"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 const (

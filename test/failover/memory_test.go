@@ -3,8 +3,8 @@ package failover
 import (
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // A cluster in memory leaves no log to compare with, so this goes by what the clients report.

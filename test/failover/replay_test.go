@@ -6,8 +6,8 @@ import (
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/storage"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // readLog returns the entries in the store of a stopped node.

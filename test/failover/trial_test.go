@@ -13,9 +13,9 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/jepsen/testbed"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 var (

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
-	"ticketing/test/vanish"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/vanish"
 )
 
 // Nobody is redirected here, so only a roll call can move the leader.

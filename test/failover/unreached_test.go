@@ -15,10 +15,10 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/proto/wire3"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/rawclient"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // These tests are about when a leader makes way. test/procedures cuts clients off with a real firewall.

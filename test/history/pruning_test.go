@@ -11,7 +11,7 @@ import (
 
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // What is left out of the search for being right in every explanation of the others

@@ -8,7 +8,7 @@ import (
 
 	"ticketing/test/history"
 	"ticketing/test/history/historytest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestRightStoriesOfSetsAreExplained(t *testing.T) {

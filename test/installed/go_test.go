@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // The commands are those of docs/GO.md. That the module can also be fetched from a git host is for test/module to show.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // Both ways are those of docs/JAVA.md.

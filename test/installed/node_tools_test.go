@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // nodeTools is a project that has the npm package beside the third-party tools of

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // "make python" installs the package from a git URL.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/database"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/require"
 )
 
 const (

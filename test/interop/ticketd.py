@@ -28,7 +28,7 @@ _reserved: list[socket.socket] = []
 
 def free_port() -> int:
     """A port of 127.0.0.1 that stays this process's, whoever listens there: found as
-    test/cluster/ports.go does it, so that neither takes what the other has found."""
+    test/kit/cluster/ports.go does it, so that neither takes what the other has found."""
     while True:
         port = random.randrange(20000, 32000)
         own = socket.socket()

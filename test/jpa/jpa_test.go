@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/database"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var failureModeRow = regexp.MustCompile(`(?m)^\| ([^|]+) \|(.*)\|$`)

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 var (

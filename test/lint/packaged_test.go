@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var unpackedManual = flag.String("manual", "", "check the manual in this `directory` of an unpacked package, instead of a new copy")

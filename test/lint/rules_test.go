@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const keepDeterministic = "The simulator needs this package to be deterministic: do it in the caller and pass the result in. " +
@@ -26,7 +26,7 @@ var rules = []struct {
 		"Iterate over a sorted slice or, if the order has no effect, write " + unordered + "REASON on the line above."},
 	{"ports for clients have no plain listener", checkListeners, "Use socket.Listen or loop.TryPort."},
 	{"no large files", checkFileSize, "Generate or compress the file: every clone carries it forever."},
-	{"tests skip only through test/need", checkSkips, "State what the test needs with test/need."},
+	{"tests skip only through test/kit/need", checkSkips, "State what the test needs with test/kit/need."},
 	{"packages are documented", checkPackageDocs, `Begin one file with "// Package NAME ..." or "// Command NAME ...".`},
 	{"links in documents lead somewhere", checkLinks, "Correct the link. For a new file, run git add first."},
 	{"pages for application developers name releases", checkReleaseNames, "Name the release, as in \"release 1.2.0\"."},

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // tree is the files that a rule looks at: the project's own, or a few lines

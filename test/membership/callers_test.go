@@ -16,7 +16,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/sleep"
 	"ticketing/test/history"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/testhttp"
 )
 
 const (

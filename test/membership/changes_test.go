@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // The clients know only one name, and by the end no machine that it stood for at first is left.

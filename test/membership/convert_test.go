@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // backUp copies the store of a stopped node, and returns a function that puts the copy back.

@@ -14,7 +14,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/jepsen/testbed"
 	"ticketing/storage"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // metMember is in the log of a process that has got as far as another member.

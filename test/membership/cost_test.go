@@ -14,8 +14,8 @@ import (
 	"ticketing/client"
 	"ticketing/internal/sleep"
 	"ticketing/proto"
-	"ticketing/test/cluster"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 )
 
 // afterStep is how long a step's clients are still watched, for what follows it in the background.

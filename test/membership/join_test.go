@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 func TestJoinCanBeRepeatedAndARefusedOneChangesNothing(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 // nowhere is a host that no machine has. Go's resolver refuses the name without asking a server.

@@ -10,7 +10,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/jepsen/testbed"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // restart is a way in which a member ends and comes back that could be mistaken for a

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"ticketing/benchmarks"
-	"ticketing/test/cluster"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 )
 
 func TestARestartedMemberRejoinsAmongReleases(t *testing.T) {

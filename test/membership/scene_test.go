@@ -11,8 +11,8 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/jepsen/testbed"
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
-	"ticketing/test/nameserver"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/nameserver"
+	"ticketing/test/kit/require"
 )
 
 // names answers all lookups of this process, so that its clients find the members as in production.

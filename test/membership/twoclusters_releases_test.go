@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // onRules4 lets today's program make stores that release 1.2.0 can read.

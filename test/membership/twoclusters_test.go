@@ -13,7 +13,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/api"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // reimage gives a stopped node an empty directory, and repeats the first command of the setup on it.

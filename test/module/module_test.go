@@ -16,7 +16,7 @@ import (
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/markdown"
-	"ticketing/test/need"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/need"
 )
 
 // leakCheck fails the package if a goroutine that was started during its tests outlives them.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var project = os.DirFS("../..")

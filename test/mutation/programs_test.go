@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"ticketing/proto"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/rawclient"
 	"ticketing/test/mutation/active"
-	"ticketing/test/rawclient"
 )
 
 // bin is filled by make sim-canary.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad", and

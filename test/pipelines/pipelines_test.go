@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/markdown"
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 const page = "../../docs/CI.md"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/markdown"
-	"ticketing/test/need"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/need"
 )
 
 const benchmarkingPage = "../../docs/BENCHMARKING.md"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/markdown"
-	"ticketing/test/need"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/need"
 )
 
 const (

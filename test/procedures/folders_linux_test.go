@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // copyFolder copies a host's folder from the operator's "ticketd certs" to dir on that host, as user.

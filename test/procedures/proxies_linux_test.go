@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/markdown"
+	"ticketing/test/kit/markdown"
 )
 
 // readBlocks returns the lines of each code block, by the heading above it. The title counts as "".

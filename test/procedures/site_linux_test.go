@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/nameserver"
-	"ticketing/test/need"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/nameserver"
+	"ticketing/test/kit/need"
 )
 
 const (

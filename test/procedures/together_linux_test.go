@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var (

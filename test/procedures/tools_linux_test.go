@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // commandBlocks returns the blocks of a page that have commands. The others show output.

@@ -13,7 +13,7 @@ import (
 	_ "github.com/google/uuid"
 	_ "github.com/jonboulle/clockwork"
 
-	"ticketing/test/pagefiles"
+	"ticketing/test/kit/pagefiles"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 type edit = pagefiles.Edit

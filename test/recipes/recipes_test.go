@@ -4,9 +4,9 @@ import (
 	"crypto/rand"
 	"testing"
 
-	"ticketing/test/database"
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 // A lock that never refuses anybody, in place of the recipe's.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 // A scheduler is a recipe with its driver, which stands for one host at one tick.

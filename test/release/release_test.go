@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/internal/release"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestVersionsFollowCommitsAndTags(t *testing.T) {

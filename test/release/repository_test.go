@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const projectRoot = "../.."

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestTheToolsHaveAPackageAndAnArchiveOfTheirOwn(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestClustersThatChangeKeepTheirPromises(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"ticketing/lock"
 	"ticketing/test/history"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // op is one request of a client and what became of it.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // jobSeeds returns the first n seeds from -seed on whose parameters are as wanted.

@@ -8,7 +8,7 @@ import (
 	"ticketing/lock/lockmodel"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/rawclient"
+	"ticketing/test/kit/rawclient"
 )
 
 // What differs between the two protocol versions.

@@ -8,7 +8,7 @@ import (
 	"ticketing/internal/quota"
 	"ticketing/lock"
 	"ticketing/test/history"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // regressions stage bugs, mostly past ones, that random runs rarely meet. They are scripts,

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var (

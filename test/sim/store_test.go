@@ -6,7 +6,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/storage/storagetest"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // suiteStore is a disk of the simulator as the suite of all stores sees it.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestAClientThatConnectsWhileThePortClosesIsNotLeftWaiting(t *testing.T) {

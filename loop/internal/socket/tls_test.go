@@ -19,7 +19,7 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // session is a server that has finished its handshake, and a client whose records the test carries.

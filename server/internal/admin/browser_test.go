@@ -18,7 +18,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 var pages = flag.String("pages", "", "directory that keeps pictures of the page")

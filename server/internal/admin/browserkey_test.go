@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // sharedKeys has a semaphore with two holders, and a set of two keys.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // growing is the leader's view of three voters with a gap in their numbers, a spare, and a learner.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 func TestThePageUnderAProxysPrefixInABrowser(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
-	"ticketing/test/fuzzseed"
+	"ticketing/test/kit/fuzzseed"
 )
 
 // FuzzQuery: a query that is accepted has lost no parameter, since each narrows down what is

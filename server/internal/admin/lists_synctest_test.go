@@ -16,7 +16,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/safejson"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 const longRows = 2 * smallListRows

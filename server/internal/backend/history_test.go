@@ -10,7 +10,7 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/lock"
 	"ticketing/server/internal/admin"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // try asks once for keys.

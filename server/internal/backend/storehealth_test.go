@@ -14,7 +14,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/storage"
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // A disk can begin to hang at any operation. If the probes were stuck in one that the store does

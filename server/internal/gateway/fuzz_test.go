@@ -17,7 +17,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/proto"
-	"ticketing/test/fuzzseed"
+	"ticketing/test/kit/fuzzseed"
 )
 
 const fuzzBoundary = "------------------------d74496d66958873e"

@@ -25,7 +25,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/proto"
 	"ticketing/server/internal/admin"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 const leaderTimeout = 3 * time.Second

@@ -12,7 +12,7 @@ import (
 	"ticketing/internal/tomltext"
 	"ticketing/node/edge"
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // withJobsRig is withRig under rules 5.

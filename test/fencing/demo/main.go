@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"ticketing/test/cluster"
-	"ticketing/test/database"
-	"ticketing/test/tempdir"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/tempdir"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"ticketing/client"
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // Job A is this program again, in a process of its own, so that it can really be paused.

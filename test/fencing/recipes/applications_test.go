@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // The page's own tests, run as it says. They must notice a fence that lets everybody through.

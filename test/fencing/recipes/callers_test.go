@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"ticketing/proto"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // The rules that a caller of ticket_fence must obey.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"ticketing/deploy/fencing"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // The rules of ticket_fence itself: PostgreSQL's function and the procedures of MariaDB and MySQL.

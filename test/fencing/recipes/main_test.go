@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/database"
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 // patience bounds every wait for something that must happen.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"ticketing/deploy/fencing"
-	"ticketing/test/markdown"
-	"ticketing/test/pagefiles"
-	"ticketing/test/require"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
 )
 
 // files maps the name of a file to its text.

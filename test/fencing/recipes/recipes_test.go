@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/cluster"
-	"ticketing/test/require"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
 )
 
 // A recipe is one transfer of the page or the examples, with what the tests need to run it and to break it.

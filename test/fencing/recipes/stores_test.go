@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
-	"ticketing/test/database"
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/database"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // A store has the accounts of alice and bob, with 100 each.

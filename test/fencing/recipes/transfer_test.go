@@ -7,7 +7,7 @@ import (
 	"maps"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 type payment struct {

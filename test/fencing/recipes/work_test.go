@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // One list of cases for the "fenced" of every package and recipe. It may report success only if the

@@ -35,7 +35,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/test/tempdir"
+	"ticketing/test/kit/tempdir"
 )
 
 type options struct {

@@ -17,7 +17,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func TestTheMutantsOfAStatement(t *testing.T) {

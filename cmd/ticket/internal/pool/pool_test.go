@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func TestAVariableThatIsSetOnlyNarrowsThePool(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 func start(t *testing.T, config Config, server string) (*Proxy, <-chan Frame) {

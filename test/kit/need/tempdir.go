@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/tempdir"
+	"ticketing/test/kit/tempdir"
 )
 
 // The tests that keep stores import this package, so plain "go test" needs no settings. Benchmarks keep the disk,

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // open loads a page that is made of these lines.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // StartLocks starts the ticketd in PATH with further flags, and returns the variable that leads clients to it.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 const (

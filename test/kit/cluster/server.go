@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // Server is a running ticketd, with the addresses that it logged when it was ready.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/testhttp"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 var (

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/markdown"
-	"ticketing/test/require"
+	"ticketing/test/kit/markdown"
+	"ticketing/test/kit/require"
 )
 
 // Files maps the name of a file to its text.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // fileMaxBytes keeps the fuzzer fast: a store's log file has megabytes.

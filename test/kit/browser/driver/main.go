@@ -28,7 +28,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"ticketing/test/browser"
+	"ticketing/test/kit/browser"
 )
 
 // lifetime ends a browser whose test is stuck.

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"ticketing/test/cluster"
+	"ticketing/test/kit/cluster"
 )
 
 // nobody is the user and group of the servers if this process is root, which PostgreSQL refuses.

@@ -1,9 +1,9 @@
 // A module of its own keeps chromedp out of the main go.mod, whose versions applications inherit.
-module ticketing/test/browser/driver
+module ticketing/test/kit/browser/driver
 
 go 1.26.0
 
-replace ticketing => ../../..
+replace ticketing => ../../../..
 
 require (
 	github.com/chromedp/cdproto v0.160.1

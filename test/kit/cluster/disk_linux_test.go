@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 func newDisk(t *testing.T) *Disk {

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ticketing/test/require"
-	"ticketing/test/testhttp"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/testhttp"
 )
 
 // failing is a transport whose every attempt fails in the same way.

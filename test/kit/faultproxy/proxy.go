@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/test/require"
+	"ticketing/test/kit/require"
 )
 
 // Proxy leads from a port on loopback to one target, which need not exist yet. It is safe for concurrent use.

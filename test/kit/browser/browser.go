@@ -23,7 +23,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/need"
+	"ticketing/test/kit/need"
 )
 
 // Keys for Press, besides printable characters.
@@ -49,7 +49,7 @@ type Page struct {
 // buildDriver returns the path of the driver. It goes beside the test binary, where go test removes it.
 var buildDriver = sync.OnceValues(func() (string, error) {
 	self, selfErr := os.Executable()
-	here, listErr := exec.Command("go", "list", "-tags", "browser", "-f", "{{.Dir}}", "ticketing/test/browser").Output()
+	here, listErr := exec.Command("go", "list", "-tags", "browser", "-f", "{{.Dir}}", "ticketing/test/kit/browser").Output()
 	if err := errors.Join(selfErr, listErr); err != nil {
 		return "", err
 	}

@@ -3,8 +3,8 @@ package cluster
 import (
 	"testing"
 
-	"ticketing/test/need"
-	"ticketing/test/require"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 // ForTest is New for a test. Unless opt says otherwise, the nodes run today's ticketd in a temporary

@@ -43,9 +43,9 @@ PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.Im
 # `make lint` runs test/lint.
 TESTED       = $(filter-out %/test/lint,$(shell $(GO) list ./...))
 # With NIGHTLY=1, the tests of these are long random searches.
-WALKED      := ./consensus ./lock/... ./internal/bootstrap ./internal/memorycluster ./storage ./test/history
+WALKED      := ./consensus ./lock/... ./internal/bootstrap ./internal/memorycluster ./storage ./test/model/history
 # Packages without goroutines, where the race detector would only cost time.
-PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./internal/bootstrap ./internal/memorycluster ./test/sim ./test/explore
+PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./internal/bootstrap ./internal/memorycluster ./test/model/sim ./test/model/explore
 # CI has no time to race the tests of these: the first three take minutes, and the small ones also run
 # in the tests of the packages that import them. Two of those own goroutines, and stay in CI.
 RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd ./cmd/ticket \
@@ -57,7 +57,7 @@ TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/fencing/demo t
 # The scripts that ShellCheck lints. Add each new one.
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/pipelines/run
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
-MUTATE      := $(GO) run ./test/mutation/mutate
+MUTATE      := $(GO) run ./test/model/mutation/mutate
 CONFORMANCE := $(GO) run ./test/conformance -ticketd bin/ticketd
 # `compat` runs a sample of this test. With NIGHTLY=1 it leaves it to `released-clients`, which runs it at full size.
 OLD_CONTRACT := TestReleasedClientsKeepTheirContract
@@ -217,8 +217,8 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 # Few packages run at a time, because trials of this size fail on a fraction of a processor.
 .PHONY: test-large
 test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
-	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures ./test/sim),$(TESTED))
-	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/... ./test/sim
+	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures ./test/model/sim),$(TESTED))
+	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/... ./test/model/sim
 
 .PHONY: need-gcc
 need-gcc:
@@ -235,7 +235,7 @@ race: need-go need-gcc ## the product's tests, shortened, with the race detector
 
 .PHONY: race-tools
 race-tools: need-go need-gcc $(if $(NIGHTLY),procedure-programs) ## the same for the test and benchmark tools
-	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/sim -run TestASingleServer # many runs at a time
+	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/model/sim -run TestASingleServer # many runs at a time
 	.ci/race $(TEST) -race -short -tags invariants $(TOOLS)
 
 .PHONY: compat
@@ -410,7 +410,7 @@ bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real se
 
 .PHONY: sim
 sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), and a quarter as many with load
-	$(TEST) ./test/sim -count=1 -run TestRegressionScenariosPass
+	$(TEST) ./test/model/sim -count=1 -run TestRegressionScenariosPass
 	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
 	bin/ticketsim --load --seed $(SIM_SEED) --seeds $$((($(SEEDS) + 3) / 4))
 
@@ -423,13 +423,13 @@ explore: build ## try every order of events in the replicated log, within small 
 	bin/ticketsim --explore $(if $(filter 1,$(NIGHTLY)),large,small)
 
 .PHONY: mutants
-mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs of test/mutation and clock faults
+mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs of test/model/mutation and clock faults
 	$(MUTATE) build -ldflags '$(LDFLAGS)' -o bin/mutant/ ./cmd/ticketd ./cmd/ticketsim
 
 .PHONY: sim-canary
 sim-canary: build mutants ## check that the simulator catches every mutation; RECORD=1 replaces seeds that miss
-	$(MUTATE) test $(TIME_LIMIT) -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/sim ./test/explore ./test/mutation ./jepsen/checker
-	test/mutation/sim
+	$(MUTATE) test $(TIME_LIMIT) -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/model/sim ./test/model/explore ./test/model/mutation ./jepsen/checker
+	test/model/mutation/sim
 
 .PHONY: conformance-canary
 conformance-canary: build ## check that the conformance suite catches every mutation of the clients
@@ -438,7 +438,7 @@ conformance-canary: build ## check that the conformance suite catches every muta
 .PHONY: random-mutants
 random-mutants: need-go ## list which of MUTANTS (300) random small changes no test notices; SEED draws them
 	rm -rf .cache/random-mutants
-	$(GO) run ./test/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
+	$(GO) run ./test/model/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
 
 ##@ Inject faults into real processes
 
@@ -470,7 +470,7 @@ bank: build mutants ## the shipped clients move money in PostgreSQL under faults
 
 .PHONY: jepsen-canary
 jepsen-canary: build mutants ## check that runs with real processes catch mutations
-	test/mutation/jepsen
+	test/model/mutation/jepsen
 
 ##@ Test in a browser
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // copyOf returns the hello of a process that starts on a copy of m's store at this moment.

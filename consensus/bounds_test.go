@@ -7,7 +7,7 @@ import (
 
 	. "ticketing/consensus"
 	"ticketing/test/kit/need"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // led returns a cluster of three with member 1 at its head and everything at

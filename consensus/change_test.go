@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // changeTo has a leader change the members to a list such as "1,2,3+4", and waits until that is done.

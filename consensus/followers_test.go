@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // Only a leader reports followers: which of them respond, and their progress.

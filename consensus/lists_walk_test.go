@@ -8,7 +8,7 @@ import (
 
 	. "ticketing/consensus"
 	"ticketing/test/kit/need"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // TestWalkWithChanges runs simulations in which the members change among all other events. Then

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // The claims of "Paxos Made Simple" (Leslie Lamport, 2001), one test for each

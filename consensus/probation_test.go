@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // cloneDisk returns what m's disk durably holds at this moment.

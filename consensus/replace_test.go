@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // replaceStore3 destroys the disk of member 3, replaces its store, and runs until

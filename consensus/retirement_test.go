@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // expectRetired checks that m has retired durably, and takes no part.

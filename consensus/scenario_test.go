@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
-// test/logsim/scenario.go describes the format of the files.
+// test/model/logsim/scenario.go describes the format of the files.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // TestWalkWithStores runs simulations in which disks are lost and replaced.

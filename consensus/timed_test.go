@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // timed is a simulation in which time passes and the cores' own timers run: slow and

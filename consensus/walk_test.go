@@ -9,7 +9,7 @@ import (
 
 	. "ticketing/consensus"
 	"ticketing/test/kit/need"
-	"ticketing/test/logsim"
+	"ticketing/test/model/logsim"
 )
 
 // drive advances a simulation by random events. Each run draws its own

@@ -5,7 +5,7 @@ package loop
 import (
 	"testing"
 
-	"ticketing/test/mutation/catch"
+	"ticketing/test/model/mutation/catch"
 )
 
 func TestMutantFullServersAreCaught(t *testing.T) {

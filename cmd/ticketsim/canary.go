@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/test/mutation"
-	"ticketing/test/mutation/active"
-	"ticketing/test/sim"
+	"ticketing/test/model/mutation"
+	"ticketing/test/model/mutation/active"
+	"ticketing/test/model/sim"
 )
 
 // productBugs leaves out the mutations of the reference model.
@@ -34,7 +34,7 @@ func catchAll(f *flags, stdout, stderr io.Writer) int {
 			if tried++; !caught {
 				missed++
 			} else if f.Record && seed != b.Seed {
-				if err := b.Record("test/mutation", seed); err != nil {
+				if err := b.Record("test/model/mutation", seed); err != nil {
 					fmt.Fprintln(stderr, "ticketsim: --record must run at the top of the source tree:", err)
 					return exitUsage
 				}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"ticketing/test/mutation"
-	"ticketing/test/sim"
+	"ticketing/test/model/mutation"
+	"ticketing/test/model/sim"
 )
 
 func TestEveryBugNamesItsCheck(t *testing.T) {

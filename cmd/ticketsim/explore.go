@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"ticketing/test/explore"
+	"ticketing/test/model/explore"
 )
 
 const scenarioFolder = "consensus/testdata"

@@ -12,9 +12,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/rawargs"
-	"ticketing/test/mutation"
-	"ticketing/test/mutation/active"
-	"ticketing/test/sim"
+	"ticketing/test/model/mutation"
+	"ticketing/test/model/mutation/active"
+	"ticketing/test/model/sim"
 )
 
 // The flags in a group need a single run.
@@ -30,7 +30,7 @@ type flags struct {
 
 	Explore *string `help:"Instead of simulating, try every order of events in the replicated log, within small or large bounds." enum:"small,large" placeholder:"SIZE"`
 
-	Record   bool `help:"With --canary, replace the recorded seeds that missed, in test/mutation/bugs."`
+	Record   bool `help:"With --canary, replace the recorded seeds that missed, in test/model/mutation/bugs."`
 	Coverage bool `help:"Print how often each situation occurred, and in how many simulations."`
 
 	Verbose bool     `group:"show" short:"v" help:"Print every event."`

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"ticketing/cmd/internal/build"
-	"ticketing/test/mutation/active"
-	"ticketing/test/sim"
+	"ticketing/test/model/mutation/active"
+	"ticketing/test/model/sim"
 )
 
 // Exit codes.

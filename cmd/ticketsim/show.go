@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"ticketing/jepsen/report"
-	"ticketing/test/sim"
+	"ticketing/test/model/sim"
 )
 
 // show prints a run and returns the exit code. A failure outranks a usage error.

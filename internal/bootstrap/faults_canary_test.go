@@ -5,7 +5,7 @@ package bootstrap
 import (
 	"testing"
 
-	"ticketing/test/mutation/catch"
+	"ticketing/test/model/mutation/catch"
 )
 
 func TestMutantFoundingsAreCaught(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"testing"
 
-	"ticketing/test/mutation/catch"
+	"ticketing/test/model/mutation/catch"
 )
 
 // searchedSeeds are tried from the recorded one on.

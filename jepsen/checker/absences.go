@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // nodeSpans are times, by node.

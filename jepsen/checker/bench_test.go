@@ -8,8 +8,8 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
-	"ticketing/test/history/historytest"
+	"ticketing/test/model/history"
+	"ticketing/test/model/history/historytest"
 )
 
 // long returns a run of about n requests: generated ones, one after the other,

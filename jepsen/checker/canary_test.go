@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"ticketing/test/mutation"
-	"ticketing/test/mutation/active"
+	"ticketing/test/model/mutation"
+	"ticketing/test/model/mutation/active"
 )
 
 func TestMutantCheckersFailAStory(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Names of what is counted. Beside these, each kind of fault is counted, under

@@ -9,8 +9,8 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
+	"ticketing/test/model/history"
 )
 
 func storyOf(t *testing.T, text string) *story {

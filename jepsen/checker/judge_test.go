@@ -7,8 +7,8 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
-	"ticketing/test/history/historytest"
+	"ticketing/test/model/history"
+	"ticketing/test/model/history/historytest"
 )
 
 func TestAllChecksAreReportedInOneOrder(t *testing.T) {

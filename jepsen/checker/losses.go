@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
-	"ticketing/test/history/historytest"
 	"ticketing/test/kit/need"
+	"ticketing/test/model/history"
+	"ticketing/test/model/history/historytest"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "seed of the first random run")

@@ -5,8 +5,8 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
-	"ticketing/test/history/historytest"
+	"ticketing/test/model/history"
+	"ticketing/test/model/history/historytest"
 )
 
 // mutations corrupt a valid run. Each reports whether it applied, and makes only changes

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Phases counts, for each calm phase and each fault, the requests that were sent

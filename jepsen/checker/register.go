@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // register is one that a lock guards, as its facts up to now make it.

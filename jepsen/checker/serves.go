@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // phasesPerElection: the probe can't see a single node being starved, so a run may have one

@@ -13,8 +13,8 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
-	"ticketing/test/history/historytest"
+	"ticketing/test/model/history"
+	"ticketing/test/model/history/historytest"
 )
 
 // story is a run to be read by people, and what must be said of it. A file has

@@ -11,8 +11,8 @@ import (
 
 	"ticketing/internal/connection"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/cluster"
+	"ticketing/test/model/history"
 )
 
 func executable(t *testing.T, text string) string {

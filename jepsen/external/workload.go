@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/cluster"
+	"ticketing/test/model/history"
 )
 
 // Workload is a running program that prints the history of its requests.

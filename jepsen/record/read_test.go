@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 func TestARunComesBackAsItWasWritten(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Run is a whole run. All times are nanoseconds since its start, on the

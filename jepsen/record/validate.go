@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 const (

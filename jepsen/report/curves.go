@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // curves are time series, with a value for each Step from 0 on.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // drawing is what the page's script draws. All times are in seconds.

@@ -10,7 +10,7 @@ import (
 
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 const second = int64(time.Second)

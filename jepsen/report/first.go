@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // firstViolation is the top of the page: what is needed to understand the violation.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // holders is a small chart of who held the keys of the first violation.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // requestRow is a request around the first violation, in plain words.

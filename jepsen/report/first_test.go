@@ -6,7 +6,7 @@ import (
 
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history/historytest"
+	"ticketing/test/model/history/historytest"
 )
 
 // judged is a run in which client n talks to node n.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // hold is the time in which a client could rely on a key: from the arrival of the grant

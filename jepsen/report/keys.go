@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // keyLane shows who held one key.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // clientTrack is a line of the picture that clients of one workload share, one after the

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // nearest returns the n items with the smallest distance, in their original order.

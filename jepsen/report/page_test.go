@@ -10,8 +10,8 @@ import (
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/report"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
+	"ticketing/test/model/history"
 )
 
 func htmlOf(t *testing.T, r *record.Run) string {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ticketing/test/kit/cluster"
-	"ticketing/test/mutation"
+	"ticketing/test/model/mutation"
 )
 
 // A bug that is not in the program would let every run pass.

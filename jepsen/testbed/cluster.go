@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"ticketing/test/kit/cluster"
-	"ticketing/test/mutation/active"
+	"ticketing/test/model/mutation/active"
 )
 
 // Options say what a cluster is made of.

@@ -11,7 +11,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/kit/cluster"
-	"ticketing/test/mutation/active"
+	"ticketing/test/model/mutation/active"
 )
 
 const (

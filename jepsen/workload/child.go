@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/history"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 // childName as its first argument turns any program that links this package into a

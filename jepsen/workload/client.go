@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/test/history"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 // Why a turn is cut short.

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Why a connection ended, beside what the network says.

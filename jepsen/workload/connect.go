@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 // connection returns one with a node that is known to lead.

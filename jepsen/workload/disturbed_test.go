@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
+	"ticketing/test/model/history"
 )
 
 // settledSince counts answers to requests that were sent after at.

@@ -12,8 +12,8 @@ import (
 	lockclient "ticketing/client"
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
+	"ticketing/test/model/history"
 )
 
 func TestMain(m *testing.M) {

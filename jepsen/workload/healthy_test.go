@@ -12,9 +12,9 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
-	"ticketing/test/history"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
+	"ticketing/test/model/history"
 )
 
 // single is a lone ticketd, which may come back at another address.

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // HTTP names the workload that calls the HTTP API. It requires rules 3 and Options.DialHTTP.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/history"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 // Inspect names the workload that requires servers with inspect.

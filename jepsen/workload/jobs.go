@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Pools and HolderIDs name the workloads that require rules 5.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // After a redirect or an error, a node must not answer the connection's earlier

@@ -6,10 +6,10 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/proto"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/rawclient"
 	"ticketing/test/kit/require"
+	"ticketing/test/model/history"
 )
 
 func TestAnAnswerOfADeposedLeaderIsRecorded(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
+	"ticketing/test/model/history"
 )
 
 // A server refuses a longer lease with an answer that would look wrong to the checks.

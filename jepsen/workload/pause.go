@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 const pausedWorkload = "paused"

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/require"
+	"ticketing/test/model/history"
 )
 
 func TestAStoppedProcessLosesItsLock(t *testing.T) {

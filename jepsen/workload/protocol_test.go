@@ -9,9 +9,9 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/history"
 	"ticketing/test/kit/rawclient"
 	"ticketing/test/kit/require"
+	"ticketing/test/model/history"
 )
 
 func TestBothWiresWantTheSameKeys(t *testing.T) {

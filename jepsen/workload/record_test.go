@@ -10,9 +10,9 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/proto"
-	"ticketing/test/history"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 func TestTimesEncloseWhatTheServerSaw(t *testing.T) {

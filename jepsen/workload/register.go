@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/history"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/model/history"
 )
 
 // guarded: each lock guards a register, which its holder reads and then writes. Some

@@ -3,7 +3,7 @@ package workload
 import (
 	"slices"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Sharing names the workload that requires rules 3.

@@ -3,7 +3,7 @@ package workload
 import (
 	"time"
 
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // onKeys makes a workload whose clients share count keys at a time.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"ticketing/lock"
-	"ticketing/test/mutation"
-	"ticketing/test/mutation/active"
+	"ticketing/test/model/mutation"
+	"ticketing/test/model/mutation/active"
 )
 
 // mutant is a model that runs with one bug enabled.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/test/mutation"
+	"ticketing/test/model/mutation"
 )
 
 // firstColumn returns what matches cell in the first column of the table under a heading.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/test/mutation"
-	"ticketing/test/mutation/active"
+	"ticketing/test/model/mutation"
+	"ticketing/test/model/mutation/active"
 )
 
 const builtMutant = ".cache/conformance/go-mutant"

@@ -33,7 +33,7 @@ var prohibitions = []prohibition{
 		why: "the replica must not know what is built on it"},
 	{from: []string{"cmd/ticketd", "cmd/ticket", "client", "server"}, to: []string{"test", "jepsen", "benchmarks"},
 		why: "users would get test code"},
-	{from: []string{"lock/lockmodel", "test/history"}, to: []string{"lock/internal", "node"},
+	{from: []string{"lock/lockmodel", "test/model/history"}, to: []string{"lock/internal", "node"},
 		why: "a check must not share the code that it checks"},
 }
 

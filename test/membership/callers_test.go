@@ -15,8 +15,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/sleep"
-	"ticketing/test/history"
 	"ticketing/test/kit/testhttp"
+	"ticketing/test/model/history"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 // Version is a version of the client protocol.

@@ -11,7 +11,7 @@ import (
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/history"
+	"ticketing/test/model/history"
 )
 
 func TestRepliesAreReadHoweverTheyAreSplit(t *testing.T) {

@@ -1,0 +1,11 @@
+//go:build canary
+
+package sim
+
+import (
+	"testing"
+
+	"ticketing/test/model/mutation/catch"
+)
+
+func TestMutantWindowsAreCaught(t *testing.T) { catch.All(t, 10, decideBacklogWithSlowDisks) }

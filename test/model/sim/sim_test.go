@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"flag"
+	"runtime"
+	"testing"
+
+	"ticketing/test/kit/need"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "seed of the first run")
+	runCount  = flag.Int("worlds", 40, "how many runs")
+)
+
+func alone(uint64) Options { return Options{Members: 1} }
+
+func asDrawn(uint64) Options { return Options{} }
+
+// keepTheirPromises requires a number of runs to pass.
+func keepTheirPromises(t *testing.T, opt func(uint64) Options) {
+	t.Helper()
+	n := *runCount
+	if testing.Short() {
+		n = max(1, n/4) // with the race detector a run takes ten times as long
+	}
+	Many(*firstSeed, n, 0, opt, func(r Result) bool {
+		if r.Failed() {
+			t.Errorf("seed %d: %v (again: go test ./test/model/sim -run %s -seed %d -worlds 1)",
+				r.Seed, r.Failure, t.Name(), r.Seed)
+		}
+		return true
+	})
+}
+
+func TestASingleServerKeepsItsPromises(t *testing.T) { keepTheirPromises(t, alone) }
+
+func TestClustersKeepTheirPromises(t *testing.T) { keepTheirPromises(t, asDrawn) }
+
+func TestNoClientPaysForTheLoadOfOthers(t *testing.T) {
+	need.Slow(t)
+	Many(*firstSeed, max(1, *runCount/4), 0, func(uint64) Options { return Options{Load: true} }, func(r Result) bool {
+		if r.Failed() {
+			t.Errorf("seed %d: %v (again: ticketsim --load --seed %[1]d)", r.Seed, r.Failure)
+		}
+		return true
+	})
+}
+
+func TestTheSameSeedGivesTheSameRunWithLoad(t *testing.T) {
+	if a, b := Run(*firstSeed, Options{Load: true}), Run(*firstSeed, Options{Load: true}); a.Hash != b.Hash {
+		t.Errorf("seed %d: hashes %016x and %016x", *firstSeed, a.Hash, b.Hash)
+	}
+}
+
+func TestRunsWithDeferredCommandsKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
+	for kind, seeds := range map[string][]uint64{"renewals": {52, 72}, "acquires": {43, 53}, "both": {42, 62}} {
+		deferrals := 0
+		for _, seed := range seeds {
+			r := Run(seed, asDrawn(seed))
+			if r.Failed() {
+				t.Errorf("seed %d: %v", seed, r.Failure)
+			}
+			deferrals += r.Stats.Deferrals
+		}
+		if deferrals == 0 {
+			t.Errorf("%s: nothing was deferred", kind)
+		}
+	}
+}
+
+func TestTheSameSeedGivesTheSameSimulation(t *testing.T) {
+	need.Slow(t)
+	for seed := *firstSeed; seed < *firstSeed+need.Size[uint64](2, 5); seed++ {
+		var hashes []uint64
+		for _, processors := range []int{4, 4, 1} {
+			before := runtime.GOMAXPROCS(processors)
+			hashes = append(hashes, Run(seed, asDrawn(seed)).Hash)
+			runtime.GOMAXPROCS(before)
+		}
+		if hashes[0] != hashes[1] || hashes[0] != hashes[2] {
+			t.Errorf("seed %d: hashes %016x with 4 processors, 4 and 1", seed, hashes)
+		}
+	}
+}
+
+// A run in which nothing happens proves nothing: every counted situation must occur in some.
+func TestEverySituationOccurs(t *testing.T) {
+	need.Nightly(t)
+	const runs = firstJobSeed + 150
+	sum := map[string]int{}
+	Many(*firstSeed, runs, 0, asDrawn, func(r Result) bool {
+		r.Stats.AddTo(sum)
+		return true
+	})
+	// Only about one in a thousand runs with changes has a stale list. A scenario of the log, stale_list, stages one.
+	delete(sum, "StaleLists")
+	for name, n := range sum {
+		if n == 0 {
+			t.Errorf("seeds %d to %d: no %s in any of them", *firstSeed, *firstSeed+runs-1, name)
+		}
+	}
+}

@@ -40,8 +40,8 @@ ON_DISK     := TMPDIR=$${TMPDIR:-/tmp}
 # What users run or import. The product is these packages and all of ours that they import.
 SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
 PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' $(SHIPPED))
-# `make lint` runs test/lint.
-TESTED       = $(filter-out %/test/lint,$(shell $(GO) list ./...))
+# `make lint` runs test/repo/lint.
+TESTED       = $(filter-out %/test/repo/lint,$(shell $(GO) list ./...))
 # With NIGHTLY=1, the tests of these are long random searches.
 WALKED      := ./consensus ./lock/... ./internal/bootstrap ./internal/memorycluster ./storage ./test/model/history
 # Packages without goroutines, where the race detector would only cost time.
@@ -51,7 +51,7 @@ PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./internal/bo
 RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd ./cmd/ticket \
                  ./internal/... ./cmd/internal/... ./cmd/ticket/internal/... ./loop/internal/... ./node/...))
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
-TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
+TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/repo/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
 TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
 # The scripts that ShellCheck lints. Add each new one.
@@ -124,14 +124,14 @@ test-full: need-go ## the slow tests too, such as those that start processes
 	$(TEST) $(TESTED)
 
 .PHONY: lint
-lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, the rules of test/lint/, module files
+lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, the rules of test/repo/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
 	'$(CHECKER)' -tags $(TAGS) ./...
 	$(GO) vet -tags invariants ./lock
 	'$(CHECKER)' -tags invariants ./lock
-	$(TEST) -count=1 ./test/lint
+	$(TEST) -count=1 ./test/repo/lint
 	.ci/mypy
 	@.ci/install shellcheck
 	shellcheck --external-sources $(SHELL_SCRIPTS)

@@ -44,7 +44,7 @@ func documentedExamples(t *testing.T) []example {
 }
 
 // Every block in a runnable language is marked as run or as about another product. make
-// interop runs Python and Rust (run3: wire 3), TestGoExamples runs Go, and test/module and
+// interop runs Python and Rust (run3: wire 3), TestGoExamples runs Go, and test/repo/module and
 // make python run the blocks that are marked as tests. make python also runs those for Redis and Django,
 // and make python-frameworks the one for FastAPI.
 func TestExamplesAreMarked(t *testing.T) {

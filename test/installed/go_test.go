@@ -11,7 +11,7 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// The commands are those of docs/GO.md. That the module can also be fetched from a git host is for test/module to show.
+// The commands are those of docs/GO.md. That the module can also be fetched from a git host is for test/repo/module to show.
 func TestGoFromAClone(t *testing.T) {
 	t.Parallel()
 	project := t.TempDir()

@@ -11,7 +11,7 @@ import (
 	"ticketing/test/kit/need"
 )
 
-const projectRoot = "../.."
+const projectRoot = "../../.."
 
 // filesWithTheNumber are the source of the release's number, and its copies.
 var filesWithTheNumber = []string{

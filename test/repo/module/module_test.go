@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	root = "../.."
+	root = "../../.."
 	host = "your.git.host"
 	tag  = "v1.2.3"
 )

@@ -95,7 +95,7 @@ func (t *tree) packages() map[string][]*source {
 var project = sync.OnceValues(readProject)
 
 func readProject() (*tree, error) {
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func listFiles(root string) ([]string, error) {
 func mustProject(t *testing.T) *tree {
 	t.Helper()
 	need.Slow(t)
-	if _, err := os.Stat("../../.git"); err != nil {
+	if _, err := os.Stat("../../../.git"); err != nil {
 		need.Capability(t, "a git clone")
 	}
 	p, err := project()

@@ -43,7 +43,7 @@ func manualDirectory(t *testing.T) string {
 		need.Capability(t, "Linux, where the packages are built")
 	}
 	dir := filepath.Join(t.TempDir(), "manual")
-	if out, err := exec.Command("../../deploy/packaging/manual", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("../../../deploy/packaging/manual", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	return dir

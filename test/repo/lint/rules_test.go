@@ -9,7 +9,7 @@ import (
 )
 
 const keepDeterministic = "The simulator needs this package to be deterministic: do it in the caller and pass the result in. " +
-	"If it is deterministic, allow it in test/lint/pure_test.go."
+	"If it is deterministic, allow it in test/repo/lint/pure_test.go."
 
 // rules return findings of the form "file:line: what is wrong".
 var rules = []struct {
@@ -35,7 +35,7 @@ var rules = []struct {
 	{"make targets named in documents exist", checkMakeTargets, "Use a target that make help lists."},
 	{"dependencies are accounted for", checkDependencies, "Keep one row for each direct dependency, with the version in go.mod."},
 	{"flags and variables named in documents exist", checkFlags,
-		"Use the name that --help shows. If the flag is another program's, add that to otherTools in test/lint/flags_test.go."},
+		"Use the name that --help shows. If the flag is another program's, add that to otherTools in test/repo/lint/flags_test.go."},
 	{"flags and variables in deploy exist", checkDeployedFlags, "Use the name that --help shows."},
 	{"alerts have a runbook", checkRunbooks, "Annotate the alert with runbook: DOCUMENT#HEADING."},
 	{"anchors that releases point to exist", checkReleasedAnchors,

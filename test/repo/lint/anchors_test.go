@@ -60,7 +60,7 @@ func checkAnchorsInFiles(t *tree) []string {
 	var findings []string
 	for _, name := range t.names() {
 		// Documents have a rule of their own, and the tests of the rules have broken links on purpose.
-		if path.Ext(name) == ".md" || path.Dir(name) == "test/lint" {
+		if path.Ext(name) == ".md" || path.Dir(name) == "test/repo/lint" {
 			continue
 		}
 		text := string(t.files[name])

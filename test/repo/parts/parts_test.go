@@ -33,7 +33,7 @@ func run(t *testing.T, args ...string) (code int, lastLine, made string) {
 		t.Fatal(err)
 	}
 	// Only root may regain a priority, so the lanes must not ask for more than they inherit.
-	cmd := exec.Command("nice", append([]string{"../../.ci/parts"}, args...)...)
+	cmd := exec.Command("nice", append([]string{"../../../.ci/parts"}, args...)...)
 	cmd.Env = append(os.Environ(), "MAKE=bash "+fake, "SIZE=")
 	out, _ := cmd.CombinedOutput()
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
@@ -98,7 +98,7 @@ func TestRepeatedSignalsLeaveNoLaneRunning(t *testing.T) {
 	defer fromParts.Close()
 	require.NoError(t, fromParts.SetReadDeadline(time.Now().Add(30*time.Second)))
 
-	cmd := exec.Command("../../.ci/parts", "a", "b")
+	cmd := exec.Command("../../../.ci/parts", "a", "b")
 	cmd.Env = append(os.Environ(), "MAKE=bash "+fake)
 	cmd.ExtraFiles = []*os.File{nil, toTest}
 	require.NoError(t, cmd.Start())

@@ -58,7 +58,7 @@ TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/fencing/demo t
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/pipelines/run
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
 MUTATE      := $(GO) run ./test/model/mutation/mutate
-CONFORMANCE := $(GO) run ./test/conformance -ticketd bin/ticketd
+CONFORMANCE := $(GO) run ./test/live/conformance -ticketd bin/ticketd
 # `compat` runs a sample of this test. With NIGHTLY=1 it leaves it to `released-clients`, which runs it at full size.
 OLD_CONTRACT := TestReleasedClientsKeepTheirContract
 WITH_DATABASES := postgresql=$$(test/kit/database/install postgresql); mariadb=$$(test/kit/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
@@ -200,7 +200,7 @@ check-speed: ## before a release, on an idle machine: the guard, and the benchma
 
 .PHONY: demo
 demo: build ## one server grows to three under load, and then loses its first machine
-	$(GO) run ./test/demo bin/ticketd
+	$(GO) run ./test/live/demo bin/ticketd
 
 .PHONY: demo-fencing
 demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
@@ -217,7 +217,7 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 # Few packages run at a time, because trials of this size fail on a fraction of a processor.
 .PHONY: test-large
 test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
-	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/procedures ./test/model/sim),$(TESTED))
+	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/live/procedures ./test/model/sim),$(TESTED))
 	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/... ./test/model/sim
 
 .PHONY: need-gcc
@@ -241,8 +241,8 @@ race-tools: need-go need-gcc $(if $(NIGHTLY),procedure-programs) ## the same for
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
-	$(TEST) -count=1 -tags compat $(if $(NIGHTLY),-skip $(OLD_CONTRACT)) ./test/compat
-	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/membership
+	$(TEST) -count=1 -tags compat $(if $(NIGHTLY),-skip $(OLD_CONTRACT)) ./test/live/compat
+	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/live/membership
 
 ##@ Lint
 
@@ -379,8 +379,8 @@ schedules: build ## check that contract in SCHEDULES (50) random schedules of fa
 
 .PHONY: released-clients
 released-clients: build ## run each release's conformance suite against today's server, and parts of today's against releases
-	NIGHTLY=1 $(TEST) -count=1 -tags compat -run $(OLD_CONTRACT) ./test/compat
-	postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/conformance
+	NIGHTLY=1 $(TEST) -count=1 -tags compat -run $(OLD_CONTRACT) ./test/live/compat
+	postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/live/conformance
 
 .PHONY: portable
 portable: build modules ## run the conformance suite and servertest's tests on Linux with the code that macOS uses
@@ -520,19 +520,19 @@ procedure-programs:
 
 .PHONY: procedures
 procedures: need-go procedure-programs ## follow docs/SETUP.md, MEMBERS.md, BENCHMARKING.md and FAULT-TESTING.md on machines made of namespaces (root)
-	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
+	NIGHTLY=1 $(TEST) -count=1 ./test/live/procedures
 
 .PHONY: proxies
 proxies: need-go ## follow docs/PROXIES.md with HAProxy and nginx, and print how long a failover takes there (root)
 	@.ci/install ip=iproute2 curl haproxy nginx=nginx-light node=nodejs npm javac=default-jdk-headless mvn=maven
 	@[ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || .ci/install libnginx-mod-stream
-	NIGHTLY=1 $(TEST) -count=1 -tags proxies -v -run TestProxies ./test/procedures
+	NIGHTLY=1 $(TEST) -count=1 -tags proxies -v -run TestProxies ./test/live/procedures
 
 # The higher priority keeps other work on this computer from costing a lock.
 .PHONY: together
 together: need-go ## rotations, restarts and cuts on a lossy network, while the four libraries hold locks (root; SEED=1 TOGETHER_SEEDS=2)
 	@.ci/install ip=iproute2 nft=nftables curl node=nodejs npm javac=default-jdk-headless mvn=maven
-	NIGHTLY=1 $(TEST) -count=1 -parallel $(TOGETHER_SEEDS) -tags together -exec 'nice -n -10' -v ./test/procedures \
+	NIGHTLY=1 $(TEST) -count=1 -parallel $(TOGETHER_SEEDS) -tags together -exec 'nice -n -10' -v ./test/live/procedures \
 	  -run TestFeaturesTogether -seed $(SIM_SEED) -seeds $(TOGETHER_SEEDS)
 
 .PHONY: image-check

@@ -97,7 +97,7 @@ func TestRunWithTheExamples(t *testing.T) {
 	}
 }
 
-// test/procedures runs this example against an attached cluster.
+// test/live/procedures runs this example against an attached cluster.
 func TestRunWithTheExampleForThePythonLibrary(t *testing.T) {
 	need.Nightly(t)
 	t.Setenv("PYTHONPATH", "../../client/python/src")

@@ -1,4 +1,4 @@
-"""Many third-party clients, as test/failover/crowd_test.go describes it."""
+"""Many third-party clients, as test/live/failover/crowd_test.go describes it."""
 
 import asyncio
 import sys

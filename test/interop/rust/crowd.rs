@@ -1,4 +1,4 @@
-// Many third-party clients, as test/failover/crowd_test.go describes it.
+// Many third-party clients, as test/live/failover/crowd_test.go describes it.
 // crowd2.rs or crowd3.rs is appended, with what differs between the versions.
 
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-"""Builds the Rust clients of test/failover, and prints the flags that name them.
+"""Builds the Rust clients of test/live/failover, and prints the flags that name them.
 
 usage: crowds.py FOLDER
 """

@@ -207,7 +207,7 @@ async fn by_tls() {
     assert!(!plain.wait_ready(Duration::from_secs(2)).await);
 }
 
-/// Kills the leader while a client waits there. test/failover covers a graceful stop.
+/// Kills the leader while a client waits there. test/live/failover covers a graceful stop.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "kills the server"]
 async fn a_wait_is_indeterminate_when_the_leader_is_killed() {

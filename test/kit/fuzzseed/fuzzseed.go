@@ -1,5 +1,5 @@
 // Package fuzzseed gives fuzz targets real inputs to start from: the stores and the requests
-// that test/compat has recorded of the releases.
+// that test/live/compat has recorded of the releases.
 package fuzzseed
 
 import (
@@ -63,8 +63,8 @@ func fixtures(t testing.TB, pattern string) []string {
 	dir, err := os.Getwd()
 	require.NoError(t, err)
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		first, _ := filepath.Glob(filepath.Join(dir, "test/compat/testdata", pattern))
-		later, _ := filepath.Glob(filepath.Join(dir, "test/compat/testdata/*", pattern))
+		first, _ := filepath.Glob(filepath.Join(dir, "test/live/compat/testdata", pattern))
+		later, _ := filepath.Glob(filepath.Join(dir, "test/live/compat/testdata/*", pattern))
 		if first != nil {
 			return append(first, later...)
 		}

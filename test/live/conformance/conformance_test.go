@@ -1,0 +1,275 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/test/model/mutation"
+)
+
+// firstColumn returns what matches cell in the first column of the table under a heading.
+func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(text), heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	for _, row := range regexp.MustCompile(`(?m)^\|[^|]*\|`).FindAllString(section, -1) {
+		for _, match := range regexp.MustCompile(cell).FindAllStringSubmatch(row, -1) {
+			found = append(found, match[1])
+		}
+	}
+	return found
+}
+
+func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
+	const clientsPage = "../../../docs/CLIENTS.md"
+	for _, table := range []struct {
+		page, heading string
+		groups        []group
+	}{
+		{clientsPage, "## The contract", rules},
+		{clientsPage, "### Recovery", recovery},
+		{clientsPage, "## Features", features},
+		{clientsPage, "### Holder IDs", jobRules},
+		{"README.md", "## Everyday calls", everydayCalls},
+	} {
+		var tested []string
+		for _, g := range table.groups {
+			if tested = append(tested, g.name); len(g.scenarios) == 0 {
+				t.Errorf("%q has no scenario", g.name)
+			}
+		}
+		if documented := firstColumn(t, table.page, table.heading, `\*\*(.+)\*\*`); !slices.Equal(documented, tested) {
+			t.Errorf("%s has under %q\n%q\nbut the suite has\n%q", table.page, table.heading, documented, tested)
+		}
+	}
+}
+
+func TestTheDocumentedAbilitiesAreThoseThatScenariosNeed(t *testing.T) {
+	var needed []string
+	for _, s := range allScenarios() {
+		for _, a := range s.needs {
+			needed = append(needed, string(a))
+		}
+	}
+	slices.Sort(needed)
+	documented := firstColumn(t, "README.md", "### What a client cannot do", "`([a-z_]+)`")
+	if slices.Sort(documented); !slices.Equal(documented, slices.Compact(needed)) {
+		t.Errorf("README.md has\n%q\nbut the scenarios need\n%q", documented, needed)
+	}
+}
+
+func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
+	bugs, err := mutation.Load(bugFiles)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, rule := range slices.Concat(rules, recovery, everydayCalls, jobRules) {
+		if !slices.ContainsFunc(bugs, func(b mutation.Bug) bool { return ruleOf(b) == rule.name }) {
+			t.Errorf("%q has no mutation", rule.name)
+		}
+	}
+	for _, bug := range bugs {
+		if ruleOf(bug) != randomSchedules && !slices.ContainsFunc(slices.Concat(rules, recovery, everydayCalls, jobRules, features), func(g group) bool { return ruleOf(bug) == g.name }) {
+			t.Errorf("%s names %q, which is no rule or feature", bug.Name, bug.Check)
+		}
+	}
+	if _, err := mutantBuild(t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestDeclarationsMustBeKnownAndGiveAReason(t *testing.T) {
+	first := allScenarios()[0]
+	for _, c := range []struct{ key, reason, want string }{
+		{"block", "one thread", ""},
+		{first.group, "too small", ""},
+		{first.String(), "too small", ""},
+		{"blok", "one thread", "no ability, rule or scenario"},
+		{"block", "", "gives no reason"},
+	} {
+		err := (&client{cannot: map[string]string{c.key: c.reason}}).checkDeclarations()
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q: got %v, want %q", c.key, err, c.want)
+		}
+	}
+}
+
+// worldForTests can play scenarios that need no server.
+func worldForTests(t *testing.T) *world {
+	return &world{options: options{pace: 1, repeat: true}, dir: t.TempDir(), stalls: &stallMeter{}, starting: make(chan struct{}, 1)}
+}
+
+func TestOnlyWhatABusyMachineExplainsIsRepeated(t *testing.T) {
+	slow := func(s *scene) { s.require(s.lease > baseLease, "too slow") }
+	unsafe := func(s *scene) { s.forbid(s.lease == baseLease, "two holders") }
+	for _, c := range []struct {
+		busy bool
+		fail func(*scene)
+		want string
+	}{
+		{true, slow, `^ok .*\n.*slower pace.*too slow`},
+		{false, slow, `^FAIL .*\n +too slow`},
+		{true, unsafe, `^FAIL .*\n +two holders`},
+	} {
+		w, tested := worldForTests(t), &client{name: "c"}
+		r := w.runJob(job{client: tested, scenario: scenario{play: func(s *scene) {
+			if c.busy {
+				w.stalls.stalls.Add(1)
+			}
+			c.fail(s)
+		}}})
+		if got := r.describe(false); !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+		if text, passed := summarize([]*client{tested}, []result{r}); passed != strings.HasPrefix(c.want, "^ok") {
+			t.Errorf("passed is %v after\n%s", passed, text)
+		}
+	}
+}
+
+func TestAScenarioThatDoesNotApplyIsShownWithItsReason(t *testing.T) {
+	tested := &client{name: "c", cannot: map[string]string{"block": "one thread"}}
+	r := worldForTests(t).runJob(job{client: tested, scenario: scenario{needs: needs(canBlock)}})
+	summary, _ := summarize([]*client{tested}, []result{r})
+	if got := r.describe(false) + summary; !strings.Contains(got, "block: one thread") || !strings.Contains(got, "1 do not apply") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
+	old, current := &client{name: "c"}, &client{version: adapterVersion}
+	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
+		r := worldForTests(t).runJob(job{client: old, scenario: s})
+		summary, passed := summarize([]*client{old}, []result{r})
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":7.*"cannot"`).MatchString(got) {
+			t.Errorf("got %s", got)
+		}
+		if excuse := current.excuse(s); excuse != "" {
+			t.Errorf("a current adapter is excused: %s", excuse)
+		}
+	}
+	if excuse := old.excuse(scenario{group: "One call"}); excuse != "" {
+		t.Errorf("an old adapter is excused from what it knows: %s", excuse)
+	}
+	for _, refused := range []*client{{upToDate: true}, {version: adapterVersion + 1}} {
+		if err := refused.checkDeclarations(); err == nil {
+			t.Errorf("%+v is accepted", refused)
+		}
+	}
+}
+
+func TestAnAdapterOfRelease130MissesOnlyWhatCameLater(t *testing.T) {
+	old := &client{version: 2}
+	for _, s := range allScenarios() {
+		cameLater := slices.Contains(s.needs, canThrottle) || slices.Contains(s.needs, keepsAllMembers) || s.group == limitOnLeases ||
+			s.group == limitedDefault || cameAfterRelease150(s)
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != cameLater {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
+func TestAnAdapterOfRelease140MissesOnlyWhatCameLater(t *testing.T) {
+	old := &client{version: 3}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.4.0") != (s.group == limitedDefault || cameAfterRelease150(s)) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
+func TestAnAdapterOfRelease150MissesOnlyWhatCameLater(t *testing.T) {
+	old := &client{version: 4}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.5.0") != cameAfterRelease150(s) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
+func TestAnAdapterOfVersion5MissesOnlyPoolsAndHolderIDs(t *testing.T) {
+	old := &client{version: 5}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); (excuse != "") != isAboutJobs(s) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+	}
+}
+
+func cameAfterRelease150(s scenario) bool {
+	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s)
+}
+
+func isAboutJobs(s scenario) bool {
+	return s.isOf(jobRules) || s.group == "Pools" || s.group == "Holder IDs"
+}
+
+func TestWhatASampleLeavesOutIsShown(t *testing.T) {
+	tested := &client{name: "c", sample: regexp.MustCompile("^Wait/")}
+	var results []result
+	for _, group := range []string{"Wait", "Lease"} {
+		results = append(results, worldForTests(t).runJob(job{client: tested, scenario: scenario{group: group, play: func(*scene) {}}}))
+	}
+	summary, _ := summarize([]*client{tested}, results)
+	if got := results[1].describe(false) + summary; !regexp.MustCompile(`(?s)^skip .*Lease.*1 passed.*1 more are not in its sample`).MatchString(got) {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestEachLineOfASampleSelectsAScenario(t *testing.T) {
+	files, _ := filepath.Glob(filepath.Join("adapters", "*", sampleFile))
+	for _, file := range files {
+		sample, err := readSample(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.SplitSeq(sample.String(), "|") {
+			matches := func(s scenario) bool { return regexp.MustCompile(line).MatchString(s.String()) }
+			if !slices.ContainsFunc(options{schedules: 1}.scenarios(), matches) {
+				t.Errorf("%s: no scenario matches %q", file, line)
+			}
+		}
+	}
+}
+
+func TestABrokenAdapterIsReported(t *testing.T) {
+	for script, want := range map[string]string{
+		`echo oops >&2; exit 3`: `(?s)exited while.*stderr: oops.*exit status 3`,
+		`echo hello; read -r _`: `no event: "hello"`,
+	} {
+		r := worldForTests(t).runJob(job{client: &client{command: []string{"sh", "-c", script}}, scenario: scenario{play: func(s *scene) {
+			s.giveAddresses("127.0.0.1:1")
+			s.start()
+		}}})
+		if got := r.describe(false); r.failure == nil || !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%s: got %s, want %s", script, got, want)
+		}
+	}
+}
+
+func TestAFailureOfTheDriverCatchesNoMutant(t *testing.T) {
+	mutant := &client{name: "lucky"}
+	r := worldForTests(t).runJob(job{client: mutant, scenario: scenario{play: func(s *scene) { s.must(os.ErrNotExist) }}})
+	if text, all := listCatches([]*client{mutant}, []result{r}); r.failure == nil || all {
+		t.Errorf("got %s%s", r.describe(false), text)
+	}
+}
+
+func TestAMutantThatFailsNowhereIsNotCaught(t *testing.T) {
+	caught, missed := &client{name: "caught"}, &client{name: "missed"}
+	results := []result{{job: job{client: caught}, failure: &failure{}}, {job: job{client: caught}}, {job: job{client: missed}}}
+	if text, all := listCatches([]*client{caught, missed}, results); all || !strings.Contains(text, "NOT CAUGHT missed") {
+		t.Errorf("got %v and\n%s", all, text)
+	}
+	if text, all := listCatches([]*client{caught}, results); !all {
+		t.Errorf("got %s", text)
+	}
+}

@@ -53,9 +53,9 @@ RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storag
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/repo/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
-TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry test/recipes
+TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/ecosystem/fencing/demo test/ecosystem/fencing/recipes test/ecosystem/opentelemetry test/ecosystem/recipes
 # The scripts that ShellCheck lints. Add each new one.
-SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/pipelines/run
+SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/ecosystem/pipelines/run
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
 MUTATE      := $(GO) run ./test/model/mutation/mutate
 CONFORMANCE := $(GO) run ./test/live/conformance -ticketd bin/ticketd
@@ -140,7 +140,7 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, 
 	for module in $(TEST_MODULES); do \
 	  $(GO) vet -C $$module -tags $(TAGS) . && (cd $$module && '$(CHECKER)' -tags $(TAGS) .) || exit; \
 	done
-	cd test/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
+	cd test/ecosystem/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
 	  diff <(cat "$$page"/*.go) <(gofmt "$$page"/*.go); $(GO) vet "$$page"/*.go; '$(CHECKER)' "$$page"/*.go
 
 ##@ Run a group of the targets below (root on Debian; PARTS="race sim" runs only those)
@@ -204,7 +204,7 @@ demo: build ## one server grows to three under load, and then loses its first ma
 
 .PHONY: demo-fencing
 demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
-	@postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
+	@postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql $(GO) run -C test/ecosystem/fencing/demo . "$$PWD/bin/ticketd"
 
 ##@ Test
 
@@ -290,11 +290,11 @@ fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=5s each)
 
 .PHONY: interop
 interop: build ## the published Python and Rust clients against our server; with NIGHTLY=1, also their own tests
-	test/interop/run
+	test/ecosystem/interop/run
 
 .PHONY: interop-python
 interop-python: build ## only our cases for the published Python client, which need no Rust
-	test/interop/run python
+	test/ecosystem/interop/run python
 
 .PHONY: python
 python: build ## test our Python package with the oldest Python
@@ -318,28 +318,28 @@ python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, 
 
 .PHONY: opentelemetry
 opentelemetry: need-go ## test the Go client's example for OpenTelemetry, with the real SDK and a server
-	$(GO) test -C test/opentelemetry -count=1 .
+	$(GO) test -C test/ecosystem/opentelemetry -count=1 .
 
 .PHONY: shedlock
 shedlock: need-go ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed
 	@.ci/install javac=default-jdk-headless mvn=maven
-	$(TEST) -count=1 -tags shedlock ./test/shedlock
+	$(TEST) -count=1 -tags shedlock ./test/ecosystem/shedlock
 
 .PHONY: installed
 installed: need-go ## install the last commit's clients into projects outside the clone, and hold a lock there through a failover
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
-	$(TEST) -count=1 -tags installed -skip TestSpring ./test/installed
+	$(TEST) -count=1 -tags installed -skip TestSpring ./test/ecosystem/installed
 
 .PHONY: spring
 spring: need-go ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, databases and faults
 	@.ci/install javac=default-jdk-headless mvn=maven
 	$(if $(filter 1,$(NIGHTLY)),mysql=$$(test/kit/database/install mysql); PATH=$$mysql:$$PATH;) \
-	  $(WITH_DATABASES) $(TEST) -count=1 -tags installed -run TestSpring ./test/installed
+	  $(WITH_DATABASES) $(TEST) -count=1 -tags installed -run TestSpring ./test/ecosystem/installed
 
 .PHONY: jpa
 jpa: need-go ## run random JPA programs with and without the starter's fence, on PostgreSQL and MariaDB (SEED=1 JPA_PROGRAMS=30)
 	@.ci/install javac=default-jdk-headless mvn=maven
-	$(WITH_DATABASES) $(TEST) -count=1 -tags jpa -v ./test/jpa -seed $(SIM_SEED) $(if $(JPA_PROGRAMS),-programs $(JPA_PROGRAMS))
+	$(WITH_DATABASES) $(TEST) -count=1 -tags jpa -v ./test/ecosystem/jpa -seed $(SIM_SEED) $(if $(JPA_PROGRAMS),-programs $(JPA_PROGRAMS))
 
 .PHONY: typescript
 typescript: build ## compile, lint and test our npm package
@@ -351,19 +351,19 @@ java: build ## lint, compile and test our Java artifacts
 
 .PHONY: fencing
 fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
-	test/fencing/recipes/run
+	test/ecosystem/fencing/recipes/run
 
 .PHONY: fencing-all
 fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 too, and with more mutations
-	NIGHTLY=1 $(ON_DISK) test/fencing/recipes/run
+	NIGHTLY=1 $(ON_DISK) test/ecosystem/fencing/recipes/run
 
 .PHONY: recipes
 recipes: build ## test the recipes of docs/RECIPES.md, with PostgreSQL, PgBouncer, gocron and node-cron
-	test/recipes/run
+	test/ecosystem/recipes/run
 
 .PHONY: pipelines
 pipelines: build ## run the pipelines of docs/CI.md with act, gitlab-ci-local and Groovy (micromamba; root or user namespaces)
-	test/pipelines/run $(ACTIONLINT)
+	test/ecosystem/pipelines/run $(ACTIONLINT)
 
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules

@@ -7,7 +7,7 @@ import (
 	"ticketing/client"
 )
 
-// test/fencing/recipes tests the fence against PostgreSQL.
+// test/ecosystem/fencing/recipes tests the fence against PostgreSQL.
 func TestTheFenceRefusesBadArguments(t *testing.T) {
 	c := dial(t, servers())
 	limited, err := c.AcquireSet(t.Context(), []string{t.Name() + "/a", t.Name() + "/b"}, client.WithLimit(2))

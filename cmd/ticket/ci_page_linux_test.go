@@ -1,6 +1,6 @@
 package main
 
-// These tests run the scripts and commands of docs/CI.md. test/pipelines runs its pipelines.
+// These tests run the scripts and commands of docs/CI.md. test/ecosystem/pipelines runs its pipelines.
 
 import (
 	"fmt"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/fencing"
+	"ticketing/test/ecosystem/fencing"
 	"ticketing/test/kit/need"
 )
 

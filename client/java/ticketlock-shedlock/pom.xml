@@ -13,7 +13,7 @@
 
   <properties>
     <shedlock.version>6.6.1</shedlock.version>
-    <!-- test/shedlock also tries a newer ShedLock. -->
+    <!-- test/ecosystem/shedlock also tries a newer ShedLock. -->
     <tested.shedlock.version>${shedlock.version}</tested.shedlock.version>
   </properties>
 

@@ -12,7 +12,7 @@
   <description>Locks from a ticketd server for Spring Boot 3 and 4</description>
 
   <!--
-    One jar serves both generations of Boot, so its tests are an application that is built with each: see test/installed.
+    One jar serves both generations of Boot, so its tests are an application that is built with each: see test/ecosystem/installed.
     The application's Boot replaces these versions. Importing Boot's BOM here would make every build of the other modules download it.
   -->
   <properties>

@@ -1,4 +1,4 @@
-"""What the tests share. Real servers come from test/interop."""
+"""What the tests share. Real servers come from test/ecosystem/interop."""
 
 import concurrent.futures
 import json

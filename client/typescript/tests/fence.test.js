@@ -1,4 +1,4 @@
-// test/fencing/recipes tests the fence against PostgreSQL.
+// test/ecosystem/fencing/recipes tests the fence against PostgreSQL.
 const assert = require("node:assert/strict");
 const { EventEmitter } = require("node:events");
 const { test } = require("node:test");

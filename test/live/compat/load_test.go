@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fencing"
+	"ticketing/test/ecosystem/fencing"
 	"ticketing/test/kit/require"
 )
 

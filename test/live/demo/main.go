@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fencing"
+	"ticketing/test/ecosystem/fencing"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/tempdir"
 )

@@ -4,5 +4,5 @@
 // which they arrived and came back. No grant may pass a waiter that arrived earlier and is
 // back, and failed calls and expired leases must stay within what docs/CONCEPTS.md allows.
 //
-// By itself it tests the Go client. test/interop/run adds the third-party clients.
+// By itself it tests the Go client. test/ecosystem/interop/run adds the third-party clients.
 package failover

@@ -58,7 +58,7 @@ func forLibraries(t *testing.T, names []string, test func(*testing.T, library)) 
 	t.Parallel()
 	for _, l := range []library{
 		{name: "go", command: []string{os.Args[0], goCrowdArgument}},
-		{name: "python", command: []string{*python, "../../interop/python/crowd.py"}, published: true},
+		{name: "python", command: []string{*python, "../../ecosystem/interop/python/crowd.py"}, published: true},
 		{name: "rust2", command: []string{*rust2}, published: true},
 		{name: "rust3", command: []string{*rust3}, published: true, version3: true},
 	} {

@@ -1,4 +1,4 @@
-// What the client does with a released server. test/installed runs this with TICKETLOCK_TICKETD and RELEASE set.
+// What the client does with a released server. test/ecosystem/installed runs this with TICKETLOCK_TICKETD and RELEASE set.
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");

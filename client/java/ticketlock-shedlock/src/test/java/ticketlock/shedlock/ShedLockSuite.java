@@ -10,7 +10,7 @@ import org.junit.jupiter.api.AfterAll;
 import ticketlock.Client;
 import ticketlock.Held;
 
-/** ShedLock's own tests. Maven leaves this class out because of its name, and test/shedlock runs it against a cluster. */
+/** ShedLock's own tests. Maven leaves this class out because of its name, and test/ecosystem/shedlock runs it against a cluster. */
 class ShedLockSuite extends AbstractExtensibleLockProviderIntegrationTest {
     private static final Client CLIENT = Client.fromEnvironment();
 

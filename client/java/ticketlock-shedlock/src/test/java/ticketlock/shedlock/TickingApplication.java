@@ -9,7 +9,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 
-/** A Spring application with a job every two seconds. test/shedlock runs two of them. */
+/** A Spring application with a job every two seconds. test/ecosystem/shedlock runs two of them. */
 @Configuration
 @EnableScheduling
 @EnableSchedulerLock(defaultLockAtMostFor = "10m")

@@ -1,0 +1,77 @@
+//go:build installed
+
+package installed
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
+)
+
+// npmProject returns a new project that has run npm install with these arguments.
+func npmProject(t *testing.T, args ...string) (dir string) {
+	dir = t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/npm")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte("{}"), 0o644))
+	run(t, dir, append([]string{"npm", "install", "--no-audit", "--no-fund"}, args...)...)
+	return dir
+}
+
+func holdWithNode(t *testing.T, project string) {
+	program := exec.Command("node", "holder.mjs")
+	program.Dir = project
+	holdThroughFailover(t, program)
+}
+
+func TestTheNPMTarball(t *testing.T) {
+	t.Parallel()
+	const name = "dist/ticketlock-1.2.3-rc1.tgz"
+	var builds [2][]byte
+	var source string
+	for i := range builds {
+		source = clone(t)
+		run(t, source, "deploy/packaging/npm", "1.2.3-rc1")
+		var err error
+		builds[i], err = os.ReadFile(filepath.Join(source, name))
+		require.NoError(t, err)
+	}
+	if !bytes.Equal(builds[0], builds[1]) {
+		t.Error("two builds of the tarball differ")
+	}
+	project := npmProject(t, filepath.Join(source, name))
+	require.NoError(t, os.RemoveAll(source))
+	if got := strings.TrimSpace(run(t, project, "node", "-p", "require('ticketlock/package.json').version")); got != "1.2.3-rc1" {
+		t.Errorf("the package has the version %s", got)
+	}
+	for _, file := range []string{"LICENSE", "NOTICE", "fencing/postgresql.sql", "dist/index.d.ts", "dist/testing.js"} {
+		_, err := os.Stat(filepath.Join(project, "node_modules/ticketlock", file))
+		require.NoError(t, err)
+	}
+	holdWithNode(t, project)
+}
+
+// npm 11.19 fails to install a folder of a repository from a git URL, so this takes a clone.
+func TestNPMInstallsFromAClone(t *testing.T) {
+	t.Parallel()
+	source := clone(t)
+	project := npmProject(t, "--install-links", filepath.Join(source, "client/typescript"))
+	require.NoError(t, os.RemoveAll(source))
+	holdWithNode(t, project)
+}
+
+func TestTheNodeClientWithReleasedServers(t *testing.T) {
+	t.Parallel()
+	run(t, "../../..", "client/typescript/build")
+	for _, release := range cluster.Releases {
+		t.Run(release.Name, func(t *testing.T) {
+			run(t, "../../../client/typescript", "env", "RELEASE="+release.Name, "TICKETLOCK_TICKETD="+release.Program(t, "ticketd"),
+				"node", "--test", "--test-timeout=600000", "tests/released/server.test.js")
+		})
+	}
+}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
+)
+
+type edit = pagefiles.Edit
+
+// pageFile is the page itself among the saved files, for the test of its table.
+const pageFile = "RECIPES.md"
+
+// save writes the page's files, with edits, into a new directory that also has the drivers and the packages for Node.
+func save(t *testing.T, edits ...edit) (dir string) {
+	t.Helper()
+	files := require.Result[pagefiles.Files](t)(pagefiles.Read(pagePath, mark))
+	files[pageFile] = string(require.Result[[]byte](t)(os.ReadFile(pagePath)))
+	dir = t.TempDir()
+	require.NoError(t, pagefiles.Save(dir, pagefiles.Edited(t, files, edits...)))
+	modules := require.Value(filepath.Abs("../../../.cache/recipes/node_modules"))
+	require.NoError(t, os.Symlink(modules, filepath.Join(dir, "node_modules")))
+	return dir
+}
+
+var failedAssertion = regexp.MustCompile(`(?m)^E +(assert |AssertionError|Failed: DID NOT RAISE)|ERR_ASSERTION`)
+
+// runTests runs tests in Python or Node, and returns an error if an assertion fails. Any other failure, such as an edit
+// that breaks the syntax, proves nothing about the recipe, and fails t.
+func runTests(t *testing.T, dir string, env []string, args ...string) error {
+	t.Helper()
+	out, err := pagefiles.Output(pagefiles.Command(dir, env, args...))
+	if err != nil && !failedAssertion.MatchString(out) {
+		t.Fatal(err)
+	}
+	return err
+}
+
+// A new block needs a test. This list says that somebody has written one.
+func TestEveryFileOfThePageIsKnown(t *testing.T) {
+	want := []string{"importer.py", "oauth.py", "once.py", "reentry.mjs", "reentry.py", "schedule.go", "schedule.mjs"}
+	files := require.Result[pagefiles.Files](t)(pagefiles.Read(pagePath, mark))
+	if got := slices.Sorted(maps.Keys(files)); !slices.Equal(got, want) {
+		t.Errorf("the page has %q, want %q", got, want)
+	}
+}

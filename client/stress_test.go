@@ -15,23 +15,21 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/sleep"
+	"ticketing/test/kit/need"
 )
 
-var (
-	stressSeed  = flag.Uint64("stress.seed", rand.Uint64(), "seed of TestRandomCancelsCutsAndCloses")
-	stressWorks = flag.Int64("stress.works", 300, "how many locks TestRandomCancelsCutsAndCloses takes")
-)
+var stressWorks = flag.Int64("stress.works", 300, "how many locks TestRandomCancelsCutsAndCloses takes")
 
 // Clients come and go while their calls are cancelled and their connections are cut. The test is
 // of most use with the race detector; TestMain looks for goroutines that are left over.
 func TestRandomCancelsCutsAndCloses(t *testing.T) {
 	t.Parallel()
-	t.Logf("-stress.seed=%d", *stressSeed)
+	seed := need.Seed(t)
 	s := &stress{t: t}
 	var programs sync.WaitGroup
 	for i := range uint64(3) {
 		programs.Go(func() {
-			for random := rand.New(rand.NewPCG(*stressSeed, i)); s.works.Load() < *stressWorks && !t.Failed(); {
+			for random := rand.New(rand.NewPCG(seed, i)); s.works.Load() < *stressWorks && !t.Failed(); {
 				s.runClient(random)
 			}
 		})

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/kit/need"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update the expected results in testdata")
@@ -153,8 +155,7 @@ func TestTheLargestMessagesFitAFrame(t *testing.T) {
 }
 
 func TestRandomMessagesSurviveTheWire(t *testing.T) {
-	rng, done := seeded(t)
-	defer done()
+	rng := rand.New(rand.NewPCG(need.Seed(t), 0))
 	for range 2000 {
 		m := randomMessage(rng)
 		got, err := DecodeMessage(m.sender(), AppendMessage(nil, &m))

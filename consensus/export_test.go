@@ -17,15 +17,12 @@ const (
 	MaxWriteBytes         = maxWriteBytes
 	MinPiecesPerSecond    = minPiecesPerSecond
 	ProcessHistoryLen     = processHistoryLen
-	SeedVariable          = seedVariable
 	SnapshotGrowth        = snapshotGrowth
 )
 
 var (
 	ClusterOf         = clusterOf
 	Rewrite           = rewrite
-	Seed              = seed
-	Seeded            = seeded
 	EncodeReplacement = encodeReplacement
 )
 

@@ -16,7 +16,7 @@ import (
 // cores' own timers. At last all start again, and must catch up or retire.
 func TestWalkWithChanges(t *testing.T) {
 	need.Slow(t)
-	first := Seed(t)
+	first := need.Seed(t)
 	runs := runCount(t, 30, 100)
 	var seen changesSeen
 	for n := first; n < first+uint64(runs) && !t.Failed(); n++ {
@@ -46,7 +46,7 @@ type changeWalk struct {
 func runChangeWalk(t *testing.T, n uint64, seen *changesSeen) {
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%v\nagain with %s=%d", r, SeedVariable, n)
+			t.Errorf("%v\nagain with TEST_SEED=%d", r, n)
 		}
 	}()
 	w := newChangeWalk(rand.New(rand.NewPCG(n, 4)))

@@ -1,13 +1,15 @@
 package consensus
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"ticketing/test/kit/need"
 )
 
 func TestLogBufferAgreesWithASlice(t *testing.T) {
-	rng, done := seeded(t)
-	defer done()
+	rng := rand.New(rand.NewPCG(need.Seed(t), 0))
 	for range 200 {
 		var w logBuffer
 		var plain []Entry // of slots w.first and on

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/kit/need"
 )
 
 // modelNth tries every value: the largest that at least n of them reach.
@@ -104,8 +106,7 @@ func modelRecovery(logs [][]Entry) []Entry {
 }
 
 func TestRecoveryAgreesWithItsModel(t *testing.T) {
-	rng, done := seeded(t)
-	defer done()
+	rng := rand.New(rand.NewPCG(need.Seed(t), 0))
 	same := func(a, b Entry) bool { return a.Slot == b.Slot && a.Ballot == b.Ballot && a.Origin == b.Origin }
 	for range 3000 {
 		logs := randomLogs(rng, 3+2*rng.IntN(2))

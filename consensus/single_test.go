@@ -3,10 +3,12 @@ package consensus_test
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
 	. "ticketing/consensus"
+	"ticketing/test/kit/need"
 	"ticketing/test/model/logsim"
 )
 
@@ -272,8 +274,7 @@ func TestStandaloneSnapshotWaitsForASlowDisk(t *testing.T) {
 }
 
 func TestStandaloneRandomCrashes(t *testing.T) {
-	rng, done := Seeded(t)
-	defer done()
+	rng := rand.New(rand.NewPCG(need.Seed(t), 0))
 	for range 200 {
 		s := newSingle(uint64(rng.IntN(6)) * EntryOverhead)
 		limit := s.core.Config().SnapshotBytes

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
+	"ticketing/test/kit/need"
 	"ticketing/test/model/logsim"
 )
 
 // TestWalkWithStores runs simulations in which disks are lost and replaced.
 func TestWalkWithStores(t *testing.T) {
-	first := Seed(t)
+	first := need.Seed(t)
 	runs := runCount(t, 100, 1000)
 	formed, replaced := 0, 0
 	for n := first; n < first+uint64(runs) && !t.Failed(); n++ {
@@ -32,17 +33,17 @@ func terms(sim *logsim.Simulation) int { return len(sim.Checker.Terms) }
 func runStoreWalk(t *testing.T, n uint64) (sim *logsim.Simulation) {
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%v\nagain with %s=%d", r, SeedVariable, n)
+			t.Errorf("%v\nagain with TEST_SEED=%d", r, n)
 		}
 	}()
 	rng := rand.New(rand.NewPCG(n, 3))
 	sim = logsim.NewCluster(walkConfig(rng), walkClocks(rng))
 	drive(sim, rng, 200+rng.IntN(400))
 	if err := calm(sim, rng); err != nil {
-		t.Errorf("%v\n%v\nagain with %s=%d", err, sim.Refused, SeedVariable, n)
+		t.Errorf("%v\n%v\nagain with TEST_SEED=%d", err, sim.Refused, n)
 	}
 	if s := memberStates(sim); strings.Contains(s, "unformed") || strings.Contains(s, "learner") {
-		t.Errorf("the members are %s\nagain with %s=%d", s, SeedVariable, n)
+		t.Errorf("the members are %s\nagain with TEST_SEED=%d", s, n)
 	}
 	sim.Checker.CheckLogTime()
 	return sim

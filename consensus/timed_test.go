@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	. "ticketing/consensus"
+	"ticketing/test/kit/need"
 	"ticketing/test/model/logsim"
 )
 
@@ -154,7 +155,7 @@ func (sim *timed) leading() *logsim.Member {
 
 func TestAClusterWithTimersRecovers(t *testing.T) {
 	runs := uint64(runCount(t, 10, 60))
-	first := Seed(t)
+	first := need.Seed(t)
 	terms := 0
 	for n := first; n < first+runs && !t.Failed(); n++ {
 		terms += runTimed(t, n)
@@ -168,7 +169,7 @@ func TestAClusterWithTimersRecovers(t *testing.T) {
 func runTimed(t *testing.T, n uint64) int {
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%v\nagain with %s=%d", r, SeedVariable, n)
+			t.Errorf("%v\nagain with TEST_SEED=%d", r, n)
 		}
 	}()
 	sim := newTimed(rand.New(rand.NewPCG(n, 2)))
@@ -177,18 +178,18 @@ func runTimed(t *testing.T, n uint64) int {
 	sim.pass(8*second, false)
 	leader := sim.leading()
 	if leader == nil {
-		t.Errorf("no leader after 8 s of calm: %s\nagain with %s=%d", sim.Summary(), SeedVariable, n)
+		t.Errorf("no leader after 8 s of calm: %s\nagain with TEST_SEED=%d", sim.Summary(), n)
 		return 0
 	}
 	ballot, commit := leader.Core.State().Ballot, leader.Core.State().Commit
 	sim.pass(2*second, false)
 	if sim.leading() != leader || leader.Core.State().Ballot != ballot || leader.Core.State().Commit < commit+10 {
-		t.Errorf("there is no calm: %v led and had %d chosen, %s\nagain with %s=%d",
-			ballot, commit, sim.Summary(), SeedVariable, n)
+		t.Errorf("there is no calm: %v led and had %d chosen, %s\nagain with TEST_SEED=%d",
+			ballot, commit, sim.Summary(), n)
 	}
 	for _, m := range sim.Members {
 		if m.Machine.Slot+20 < leader.Machine.Slot {
-			t.Errorf("member %d has not caught up: %s\nagain with %s=%d", m.ID, sim.Summary(), SeedVariable, n)
+			t.Errorf("member %d has not caught up: %s\nagain with TEST_SEED=%d", m.ID, sim.Summary(), n)
 		}
 	}
 	sim.Checker.CheckLogTime()

@@ -205,7 +205,7 @@ func agreed(sim *logsim.Simulation, leader *logsim.Member) bool {
 
 func TestWalkWithoutTimers(t *testing.T) {
 	need.Slow(t)
-	first := Seed(t)
+	first := need.Seed(t)
 	runs := runCount(t, 500, 5000)
 	var elections, chosen, answered, ineffective, snapshots int
 	for i := range runs {
@@ -233,7 +233,7 @@ func TestWalkWithoutTimers(t *testing.T) {
 func runWalk(t *testing.T, n uint64) (sim *logsim.Simulation) {
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%v\nagain with %s=%d", r, SeedVariable, n)
+			t.Errorf("%v\nagain with TEST_SEED=%d", r, n)
 		}
 	}()
 	rng := rand.New(rand.NewPCG(n, 1))
@@ -241,7 +241,7 @@ func runWalk(t *testing.T, n uint64) (sim *logsim.Simulation) {
 	drive(sim, rng, 100+rng.IntN(300))
 	sim.Checker.CheckLogTime()
 	if err := calm(sim, rng); err != nil {
-		t.Errorf("%v\nagain with %s=%d", err, SeedVariable, n)
+		t.Errorf("%v\nagain with TEST_SEED=%d", err, n)
 	}
 	sim.Checker.CheckLogTime()
 	return sim

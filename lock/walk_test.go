@@ -5,9 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -26,26 +24,8 @@ type rapidDice struct{ t *rapid.T }
 
 func (d rapidDice) IntN(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "die") }
 
-// seedVariable repeats a failed walk.
-const seedVariable = "LOCK_SEED"
-
 // seeded returns dice for one test, which prints their seed if it fails.
-func seeded(t *testing.T) dice {
-	seed := rand.Uint64()
-	if text := os.Getenv(seedVariable); text != "" {
-		n, err := strconv.ParseUint(text, 10, 64)
-		if err != nil {
-			t.Fatalf("%s: %v", seedVariable, err)
-		}
-		seed = n
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("again with %s=%d", seedVariable, seed)
-		}
-	})
-	return rand.New(rand.NewPCG(seed, 0))
-}
+func seeded(t *testing.T) dice { return rand.New(rand.NewPCG(need.Seed(t), 0)) }
 
 // entry is one entry of a generated log.
 type entry struct {

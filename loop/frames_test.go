@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -98,7 +96,7 @@ func TestAnswersDoNotDependOnSegments(t *testing.T) {
 			t.Fatal("the answers differ")
 		}
 	})
-	seed := seedOf(t)
+	seed := need.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	t.Run("cut in random places", func(t *testing.T) {
 		for range 20 {
@@ -123,20 +121,6 @@ func TestAnswersDoNotDependOnSegments(t *testing.T) {
 			}
 		}
 	})
-}
-
-// seedOf is LOOP_SEED, or a new one.
-func seedOf(t *testing.T) uint64 {
-	t.Helper()
-	seed := rand.Uint64()
-	if s := os.Getenv("LOOP_SEED"); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("LOOP_SEED=%d", seed)
-	return seed
 }
 
 // Errors: bad_key and bad_lease skip the frame, and the stream stays in sync.

@@ -78,7 +78,7 @@ func TestAnswersOnWire3DoNotDependOnSegments(t *testing.T) {
 	if got := strings.Count(want, "\n"); got != 400 {
 		t.Fatalf("%d answers to 400 requests", got)
 	}
-	seed := seedOf(t)
+	seed := need.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for range 10 {
 		var cuts []int

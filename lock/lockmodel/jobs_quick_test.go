@@ -27,10 +27,10 @@ func TestTableAgreesWithModelOnJobs(t *testing.T) {
 	}
 	missing := cases
 	logs := need.SizeUnlessShort[uint64](60, 2000)
-	first := firstSeed(t)
+	first := need.Seed(t)
 	for seed := first; seed < first+logs || len(missing) > 0; seed++ {
 		if seed == first+logsMax {
-			t.Fatalf("%d logs from LOCK_SEED=%d on have not reached %q", logsMax, first, missing)
+			t.Fatalf("%d logs from TEST_SEED=%d on have not reached %q", logsMax, first, missing)
 		}
 		if seed >= first+logs && !c.reachesAny(seed, missing) {
 			continue
@@ -97,10 +97,10 @@ func playWithSmallBounds(seed uint64) {
 }
 
 func TestPromisesHoldWhenWorkIsLeftOver(t *testing.T) {
-	first := firstSeed(t)
+	first := need.Seed(t)
 	for seed := first; seed < first+need.Size[uint64](100, 3000); seed++ {
 		if b := breachBy(func() { playWithSmallBounds(seed) }); b.promise != "" {
-			t.Fatalf("LOCK_SEED=%d: %v", seed, b)
+			t.Fatalf("TEST_SEED=%d: %v", seed, b)
 		}
 	}
 }
@@ -153,11 +153,11 @@ func runCrowd(seed uint64, s subject) {
 }
 
 func TestNobodyStarves(t *testing.T) {
-	first := firstSeed(t)
+	first := need.Seed(t)
 	for seed := first; seed < first+need.Size[uint64](20, 400); seed++ {
 		for _, s := range []subject{New(lock.TimeoutsPerEntry), newTable()} {
 			if b := breachBy(func() { runCrowd(seed, s) }); b.promise != "" {
-				t.Fatalf("LOCK_SEED=%d, %T: %v", seed, s, b)
+				t.Fatalf("TEST_SEED=%d, %T: %v", seed, s, b)
 			}
 		}
 	}

@@ -2,36 +2,19 @@ package lockmodel
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 
 	"ticketing/lock"
 	"ticketing/test/kit/need"
 )
 
-// firstSeed is the seed of the first run: LOCK_SEED, or any.
-func firstSeed(t *testing.T) uint64 {
-	t.Helper()
-	text, set := os.LookupEnv("LOCK_SEED")
-	if !set {
-		return rand.Uint64N(1_000_000_000)
-	}
-	seed, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		t.Fatalf("LOCK_SEED: %v", err)
-	}
-	return seed
-}
-
 // mustAgree simulates runs until so many commands were compared; a tenth of it
 // except in the nightly run.
 func mustAgree(t *testing.T, c contest, volume int) {
 	t.Helper()
 	volume /= need.Size(10, 1)
-	for seed := firstSeed(t); volume > 0; seed++ {
+	for seed := need.Seed(t); volume > 0; seed++ {
 		log, difference := c.simulate(seed)
 		volume -= commands(log)
 		if difference != "" {
@@ -45,7 +28,7 @@ func (c contest) fail(t *testing.T, seed uint64, log []step, difference string) 
 	if !c.large { // too long a story
 		difference = c.story(c.shrink(log))
 	}
-	t.Fatalf("model and table part; repeat with LOCK_SEED=%d\n%.20000s", seed, difference)
+	t.Fatalf("model and table part; repeat with TEST_SEED=%d\n%.20000s", seed, difference)
 }
 
 func TestTableAgreesWithModel(t *testing.T) {
@@ -106,7 +89,7 @@ func TestAFailureIsShrunk(t *testing.T) {
 // differ by one field of one command.
 func TestDigestTellsStatesApart(t *testing.T) {
 	need.Slow(t)
-	first := firstSeed(t)
+	first := need.Seed(t)
 	for seed := first; seed < first+need.Size[uint64](40, 400); seed++ {
 		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0})
 		var log []step
@@ -117,7 +100,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 		states := map[uint64]string{}
 		for range 5 {
 			if one, other := collision(log, states); one != other {
-				t.Fatalf("LOCK_SEED=%d: one digest of\n%s\nand of\n%s", seed, one, other)
+				t.Fatalf("TEST_SEED=%d: one digest of\n%s\nand of\n%s", seed, one, other)
 			}
 			log = altered(g, log)
 		}

@@ -41,7 +41,7 @@ func (t *test) limit() usage {
 var limitWithoutMutants = usage{Processor: 10 * time.Minute, Asleep: 10 * time.Minute, Bytes: 8 << 30}
 
 // fixedSeeds makes a random test take the same path in every run, so that it reaches the same mutants.
-var fixedSeeds = []string{"TEST_SEED=1", "LOCK_SEED=1", "CONSENSUS_SEED=1", "RAPID_SEED=1"}
+var fixedSeeds = []string{"TEST_SEED=1", "RAPID_SEED=1"}
 
 // The simulator's main test is run one seed at a time, which makes it cheap to repeat a failure.
 const (

@@ -19,6 +19,7 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.TrustManagerFactory;
@@ -30,9 +31,25 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.lifecycle.AddLifecycleHook;
+import net.jqwik.api.lifecycle.AroundPropertyHook;
+import net.jqwik.api.lifecycle.PropagationMode;
+import net.jqwik.api.lifecycle.PropertyExecutionResult;
+import net.jqwik.api.lifecycle.PropertyExecutor;
+import net.jqwik.api.lifecycle.PropertyLifecycleContext;
 
-/** The client's parsers, with generated input. A failure prints its input and its seed, which goes into {@code @Property(seed = ...)}. */
+/** The client's parsers, with generated input. A failure prints its input and its seed, which TEST_SEED passes back. */
+@AddLifecycleHook(value = FuzzTest.Seed.class, propagateTo = PropagationMode.ALL_DESCENDANTS)
 class FuzzTest {
+    /** Gives TEST_SEED to every property, since jqwik has no setting for that. */
+    static final class Seed implements AroundPropertyHook {
+        @Override
+        public PropertyExecutionResult aroundProperty(PropertyLifecycleContext context, PropertyExecutor property) {
+            Optional.ofNullable(System.getenv("TEST_SEED")).ifPresent(context.attributes()::setSeed);
+            return property.execute();
+        }
+    }
+
     /** The replies of docs/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
     private static final Pattern REPLY =
             Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");

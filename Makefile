@@ -68,9 +68,7 @@ TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,pipelines,
 FUZZTIME    ?= 5s
 # The number of inputs for each fuzz target of the other clients.
 FUZZ_RUNS   ?= 10000
-SEED        ?= 1
 DURATION    ?= 2m
-SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
 SCHEDULES   ?= 50
 MUTANTS     ?= 300
@@ -78,8 +76,12 @@ MUTANTS     ?= 300
 JPA_PROGRAMS ?=
 # How many seeds `make together` runs side by side.
 TOGETHER_SEEDS ?= 2
-# CI's sample of seeds changes with every change, and is the same when it is run again.
-TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
+# Every random choice follows from the version number, so that a repair meets the same cases again. Only `nightly`
+# draws a new seed. Tests read TEST_SEED, except for those that use the library rapid.
+export SEED       ?= $(firstword $(shell cksum <internal/release/VERSION))
+export TEST_SEED  ?= $(SEED)
+export RAPID_SEED ?= $(TEST_SEED)
+nightly: SEED     := $(shell echo $$(( RANDOM * 32768 + RANDOM + 1 )))
 # What `make bench` measures: see benchmarks/README.md.
 BENCH       ?=
 # More arguments for `make bench-guard`, such as "-against HEAD~1": see benchmarks/README.md.
@@ -89,7 +91,7 @@ PARTS       ?=
 
 .PHONY: help
 help:
-	@echo 'Usage: make TARGET. CONTRIBUTING.md says what to run after which change.'
+	@echo 'Usage: make TARGET [SEED=N]. CONTRIBUTING.md says what to run after which change.'
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-19s %s\n", $$1, $$2}' Makefile
 
 .PHONY: need-go
@@ -158,18 +160,19 @@ nightly-programs: test-programs
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 FIRST_STAGE := "modules build mutants" --then
 # Begins a group other than `ci`. Lanes whose processes must not stand still come first, since they get the higher priority.
-LONG_RUN     = CI=true NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts --keep-going --only "$(PARTS)" $(FIRST_STAGE)
+LONG_RUN     = CI=true NIGHTLY=1 .ci/parts --keep-going --only "$(PARTS)" $(FIRST_STAGE)
 
 .PHONY: $(GROUPS)
 $(filter-out ci,$(GROUPS)): nightly-programs
 
 ci: test-programs ## what CI runs for each change, within 25 minutes
-	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SIM_SEED=$(TREE_SEED) SEEDS=100 \
+	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SEEDS=100 \
 	  "conformance interop-python python typescript java demo jpa jepsen compat" \
 	  "test-full race" \
 	  "lint sim explore"
 
-nightly: ## search for bugs: simulations, walks, races, fuzzing, conformance, compatibility and faults
+nightly: ## search for bugs with a new seed: simulations, walks, races, fuzzing, conformance, compatibility and faults
+	@echo 'Repeat this search with: make nightly SEED=$(SEED)'
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory schedules" "walks sim" \
 	  --then "compat race" --then "fuzz-go" "fuzz-clients" --then test-unprivileged
 
@@ -337,9 +340,9 @@ spring: need-go ## test the last commit's starter in an application outside the 
 	  $(WITH_DATABASES) $(TEST) -count=1 -tags installed -run TestSpring ./test/ecosystem/installed
 
 .PHONY: jpa
-jpa: need-go ## run random JPA programs with and without the starter's fence, on PostgreSQL and MariaDB (SEED=1 JPA_PROGRAMS=30)
+jpa: need-go ## run random JPA programs with and without the starter's fence, on PostgreSQL and MariaDB (JPA_PROGRAMS=30)
 	@.ci/install javac=default-jdk-headless mvn=maven
-	$(WITH_DATABASES) $(TEST) -count=1 -tags jpa -v ./test/ecosystem/jpa -seed $(SIM_SEED) $(if $(JPA_PROGRAMS),-programs $(JPA_PROGRAMS))
+	$(WITH_DATABASES) $(TEST) -count=1 -tags jpa -v ./test/ecosystem/jpa -seed $(SEED) $(if $(JPA_PROGRAMS),-programs $(JPA_PROGRAMS))
 
 .PHONY: typescript
 typescript: build ## compile, lint and test our npm package
@@ -367,15 +370,15 @@ pipelines: build ## run the pipelines of docs/CI.md with act, gitlab-ci-local an
 
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
-	$(CONFORMANCE) -seed $(SIM_SEED)
+	$(CONFORMANCE) -seed $(SEED)
 
 .PHONY: conformance-full
 conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples
 	$(CONFORMANCE) -both -schedules 0
 
 .PHONY: schedules
-schedules: build ## check that contract in SCHEDULES (50) random schedules of faults for each client (SEED=1)
-	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules $(SCHEDULES) -parallel 200
+schedules: build ## check that contract in SCHEDULES (50) random schedules of faults for each client
+	$(CONFORMANCE) -both -run Random -seed $(SEED) -schedules $(SCHEDULES) -parallel 200
 
 .PHONY: released-clients
 released-clients: build ## run each release's conformance suite against today's server, and parts of today's against releases
@@ -396,10 +399,10 @@ bench: build ## compare with Redis, etcd and ZooKeeper, and record the results (
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard
-bench-guard: build ## check that this build is no worse than the last two releases, and has no cliffs or costs that grow (SEED=1)
+bench-guard: build ## check that this build is no worse than the last two releases, and has no cliffs or costs that grow
 	$(TEST) ./server/internal/backend -run '^$$' -bench SequencerCosts -benchtime 1x
 	$(GO) test ./cmd/ticket -run '^$$' -bench FreeingAMillionLocks -benchtime 1x # with its stores on disk
-	benchmarks/run guard -seed $(SIM_SEED) $(GUARD)
+	benchmarks/run guard -seed $(SEED) $(GUARD)
 
 .PHONY: bench-parts
 bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real servers; needs an idle machine
@@ -409,10 +412,10 @@ bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real se
 ##@ Simulate, and plant bugs
 
 .PHONY: sim
-sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), and a quarter as many with load
+sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED, and a quarter as many with load
 	$(TEST) ./test/model/sim -count=1 -run TestRegressionScenariosPass
-	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
-	bin/ticketsim --load --seed $(SIM_SEED) --seeds $$((($(SEEDS) + 3) / 4))
+	bin/ticketsim --seed $(SEED) --seeds $(SEEDS)
+	bin/ticketsim --load --seed $(SEED) --seeds $$((($(SEEDS) + 3) / 4))
 
 .PHONY: walks
 walks: need-go ## long random walks through the log, the lock table, the store and the founding of clusters
@@ -438,18 +441,18 @@ conformance-canary: build ## check that the conformance suite catches every muta
 .PHONY: random-mutants
 random-mutants: need-go ## list which of MUTANTS (300) random small changes no test notices; SEED draws them
 	rm -rf .cache/random-mutants
-	$(GO) run ./test/model/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
+	$(GO) run ./test/model/mutation/random --dir .cache/random-mutants --seed $(SEED) --count $(MUTANTS) --max-percent 15
 
 ##@ Inject faults into real processes
 
 .PHONY: jepsen
-jepsen: build mutants ## real processes, real faults, a verdict, and a report in .cache/jepsen (SEED=1)
+jepsen: build mutants ## real processes, real faults, a verdict, and a report in .cache/jepsen
 	bin/ticketjepsen clean .cache/jepsen
 	rm -rf .cache/jepsen
 	bin/ticketjepsen --program bin/mutant/ticketd --for 90s --seed $(SEED) --out .cache/jepsen
 
 .PHONY: jepsen-members
-jepsen-members: build ## the members change under load, with kills and partitions in between; reports in .cache/jepsen-members (SEED=1)
+jepsen-members: build ## the members change under load, with kills and partitions in between; reports in .cache/jepsen-members
 	for nodes in 3 5; do \
 	  out=.cache/jepsen-members/$$nodes; \
 	  bin/ticketjepsen clean $$out && rm -rf $$out && \
@@ -457,7 +460,7 @@ jepsen-members: build ## the members change under load, with kills and partition
 	done
 
 .PHONY: jepsen-memory
-jepsen-memory: build mutants ## the faults against clusters in memory of 3 and 5 nodes; reports in .cache/jepsen-memory (SEED=1)
+jepsen-memory: build mutants ## the faults against clusters in memory of 3 and 5 nodes; reports in .cache/jepsen-memory
 	for nodes in 3 5; do \
 	  out=.cache/jepsen-memory/$$nodes; \
 	  bin/ticketjepsen clean $$out && rm -rf $$out && \
@@ -465,7 +468,7 @@ jepsen-memory: build mutants ## the faults against clusters in memory of 3 and 5
 	done
 
 .PHONY: bank
-bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m SEED=1)
+bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m)
 	jepsen/bank/run $(DURATION) $(SEED)
 
 .PHONY: jepsen-canary
@@ -530,10 +533,10 @@ proxies: need-go ## follow docs/PROXIES.md with HAProxy and nginx, and print how
 
 # The higher priority keeps other work on this computer from costing a lock.
 .PHONY: together
-together: need-go ## rotations, restarts and cuts on a lossy network, while the four libraries hold locks (root; SEED=1 TOGETHER_SEEDS=2)
+together: need-go ## rotations, restarts and cuts on a lossy network, while the four libraries hold locks (root; TOGETHER_SEEDS=2)
 	@.ci/install ip=iproute2 nft=nftables curl node=nodejs npm javac=default-jdk-headless mvn=maven
 	NIGHTLY=1 $(TEST) -count=1 -parallel $(TOGETHER_SEEDS) -tags together -exec 'nice -n -10' -v ./test/live/procedures \
-	  -run TestFeaturesTogether -seed $(SIM_SEED) -seeds $(TOGETHER_SEEDS)
+	  -run TestFeaturesTogether -seed $(SEED) -seeds $(TOGETHER_SEEDS)
 
 .PHONY: image-check
 image-check: need-go ## run the container image, alone and with Compose (Debian, root)

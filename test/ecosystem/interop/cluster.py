@@ -140,8 +140,11 @@ class Supervisor(threading.Thread):
         self.cluster, self.ending, self.kills = cluster, threading.Event(), 0
 
     def run(self) -> None:
+        seed = int(os.environ.get("TEST_SEED") or random.randrange(10**9))
+        print(f"repeat with TEST_SEED={seed}", flush=True)
+        victims = random.Random(seed)
         while not self.ending.wait(self.EVERY_S):
-            node = random.randrange(NODES)
+            node = victims.randrange(NODES)
             self.cluster.kill(node)
             self.kills += 1
             self.ending.wait(self.DOWN_S)

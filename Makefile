@@ -13,10 +13,9 @@ CHECKER_DIR  = $(CURDIR)/.cache/$(notdir $(STATICCHECK))-$(firstword $(shell $(G
 CHECKER      = $(CHECKER_DIR)/staticcheck
 # Each of these runs many other targets. docs/internals/TESTING.md says when to run which.
 GROUPS      := ci nightly check-scale check-deployments check-playbook check-clients check-integrations check-mutations check-speed
-# Programs are built as they are shipped, with no cgo and no local paths, and a group tests them so. A single target's
-# tests keep Go's defaults, so that they share the build cache with plain `go test`.
-build mutants bench-guard $(GROUPS): export CGO_ENABLED := 0
-build mutants bench-guard $(GROUPS): export override GOFLAGS := $(GOFLAGS) -trimpath
+# Programs are built and tested as they are shipped, with no cgo and no local paths. So all targets share one build cache.
+export CGO_ENABLED := 0
+export override GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 # CI begins with an empty build cache. The compiler is faster if it collects its garbage less often, and its output is the same.
 ci: export override GOFLAGS += "-toolexec=env GOGC=400"
 # By default each process with the race detector sleeps for a second before it exits.
@@ -31,7 +30,7 @@ PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,.
 # More packages and more tests at a time than processors, since many tests mostly wait. Go's
 # own time limit of ten minutes is too short on a machine that runs other targets as well.
 # With the nightly sizes, one package can need a quarter of an hour of processor time.
-# `make lint` runs vet.
+# `make lint` runs vet, so no test does.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
 TIME_LIMIT  := -timeout 45m
 TEST        := $(GO) test $(TIME_LIMIT) -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
@@ -119,7 +118,7 @@ build: need-go ## build the programs into bin/, static, version stamped
 
 .PHONY: test
 test: need-go ## the quick tests, which need only Go
-	$(GO) test -short ./...
+	$(GO) test -short -vet=off ./...
 
 .PHONY: test-full
 test-full: need-go ## the slow tests too, such as those that start processes

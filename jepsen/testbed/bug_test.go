@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/need"
 	"ticketing/test/model/mutation"
 )
 
@@ -54,6 +55,7 @@ var compileMutant = sync.OnceValues(func() (string, error) {
 
 func buildMutant(t *testing.T) string {
 	t.Helper()
+	need.Slow(t)
 	program, err := compileMutant()
 	if err != nil {
 		t.Fatal(err)

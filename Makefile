@@ -28,12 +28,14 @@ LDFLAGS     := -X ticketing/cmd/internal/build.version=$(RELEASE)
 # The tools for benchmarks and faults need Linux.
 PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,./cmd/...)
 # More packages and more tests at a time than processors, since many tests mostly wait. Go's
-# own time limit of ten minutes is too short on a machine that runs other targets as well.
+# own time limit of ten minutes is too short at the lowest priority.
 # With the nightly sizes, one package can need a quarter of an hour of processor time.
 # `make lint` runs vet, so no test does.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
 TIME_LIMIT  := -timeout 45m
 TEST        := $(GO) test $(TIME_LIMIT) -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
+# Compiles the tests of packages. Otherwise `go test` does that while the first of them already run, and starves them.
+COMPILE     := $(GO) list -export -test -deps -f '{{/* prints nothing */}}'
 # Otherwise the tests keep their files in memory: see test/kit/tempdir.
 ON_DISK     := TMPDIR=$${TMPDIR:-/tmp}
 # What users run or import. The product is these packages and all of ours that they import.
@@ -122,6 +124,7 @@ test: need-go ## the quick tests, which need only Go
 
 .PHONY: test-full
 test-full: need-go ## the slow tests too, such as those that start processes
+	$(COMPILE) $(TESTED)
 	$(TEST) $(TESTED)
 
 .PHONY: lint
@@ -156,47 +159,50 @@ nightly-programs: test-programs
 	@.ci/install strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby haproxy
 	@.ci/install mvn=maven npm gcc /usr/bin/python3-config=python3-dev
 
+# The verdicts of these targets do not depend on the clock, so they may run beside others, at the lowest priority.
+COMPUTED    := lint lint-other actionlint release-check sim explore walks fuzz-go fuzz-clients sim-canary random-mutants
+# Sorts targets into two lanes. Those that use the clock run one after the other, and no other lane can starve them.
+lanes        = "$(filter-out $(COMPUTED),$1)" "$(filter $(COMPUTED),$1)"
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
 FIRST_STAGE := "modules build mutants" --then
-# Begins a group other than `ci`. Lanes whose processes must not stand still come first, since they get the higher priority.
+# Begins a group other than `ci`.
 LONG_RUN     = CI=true NIGHTLY=1 .ci/parts --keep-going --only "$(PARTS)" $(FIRST_STAGE)
 
 .PHONY: $(GROUPS)
 $(filter-out ci,$(GROUPS)): nightly-programs
 
-ci: test-programs ## what CI runs for each change, within 25 minutes
+ci: test-programs ## what CI runs for each change
 	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SEEDS=100 \
-	  "conformance interop-python python typescript java demo jpa jepsen compat" \
-	  "test-full race" \
-	  "lint sim explore"
+	  $(call lanes,test-full conformance interop-python python typescript java demo jpa jepsen compat race lint sim explore)
 
+# Go's fuzz targets get a time each, and would search less of it beside another lane.
 nightly: ## search for bugs with a new seed: simulations, walks, races, fuzzing, conformance, compatibility and faults
 	@echo 'Repeat this search with: make nightly SEED=$(SEED)'
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "jepsen jepsen-members jepsen-memory schedules" "walks sim" \
-	  --then "compat race" --then "fuzz-go" "fuzz-clients" --then test-unprivileged
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,jepsen jepsen-members jepsen-memory schedules walks sim) \
+	  --then $(call lanes,compat race test-unprivileged) --then $(call lanes,fuzz-go fuzz-clients)
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
-	@$(LONG_RUN) "race-tools test-large" "explore"
+	@$(LONG_RUN) $(call lanes,race-tools test-large explore)
 
 check-deployments: ## before a release: the packages, other systems, systemd, containers, Kubernetes and the manual's procedures
-	@$(LONG_RUN) "procedures proxies together deploy-check image-check kubernetes-check" "release-check lint-other actionlint"
+	@$(LONG_RUN) $(call lanes,procedures proxies together deploy-check image-check kubernetes-check release-check lint-other actionlint)
 
-# Ansible's steps run one after the other, and can outlast the hour beside the other deployments.
+# Ansible's steps run one after the other, and take as long as all other deployments together.
 check-playbook: ## before a release: the playbook for Ansible
-	@$(LONG_RUN) ansible-check
+	@$(LONG_RUN) $(call lanes,ansible-check)
 
 check-clients: ## before a release: today's clients, the released ones and the third-party ones, at full size
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 "interop python-newest" "released-clients portable conformance-full"
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,interop python-newest released-clients portable conformance-full)
 
 check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
-	@$(LONG_RUN) "pipelines installed shedlock spring jpa bank" \
-	  "report-browser cross-site python-frameworks redis-py opentelemetry recipes demo-fencing fencing-all"
+	@$(LONG_RUN) $(call lanes,pipelines installed shedlock spring jpa bank report-browser cross-site \
+	  python-frameworks redis-py opentelemetry recipes demo-fencing fencing-all)
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
-	@$(LONG_RUN) "conformance-canary jepsen-canary" "sim-canary random-mutants"
+	@$(LONG_RUN) $(call lanes,conformance-canary jepsen-canary sim-canary random-mutants)
 
 check-speed: ## before a release, on an idle machine: the guard, and the benchmark's parts
-	@$(LONG_RUN) NIGHTLY= "bench-guard bench-parts"
+	@$(LONG_RUN) NIGHTLY= $(call lanes,bench-guard bench-parts)
 
 ##@ Watch a demonstration
 
@@ -219,6 +225,7 @@ test-unprivileged: ## the quick tests as a user without privileges, even if you 
 # Few packages run at a time, because trials of this size fail on a fraction of a processor.
 .PHONY: test-large
 test-large: need-go nightly-programs ## the tests at their largest sizes and on the disk, except for `walks` and `procedures`
+	$(COMPILE) $(TESTED)
 	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 -p 2 $(filter-out $(shell $(GO) list $(WALKED) ./test/live/procedures ./test/model/sim),$(TESTED))
 	NIGHTLY=1 SLOW_TESTS=1 $(TEST) -count=1 -short -tags invariants ./lock/... ./test/model/sim
 
@@ -233,11 +240,13 @@ race race-tools: export SLOW_TESTS := 1
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
 	NIGHTLY= $(TEST) -short -tags invariants $(if $(NIGHTLY),$(PURE),./lock/...)
+	CGO_ENABLED=1 $(COMPILE) -race -tags invariants $(CONCURRENT)
 	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools
 race-tools: need-go need-gcc $(if $(NIGHTLY),procedure-programs) ## the same for the test and benchmark tools
 	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/model/sim -run TestASingleServer # many runs at a time
+	CGO_ENABLED=1 $(COMPILE) -race -tags invariants $(TOOLS)
 	.ci/race $(TEST) -race -short -tags invariants $(TOOLS)
 
 .PHONY: compat

@@ -35,7 +35,7 @@ jobs:
           && '["ci", "nightly", "check-scale", "check-deployments", "check-playbook", "check-clients", "check-integrations", "check-mutations", "check-speed"]'
           || format('["{0}"]', inputs.checks || (github.event_name == 'schedule' && 'nightly' || 'ci'))) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     # The targets install Debian's packages, and need root for namespaces and disk faults. This
     # image also has gcc, and Rust for the third-party clients.
     container:

@@ -16,10 +16,11 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad", and
-// one that is named after a signal sends that to its lane.
+// fakeMake notes its target with the value of SIZE, or with its priority if its name begins with "nice". A target
+// fails if its name begins with "bad", and one that is named after a signal sends that to its lane.
 const fakeMake = `#!/bin/bash
 target=${*: -1}
+[[ $target != nice* ]] || SIZE=$(nice)
 echo "$target$SIZE" >>"$0.log"
 [[ $target != SIG* ]] || kill -s $target $PPID
 [[ $target != bad* ]]
@@ -79,6 +80,15 @@ func TestChosenPartsRunAfterTheBuildWithTheSettingsOfTheirStage(t *testing.T) {
 		if code, last, made := run(t, append([]string{"--only", only}, stages...)...); code != 0 || made != want {
 			t.Errorf("%q: exit code %d after %q, and %q", only, code, made, last)
 		}
+	}
+}
+
+func TestTheFirstLaneKeepsThePriorityAndTheOthersGetTheLowest(t *testing.T) {
+	inherited, err := exec.Command("nice", "nice").Output()
+	require.NoError(t, err)
+	want := "niceA" + strings.TrimSpace(string(inherited)) + " niceB19 niceC19"
+	if code, last, made := run(t, "", "niceA", "niceB", "niceC"); code != 0 || made != want {
+		t.Errorf("exit code %d after %q, and %q; want %q", code, made, last, want)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 
 const (
 	adaptersDir = "test/live/conformance/adapters"
+	// releasedAdaptersDir is where the releases up to 1.7.0 have them. Tests run this driver in the source of those.
+	releasedAdaptersDir = "test/conformance/adapters"
 	// nightlyMarker is a file in the folder of an adapter that costs too much time for CI.
 	nightlyMarker = "nightly"
 	// sampleFile is in the folder of an adapter that is a variant of another. Its lines are regular
@@ -39,14 +41,15 @@ type client struct {
 
 // findClients returns the clients that the command line asks for.
 func findClients(o options) (clients []*client, err error) {
-	if _, err := os.Stat(adaptersDir); err != nil {
-		return nil, fmt.Errorf("run this in the root of the repository: %w", err)
+	adapters, err := findAdapters()
+	if err != nil {
+		return nil, err
 	}
 	names := o.clients
 	if len(o.command) > 0 {
 		clients = append(clients, &client{name: "adapter", command: o.command})
 	} else if len(names) == 0 && !o.mutations {
-		programs, _ := filepath.Glob(filepath.Join(adaptersDir, "*", "run")) // the pattern is valid
+		programs, _ := filepath.Glob(filepath.Join(adapters, "*", "run")) // the pattern is valid
 		for _, program := range programs {
 			dir := filepath.Dir(program)
 			if _, err := os.Stat(filepath.Join(dir, nightlyMarker)); err != nil || o.both {
@@ -55,23 +58,35 @@ func findClients(o options) (clients []*client, err error) {
 		}
 	}
 	for _, name := range names {
-		c := &client{name: name, command: []string{filepath.Join(adaptersDir, name, "run")}}
+		c := &client{name: name, command: []string{filepath.Join(adapters, name, "run")}}
 		if _, err := exec.LookPath(c.command[0]); err != nil {
 			return nil, fmt.Errorf("no adapter %q: %w", name, err)
 		}
-		prepare := filepath.Join(adaptersDir, name, "prepare")
+		prepare := filepath.Join(adapters, name, "prepare")
 		if _, err := os.Stat(prepare); !errors.Is(err, fs.ErrNotExist) {
 			c.prepare = prepare
 		}
 		c.upToDate = len(o.clients) == 0 // so that CI cannot skip scenarios unnoticed
 		if len(o.clients) == 0 && !o.both {
-			if c.sample, err = readSample(filepath.Join(adaptersDir, name, sampleFile)); err != nil {
+			if c.sample, err = readSample(filepath.Join(adapters, name, sampleFile)); err != nil {
 				return nil, err
 			}
 		}
 		clients = append(clients, c)
 	}
 	return clients, nil
+}
+
+// findAdapters returns the folder of the adapters in the working directory.
+func findAdapters() (string, error) {
+	_, err := os.Stat(adaptersDir)
+	if err == nil {
+		return adaptersDir, nil
+	}
+	if _, err := os.Stat(releasedAdaptersDir); err == nil {
+		return releasedAdaptersDir, nil
+	}
+	return "", fmt.Errorf("run this in the root of the repository: %w", err)
 }
 
 // readSample returns nil if there is no such file.

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// releasedAnchors are the sections to which the alerts and messages of releases 1.0.0 to 1.6.0 send their readers.
+// releasedAnchors are the sections to which the alerts and messages of releases 1.0.0 to 1.7.0 send their readers.
 // Those files and programs stay in use, so an entry is never removed. Add the new ones of each release.
 var releasedAnchors = []string{
 	"docs/CONCEPTS.md#tokens",

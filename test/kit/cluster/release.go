@@ -30,8 +30,9 @@ var (
 	Release140 = Release{"1.4.0", "ee0a08f5e4e44e307f2d750ac44a7e9d94965a50", 4}
 	Release150 = Release{"1.5.0", "0f344661ff2426e16fc8385e65f625cc476c8062", 4}
 	Release160 = Release{"1.6.0", "8aad53a817e84dd24008d7e0127f2b42c556a6ff", 5}
+	Release170 = Release{"1.7.0", "7f2a01c5090da857895bb13f4a1071f2d6d18164", 5}
 	// Releases lists them, oldest first.
-	Releases = []Release{Release100, Release110, Release120, Release130, Release140, Release150, Release160}
+	Releases = []Release{Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170}
 )
 
 // compileQuickly switches off inlining and debug information for our own packages, because CI compiles

@@ -80,6 +80,14 @@ var fixtures = map[string]fixture{
 	"python-jobs":    {observePythonJobs, releases(rules5)},
 	"staying-store":  {observeStayingStore, since(release160)},
 
+	// What came with release 1.7.0.
+	"pool-files":          {observePoolFiles, since(release170)},
+	"pool-listings":       {observePoolListings, since(release170)},
+	"leftovers":           {observeLeftovers, since(release170)},
+	"stranded-hosts":      {observeStrandedHosts, since(release170)},
+	"days":                {observeDays, since(release170)},
+	"ticketjepsen-phases": {observeJudgedPhases, since(release170)},
+
 	// The log is one that release 1.5.0 has written.
 	"histogram-log": {observeHistogramLog, since(release150)},
 

@@ -37,6 +37,7 @@ var (
 	release140 = version{cluster.Release140}
 	release150 = version{cluster.Release150}
 	release160 = version{cluster.Release160}
+	release170 = version{cluster.Release170}
 	today      = version{cluster.Release{Name: "today", Rules: rules5}}
 )
 

@@ -21,7 +21,9 @@ type status struct {
 	Ready                     bool
 	Applied                   uint64
 	Waiters                   int
-	Uptime                    float64 `json:"uptime_s"`
+	Uptime                    float64  `json:"uptime_s"`
+	MaxLease                  float64  `json:"max_lease_s"`
+	StrandedHosts             []string `json:"stranded_hosts"`
 	Members                   []struct{ Up bool }
 	Rules                     struct {
 		Active, Newest int

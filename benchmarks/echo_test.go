@@ -2,7 +2,6 @@ package benchmarks
 
 import (
 	"testing"
-	"time"
 
 	"ticketing/test/kit/cluster"
 )
@@ -12,8 +11,8 @@ func TestTheEchoServer(t *testing.T) {
 	addr := freeAddr(t)
 	start(t, cluster.Build(t, "ticketing/benchmarks/echoserver"), addr)
 	for _, rate := range []float64{0, 500} {
-		cfg := Config{Target: "echo", Addrs: []string{addr}, Conns: 3, Pipeline: 100, For: 100 * time.Millisecond, Rate: rate}
-		checkResult(t, cfg, runLongEnough(t, cfg))
+		cfg := Config{Target: "echo", Addrs: []string{addr}, Conns: 3, Pipeline: 100, For: longEnough, Rate: rate}
+		checkResult(t, cfg, mustRun(t, cfg))
 	}
 }
 

@@ -232,8 +232,8 @@ func TestEtcdIsLoadedAndDescribedOverTLS(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	trusted := server.Client().Transport.(*http.Transport).TLSClientConfig
-	cfg := Config{Target: "etcd", Addrs: []string{server.Listener.Addr().String()}, TLS: trusted, Conns: 2, Pipeline: 2, For: 20 * time.Millisecond}
-	checkResult(t, cfg, runLongEnough(t, cfg))
+	cfg := Config{Target: "etcd", Addrs: []string{server.Listener.Addr().String()}, TLS: trusted, Conns: 2, Pipeline: 2, For: longEnough}
+	checkResult(t, cfg, mustRun(t, cfg))
 	got := cfg.Describe(t.Context(), Endpoint{addr: cfg.Addrs[0]}, StatusAccess{}).Server
 	if got.Version != "3.9.9" || got.Settings["members"] != "3" || got.Settings["peer-tls"] != "true" || got.Unknown != "" {
 		t.Errorf("got %+v", got)

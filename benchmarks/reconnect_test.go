@@ -45,22 +45,10 @@ func newTwoLeaders(t *testing.T, outage time.Duration) *twoLeaders {
 	return l
 }
 
-// runPastTheChange repeats a run for longer if a busy machine has ended it before the second leader got any load.
-func runPastTheChange(t *testing.T, cfg Config, outage time.Duration, failure func(next string) []byte) (Result, error) {
-	for cfg.For = outage + 300*time.Millisecond; ; cfg.For *= 4 {
-		l := newTwoLeaders(t, outage)
-		l.failure = failure(l.next)
-		cfg.Addrs = []string{l.first, l.next}
-		r, err := Run(t.Context(), cfg)
-		if l.served.Load() > failAtRequest || cfg.For > patience {
-			return r, err
-		}
-	}
-}
-
 func TestARunGoesOnThroughAChangeOfLeader(t *testing.T) {
 	need.Slow(t)
-	const outage = 200 * time.Millisecond
+	// The run leaves ample time to find the next leader, yet the outage delays well over a hundredth of its pairs.
+	const outage, length = 200 * time.Millisecond, 3 * time.Second
 	for name, test := range map[string]struct {
 		failure   func(next string) []byte
 		cause     string
@@ -76,10 +64,15 @@ func TestARunGoesOnThroughAChangeOfLeader(t *testing.T) {
 		for loop, rate := range map[string]float64{"closed loop": 0, "open loop": 500} {
 			t.Run(name+", "+loop, func(t *testing.T) {
 				t.Parallel()
-				cfg := Config{Target: "ticketd", Conns: 3, Pipeline: 2, Threads: 1, Rate: rate, Reconnect: true}
-				r, err := runPastTheChange(t, cfg, outage, test.failure)
+				l := newTwoLeaders(t, outage)
+				l.failure = test.failure(l.next)
+				r, err := Run(t.Context(), Config{Target: "ticketd", Addrs: []string{l.first, l.next}, Conns: 3, Pipeline: 2, Threads: 1,
+					Rate: rate, For: length, Reconnect: true})
 				if !errors.Is(err, ErrDisrupted) || !strings.Contains(r.Disruption, test.cause) || r.Reconnects != 3 {
 					t.Fatalf("got %#v, error %v", r, err)
+				}
+				if served := l.served.Load(); served <= failAtRequest {
+					t.Errorf("the next leader has served only %d requests", served)
 				}
 				if (r.Lost > 0) != test.pairsFail || r.Errors != r.Lost || r.Lost > 6 || r.Unreleased > 0 {
 					t.Errorf("got %#v", r)
@@ -130,20 +123,11 @@ func TestPairsThatHoldTheirKeysReleaseThemAtTheNextLeader(t *testing.T) {
 
 func TestARunEndsOnTimeIfNoLeaderComesBack(t *testing.T) {
 	shortDrain(t)
-	cfg := Config{Target: "ticketd", Conns: 1, Pipeline: 1, Rate: 1000, Reconnect: true}
-	var r Result
-	var err error
-	// The run is repeated for longer if a busy machine has delayed the failure, since an earlier pause could then be the longest.
-	for cfg.For = time.Second; ; cfg.For *= 4 {
-		l := newTwoLeaders(t, time.Hour)
-		l.failure = proto.AppendError(nil, proto.NotActive)
-		cfg.Addrs = []string{l.first, l.next}
-		began := time.Now()
-		r, err = Run(t.Context(), cfg)
-		if at := l.failedAt.Load(); at != nil && at.Sub(began) < cfg.For/4 || cfg.For > patience {
-			break
-		}
-	}
+	l := newTwoLeaders(t, time.Hour)
+	l.failure = proto.AppendError(nil, proto.NotActive)
+	// The run is so long that no delay before the failure makes a longer pause than the one after it.
+	cfg := Config{Target: "ticketd", Addrs: []string{l.first, l.next}, Conns: 1, Pipeline: 1, Rate: 1000, For: 2 * time.Second, Reconnect: true}
+	r, err := Run(t.Context(), cfg)
 	if !errors.Is(err, ErrDisrupted) || r.Pairs+r.Errors+r.Skipped != uint64(cfg.Rate*cfg.For.Seconds()) || r.Pairs > failAtRequest/2 || r.Lost != 1 {
 		t.Errorf("got %#v, error %v", r, err)
 	}

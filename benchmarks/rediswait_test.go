@@ -151,7 +151,9 @@ func TestRedisWithTLSAndAReplicaThroughAFailover(t *testing.T) {
 	}
 
 	cfg.Addrs = []string{replica, primary}
-	checkResult(t, cfg, runLongEnough(t, cfg))
+	longer := cfg
+	longer.For = longEnough
+	checkResult(t, longer, mustRun(t, longer))
 	server := cfg.Describe(t.Context(), Endpoint{addr: primary}, StatusAccess{}).Server
 	if server.Version == "" || server.Settings["replicas"] != "1" || server.Settings["tls-replication"] != "yes" || server.Unknown != "" {
 		t.Errorf("got %+v", server)

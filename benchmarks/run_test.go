@@ -31,29 +31,28 @@ func checkResult(t *testing.T, cfg Config, r Result) {
 	}
 }
 
-// patience is how long a run may get.
+// patience is how long a test waits for something that must happen.
 const patience = 2 * time.Minute
 
-// runLongEnough repeats a run for longer if a busy machine finished no pair.
-func runLongEnough(t *testing.T, cfg Config) Result {
+// longEnough is the length of a run in which some pair must finish. A closed loop counts none that ends after the run.
+const longEnough = time.Second
+
+func mustRun(t *testing.T, cfg Config) Result {
 	t.Helper()
-	for ; ; cfg.For *= 4 {
-		r, err := Run(t.Context(), cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if r.Pairs > 0 || cfg.For > patience {
-			return r
-		}
+	r, err := Run(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return r
 }
 
 func TestALoadOfPairsWithKeysOfTheirOwn(t *testing.T) {
 	onAllServers(t, func(t *testing.T, s serving) {
+		t.Parallel()
 		for _, shape := range [][2]int{{1, 1}, {7, 1}, {3, 50}} {
 			t.Run(fmt.Sprint(shape), func(t *testing.T) {
-				cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: shape[0], Pipeline: shape[1], For: 20 * time.Millisecond}
-				r := runLongEnough(t, cfg)
+				cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: shape[0], Pipeline: shape[1], For: longEnough}
+				r := mustRun(t, cfg)
 				checkResult(t, cfg, r)
 				if r.Retries != 0 || r.Keys != "unique" || r.Seconds < cfg.For.Seconds() {
 					t.Errorf("got %+v", r)
@@ -66,11 +65,9 @@ func TestALoadOfPairsWithKeysOfTheirOwn(t *testing.T) {
 // Many pairs contend for two keys: ticketd queues them, the others are retried.
 func TestALoadOfPairsThatShareKeys(t *testing.T) {
 	onAllServers(t, func(t *testing.T, s serving) {
-		cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: 2, Pipeline: 8, Keys: 2, For: 20 * time.Millisecond}
-		r := runLongEnough(t, cfg)
-		for ; s.target != "ticketd" && r.Retries == 0 && cfg.For < patience; cfg.For *= 4 {
-			r = runLongEnough(t, cfg)
-		}
+		t.Parallel()
+		cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: 2, Pipeline: 8, Keys: 2, For: longEnough}
+		r := mustRun(t, cfg)
 		checkResult(t, cfg, r)
 		if r.Keys != "2" || (r.Retries > 0) != (s.target != "ticketd") {
 			t.Errorf("got %+v", r)
@@ -145,15 +142,11 @@ func TestACapIsCountedAsErrors(t *testing.T) {
 func TestTheLoopAllocatesNothing(t *testing.T) {
 	s := cluster.Serve(t, "--memory")
 	for _, rate := range []float64{0, 10_000} {
-		allocations, pairs := uint64(0), uint64(0)
-		for length := 150 * time.Millisecond; pairs < 1000 && length < patience; length *= 4 { // a busy machine needs longer
-			var before, after runtime.MemStats
-			r := runLongEnough(t, Config{Target: "ticketd", Addrs: []string{s.Addr}, Conns: 1, Pipeline: 16, For: length, Rate: rate,
-				OnStart: func() { runtime.ReadMemStats(&before) }})
-			runtime.ReadMemStats(&after)
-			allocations, pairs = after.Mallocs-before.Mallocs, r.Pairs
-		}
-		if pairs < 1000 || allocations > pairs/2 {
+		var before, after runtime.MemStats
+		r := mustRun(t, Config{Target: "ticketd", Addrs: []string{s.Addr}, Conns: 1, Pipeline: 16, For: 2 * time.Second, Rate: rate,
+			OnStart: func() { runtime.ReadMemStats(&before) }})
+		runtime.ReadMemStats(&after)
+		if allocations, pairs := after.Mallocs-before.Mallocs, r.Pairs; pairs < 1000 || allocations > pairs/2 {
 			t.Errorf("%d allocations for %d pairs", allocations, pairs)
 		}
 	}
@@ -367,15 +360,16 @@ func silentTicketd(t *testing.T) string {
 func TestProtocolVersion3(t *testing.T) {
 	s := cluster.Serve(t, "--memory", "--listen3=127.0.0.1:0")
 	for _, set := range []int{0, 4} {
-		cfg := Config{Target: "ticketd", Addrs: []string{s.Wire3}, Wire: 3, Set: set, Conns: 2, Pipeline: 3, For: 20 * time.Millisecond}
-		checkResult(t, cfg, runLongEnough(t, cfg))
+		cfg := Config{Target: "ticketd", Addrs: []string{s.Wire3}, Wire: 3, Set: set, Conns: 2, Pipeline: 3, For: longEnough}
+		checkResult(t, cfg, mustRun(t, cfg))
 	}
 }
 
 func TestLongKeysHeldForAWhile(t *testing.T) {
 	onAllServers(t, func(t *testing.T, s serving) {
-		cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: 3, Pipeline: 5, Threads: 2, For: 20 * time.Millisecond,
+		t.Parallel()
+		cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: 3, Pipeline: 5, Threads: 2, For: longEnough,
 			KeyLength: 128, Lease: time.Hour, HoldTime: time.Millisecond, WarmUp: time.Millisecond}
-		checkResult(t, cfg, runLongEnough(t, cfg))
+		checkResult(t, cfg, mustRun(t, cfg))
 	})
 }

@@ -74,7 +74,7 @@ func pairedFigures(name string, ours, theirs []float64) map[string]any {
 func (c *comparison) pairedCPU(p part) (records results, err error) {
 	for _, l := range p.servers[0].loads {
 		values, err := inTurn(p.servers, 1+c.size.paired, func(s *server) (value float64, err error) {
-			// On a busy machine the leader may change, or no pair may finish.
+			// The load can take all processors, so that the leader changes or no pair finishes.
 			for attempt := 0; attempt == 0 || err != nil && attempt <= repeatsMax; attempt++ {
 				value, err = c.cpuPerPair(s, l, c.size.pairedLength<<(2*attempt))
 			}

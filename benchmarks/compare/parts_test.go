@@ -43,7 +43,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 			}
 			var records results
 			var err error
-			// On a slow machine no pair may finish in a short run, which is then omitted.
+			// A server that the part overloads may finish no pair in a short run, which is then omitted.
 			for length := 150 * time.Millisecond; err == nil && len(records) < want && length < time.Minute; length *= 4 {
 				records, err = tryPart(t, bin, name, length)
 			}

@@ -99,7 +99,7 @@ func (c *comparison) runCell(cell *cell, warmUp bool) error {
 		length = c.size.warm
 	}
 	result, command, err := c.runOnce(cell.server, cell.load, length, warmUp)
-	// On a busy machine the leader may change in the middle of a run.
+	// The load can take all processors, so that the leader changes in the middle of a run.
 	for again := 0; err != nil && again < repeatsMax; again++ {
 		c.logf("repeating a failed run: %v", err)
 		cell.Repeated++

@@ -134,8 +134,8 @@ func (s *site) fill(keys int) {
 	}
 }
 
-// acquireAll reports whether the keys from first up to end are held. On a busy machine the leader
-// may change under it; a second try is then refused the keys that the first has got.
+// acquireAll reports whether the keys from first up to end are held. This load can cause an election
+// at the default timeout, which the benchmark measures. A second try is then refused the keys that the first has got.
 func (s *site) acquireAll(first, end int) bool {
 	const leaseSeconds = 60_000
 	conn, err := rawclient.Dial(s.Machine(s.leader()).Client, "")

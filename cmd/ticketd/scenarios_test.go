@@ -171,35 +171,19 @@ func onlyTheToken(p *scenarioRun) {
 
 // A renewal moves the deadline to now + lease, if that is later.
 func renewalsExtend(p *scenarioRun) {
-	a, b, shorter := p.enter(), p.enter(), p.key("shorter")
-	longer, first := a.acquiresAndRenews()
+	const lease = 5 // seconds, which is ample time for the renewal to arrive
+	a, b, longer, shorter := p.enter(), p.enter(), p.key("longer"), p.key("shorter")
+	first := a.acquires(lease, 1, longer)
+	a.sends(keep(first, long, longer))
+	a.gets(kept(first, longer))
 	second := a.acquires(long, 1, shorter)
 	a.sends(keep(second, 1, shorter))
 	a.gets(kept(second, shorter))
-	b.sends(acquire(4, long, 2, longer), acquire(4, long, 3, shorter))
+	b.sends(acquire(lease+1, long, 2, longer), acquire(lease+1, long, 3, shorter))
 	b.gets(timedOut(2, longer))
 	b.gets(timedOut(3, shorter))
 	a.releases(first, longer)
 	a.releases(second, shorter)
-}
-
-// acquiresAndRenews renews a lease of three seconds to a long one. If it expires first on a
-// busy machine, it tries another key.
-func (a *actor) acquiresAndRenews() (key string, token uint64) {
-	a.p.Helper()
-	for i := 0; ; i++ {
-		key = a.p.key(fmt.Sprint("longer", i))
-		began := time.Now()
-		token = a.acquires(3, 1, key)
-		a.sends(keep(token, long, key))
-		got := a.receives()
-		if got == kept(token, key) {
-			return key, token
-		}
-		if took := time.Since(began); got != notHeld(token, key) || took < guaranteedPart(3*time.Second) {
-			a.p.Fatalf("a keep after %v at most: %+v", took, got)
-		}
-	}
 }
 
 func renewalsOfNothing(p *scenarioRun) {

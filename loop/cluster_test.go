@@ -130,7 +130,7 @@ func clientAddress(i int) string { return fmt.Sprintf("member-%d:5225", i+1) }
 // The timeouts are long, so that a busy machine does not cause elections.
 const (
 	testHeartbeat       = 100 * time.Millisecond
-	testElectionTimeout = 1500 * time.Millisecond
+	testElectionTimeout = 2 * time.Second
 	testSnapshotBytes   = 64 << 10
 )
 

@@ -32,7 +32,7 @@ func releasePath(key string, token uint64) string {
 
 // A follower names the leader and changes nothing.
 func TestAForcedReleaseIsForTheLeader(t *testing.T) {
-	c := servingTrio(t)
+	c := servingTrio(t, steadyLeader)
 	key, token := c.grant("k")
 	c.settle(func() error {
 		leader := c.leader()
@@ -44,21 +44,12 @@ func TestAForcedReleaseIsForTheLeader(t *testing.T) {
 		return nil
 	})
 	c.held(key)
-	c.settle(func() error {
-		code, body, err := c.AdminPost(t.Context(), c.leader(), releasePath(key, token))
-		// A leader change may have lost the response to an earlier try.
-		if err != nil || code != http.StatusOK && !strings.Contains(body, "is not held") {
-			return fmt.Errorf("%d, %q, %w", code, body, err)
-		}
-		return nil
-	})
-	c.settle(func() error {
-		got, err := c.ask(c.leader(), acquire(0, 1, 1, key)) // expires soon if the reply is lost
-		if err == nil && got.Op != 'A' {
-			err = fmt.Errorf("%+v", got)
-		}
-		return err
-	})
+	if code, body, err := c.AdminPost(t.Context(), c.leader(), releasePath(key, token)); err != nil || code != http.StatusOK {
+		t.Fatalf("%d, %q, %v", code, body, err)
+	}
+	if got := must(t)(c.ask(c.leader(), acquire(0, 1, 1, key))); got.Op != 'A' {
+		t.Errorf("after the release: %+v", got)
+	}
 }
 
 // The leader shows each member's lag, and followers show who leads.

@@ -45,7 +45,7 @@ func TestAWipedDiskStaysOutUntilItIsReplaced(t *testing.T) {
 
 func TestAHealthyMemberIsReplacedOnlyByForce(t *testing.T) {
 	t.Parallel()
-	c := servingTrio(t)
+	c := servingTrio(t, steadyLeader)
 	typo := strings.Repeat("ab", 16)
 	var n int
 	c.wait("the leader refuses", func() bool {
@@ -57,11 +57,7 @@ func TestAHealthyMemberIsReplacedOnlyByForce(t *testing.T) {
 		return code == http.StatusConflict && strings.Contains(body, "still answers")
 	})
 	c.wait("the leader gives in", func() bool {
-		leader := c.leader()
-		if leader == n { // after an unplanned election
-			n, _ = c.followers()
-		}
-		code, _ := c.replaceStore(leader, n, typo+"&force=true")
+		code, _ := c.replaceStore(c.leader(), n, typo+"&force=true")
 		return code == http.StatusOK
 	})
 }

@@ -22,6 +22,9 @@ import (
 // patientElection prevents spurious elections on a busy machine.
 const patientElection = 5 * time.Second
 
+// steadyLeader is the flag for a test that an election would spoil.
+const steadyLeader = "--election-timeout=2s"
+
 // trio is a cluster of three processes.
 type trio struct {
 	*cluster.Cluster
@@ -90,7 +93,7 @@ func (c *trio) wait(what string, cond func() bool) {
 	})
 }
 
-// settle retries f until it succeeds, since a busy machine can cause an election at any time.
+// settle retries f until it succeeds, since the members learn of a start, a failure or a new leader one by one.
 func (c *trio) settle(f func() error) {
 	c.t.Helper()
 	for end := time.Now().Add(patience); ; <-time.After(5 * time.Millisecond) {

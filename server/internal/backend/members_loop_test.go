@@ -190,16 +190,10 @@ func TestALeaderThatIsCutOffCallsNoRequestDone(t *testing.T) {
 	defer perReading.Store(int64(time.Second))
 	b.Attach(startLoop(t, leader, func() consensus.MonotonicTime { return now + consensus.MonotonicTime(passed.Add(perReading.Load())) }))
 
-	// Only the caller's patience ends the request. On a busy machine that may be before its first step.
-	var err error
-	for patience := pollInterval; patience < time.Minute; patience *= 2 {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		_, err = b.changeMembers(ctx, admin.MemberChange{Lead: int(self)})
-		cancel()
-		if !strings.Contains(fmt.Sprint(err), "waiting for the event loop") {
-			break
-		}
-	}
+	// Only the caller's patience ends the request, and it must last until the request has taken its first step.
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	_, err := b.changeMembers(ctx, admin.MemberChange{Lead: int(self)})
 	if !strings.Contains(fmt.Sprint(err), "to confirm the leader") {
 		t.Errorf("the request gives %v", err)
 	}

@@ -314,7 +314,7 @@ def test_a_chosen_token_that_cannot_be_recorded_leaves_no_lock(new_lock):
 
 
 def test_no_work_starts_if_the_lock_ends_while_its_token_is_recorded(new_lock):
-    lock, successors = new_lock(timeout=0.3), []
+    lock, successors = new_lock(timeout=2), []  # the lock must last until the recording begins
     record = lock.redis.set
 
     def record_late(*args, **kwargs):
@@ -322,9 +322,8 @@ def test_no_work_starts_if_the_lock_ends_while_its_token_is_recorded(new_lock):
         return record(*args, **kwargs)
 
     lock.redis.set = record_late
-    while not successors:  # on a busy machine, the lock can end even sooner
-        with pytest.raises(LockNotOwnedError):
-            lock.acquire(token="mine")
+    with pytest.raises(LockNotOwnedError):
+        lock.acquire(token="mine")
     assert lock.local.token is None
     successors[0].release()
 

@@ -10,7 +10,6 @@ from ticketd import Server
 
 LEASE_S = 30
 PATIENCE_S = 30
-TRIES = 5
 
 
 class Case(unittest.IsolatedAsyncioTestCase):
@@ -31,16 +30,12 @@ class Case(unittest.IsolatedAsyncioTestCase):
         return caught.exception.kind
 
     async def takes(self, seconds: int, act: Callable[[], Awaitable[None]]) -> None:
-        """Expects act to take this long, and less than a second more. It tries again,
-        because a busy machine adds delays."""
-        for _ in range(TRIES):
-            began = time.monotonic()
-            await act()
-            took = time.monotonic() - began
-            self.assertGreaterEqual(took, seconds)
-            if took < seconds + 1:
-                return
-        self.fail(f"it took {took} s instead of {seconds}, on every try")
+        """Expects act to take this long, and less than a second more."""
+        began = time.monotonic()
+        await act()
+        took = time.monotonic() - began
+        self.assertGreaterEqual(took, seconds)
+        self.assertLess(took, seconds + 1)
 
     async def until(self, holds: Callable[[], bool]) -> None:
         """Waits for a condition."""

@@ -91,18 +91,13 @@ func (h *holder) hear() string {
 	return ""
 }
 
-// read starts a transfer, and waits until it has read the balances. On a busy machine a short
-// lease can run out before that, which changes no balance, so it tries again.
+// read starts a transfer, and waits until it has read the balances.
 func (h *holder) read(p payment) {
 	h.t.Helper()
-	var answer string
-	for range 10 {
-		h.tell(p.source, p.target, p.amount)
-		if answer = h.hear(); answer == hasRead {
-			return
-		}
+	h.tell(p.source, p.target, p.amount)
+	if answer := h.hear(); answer != hasRead {
+		h.t.Fatalf("the holder did not get to read: %s\n%s", answer, h.log.Tail())
 	}
-	h.t.Fatalf("the holder did not get to read: %s\n%s", answer, h.log.Tail())
 }
 
 // stop freezes the holder with all its descendants, as if its machine had been suspended.

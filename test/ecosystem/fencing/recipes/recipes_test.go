@@ -107,7 +107,7 @@ var prismaRecipe = recipe{
 var cronRecipe = recipe{
 	// "ticket run" ends the job as soon as the lock is in doubt. On a busy machine that could happen
 	// before the test has stopped it, so this lease is longer than the others.
-	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$((4 * LEASE))"`},
+	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$((2 * LEASE))"`},
 	driver:   runs("sh", "cron/holder"),
 	fenceOff: functionOff, constantToken: functionConst,
 	noClaim:    edit{"transfer", `fenced "" #`, "#"},
@@ -204,7 +204,7 @@ func (r recipe) setUp(t *testing.T, f files) bench {
 
 // The leases of holders, in seconds.
 const (
-	shortLease = "1"
+	shortLease = "3" // tests wait for its end, but it must last until the holder has read
 	longLease  = "60"
 )
 

@@ -23,8 +23,8 @@ type world struct {
 	names  *nameserver.Server
 	stalls *stallMeter
 	scenes atomic.Int64 // numbers them, so that their keys and names differ
-	// starting limits how many programs start at once, since starting is most of their
-	// processor time, and would starve the scenarios that are under way.
+	// starting lets one program for each processor start at a time, since starting is most of
+	// their processor time, and would starve the scenarios that are under way.
 	starting chan struct{}
 	shared   map[topology]func() (*servers, error) // each starts its servers on first use
 }
@@ -38,7 +38,7 @@ func newWorld(o options, dir string) (*world, error) {
 		return nil, fmt.Errorf("start the name server: %w", err)
 	}
 	o.ticketd = cmp.Or(o.ticketd, builtServer)
-	w := &world{options: o, dir: dir, names: names, stalls: startStallMeter(), starting: make(chan struct{}, 2*runtime.NumCPU())}
+	w := &world{options: o, dir: dir, names: names, stalls: startStallMeter(), starting: make(chan struct{}, runtime.NumCPU())}
 	w.shared = map[topology]func() (*servers, error){
 		standalone: sync.OnceValues(func() (*servers, error) { return startStandalone(w) }),
 		// No scenario expects an election here, so a busy machine must not cause one.

@@ -104,33 +104,21 @@ func TestDeclarationsMustBeKnownAndGiveAReason(t *testing.T) {
 
 // worldForTests can play scenarios that need no server.
 func worldForTests(t *testing.T) *world {
-	return &world{options: options{pace: 1, repeat: true}, dir: t.TempDir(), stalls: &stallMeter{}, starting: make(chan struct{}, 1)}
+	return &world{options: options{pace: 1}, dir: t.TempDir(), starting: make(chan struct{}, 1)}
 }
 
-func TestOnlyWhatABusyMachineExplainsIsRepeated(t *testing.T) {
-	slow := func(s *scene) { s.require(s.lease > baseLease, "too slow") }
-	unsafe := func(s *scene) { s.forbid(s.lease == baseLease, "two holders") }
-	for _, c := range []struct {
-		busy bool
-		fail func(*scene)
-		want string
-	}{
-		{true, slow, `^ok .*\n.*slower pace.*too slow`},
-		{false, slow, `^FAIL .*\n +too slow`},
-		{true, unsafe, `^FAIL .*\n +two holders`},
+func TestAFailedScenarioFailsTheRun(t *testing.T) {
+	for want, play := range map[string]func(*scene){
+		"too slow":    func(s *scene) { s.require(false, "too slow") },
+		"two holders": func(s *scene) { s.forbid(true, "two holders") },
 	} {
-		w, tested := worldForTests(t), &client{name: "c"}
-		r := w.runJob(job{client: tested, scenario: scenario{play: func(s *scene) {
-			if c.busy {
-				w.stalls.stalls.Add(1)
-			}
-			c.fail(s)
-		}}})
-		if got := r.describe(false); !regexp.MustCompile(c.want).MatchString(got) {
-			t.Errorf("got %s, want %s", got, c.want)
+		tested := &client{name: "c"}
+		r := worldForTests(t).runJob(job{client: tested, scenario: scenario{play: play}})
+		if got := r.describe(false); !regexp.MustCompile(`^FAIL .*\n +` + want).MatchString(got) {
+			t.Errorf("got %s, want %s", got, want)
 		}
-		if text, passed := summarize([]*client{tested}, []result{r}); passed != strings.HasPrefix(c.want, "^ok") {
-			t.Errorf("passed is %v after\n%s", passed, text)
+		if text, passed := summarize([]*client{tested}, []result{r}); passed {
+			t.Errorf("the run has passed after\n%s", text)
 		}
 	}
 }

@@ -30,7 +30,6 @@ type options struct {
 	schedules int
 	parallel  int
 	pace      int
-	repeat    bool
 	verbose   bool
 	ticketd   string
 }
@@ -81,7 +80,6 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.schedules, "schedules", 3, "how many random schedules each client gets")
 	flags.IntVar(&o.parallel, "parallel", 96, "how many scenarios run at a time")
 	flags.IntVar(&o.pace, "pace", 1, "multiply leases and time limits by this, for a slow machine")
-	flags.BoolVar(&o.repeat, "repeat", true, "repeat a scenario at a slower pace if a busy machine may have made it fail")
 	flags.BoolVar(&o.verbose, "v", false, "print the transcript of every scenario")
 	flags.StringVar(&o.ticketd, "ticketd", "", "the server program (default: build it)")
 	_ = flags.Parse(args) // it exits after an error

@@ -7,9 +7,6 @@ import (
 	"time"
 )
 
-// slowdown is the factor by which leases and time limits grow when a scenario is repeated.
-const slowdown = 3
-
 // scheduleGap is the least time between the starts of two random schedules. Each begins with several
 // calls at once, so many that start together would miss their margins for lack of CPU time.
 const scheduleGap = time.Second
@@ -24,8 +21,6 @@ type job struct {
 // failure is why a scenario has failed.
 type failure struct {
 	text string
-	// violation marks a broken promise that no slowness of the machine can explain.
-	violation bool
 	// ofDriver marks a failed step of the driver, which says nothing about the client.
 	ofDriver bool
 }
@@ -36,7 +31,6 @@ type result struct {
 	excuse     string // why it does not apply
 	leftOut    bool   // of the client's sample
 	failure    *failure
-	repeated   *failure // of a first attempt on a busy machine
 	transcript string
 	took       time.Duration
 	cost       time.Duration // the processor time of its adapters
@@ -90,9 +84,7 @@ func (w *world) runAll(jobs []job, report func(result)) (results []result) {
 	return results
 }
 
-// runJob plays a scenario. A correct client loses its lock if it gets no processor for most of
-// a lease. So a failure that slowness can explain gets a second attempt with longer leases,
-// but only if the machine really was busy.
+// runJob plays a scenario, unless it does not apply to the client or is not in its sample.
 func (w *world) runJob(j job) result {
 	if excuse := j.client.excuse(j.scenario); excuse != "" {
 		return result{job: j, excuse: excuse}
@@ -100,14 +92,7 @@ func (w *world) runJob(j job) result {
 	if j.client.sample != nil && !j.client.sample.MatchString(j.scenario.String()) {
 		return result{job: j, leftOut: true}
 	}
-	stalled := w.stalls.watch()
-	first := w.attempt(j, w.pace)
-	if first.failure == nil || first.failure.violation || !w.repeat || !stalled() {
-		return first
-	}
-	second := w.attempt(j, w.pace*slowdown)
-	second.repeated, second.cost = first.failure, first.cost+second.cost
-	return second
+	return w.attempt(j, w.pace)
 }
 
 func (w *world) attempt(j job, pace int) result {
@@ -129,12 +114,8 @@ func (r result) describe(verbose bool) string {
 		return fmt.Sprintf("skip  %s: not in its sample\n", r.job)
 	}
 	verdict, details := "ok", ""
-	if r.repeated != nil {
-		details += "      repeated at a slower pace, since the machine was busy: " + r.repeated.text + "\n"
-	}
 	if r.failure != nil {
-		verdict = "FAIL"
-		details += "      " + r.failure.text + "\n"
+		verdict, details = "FAIL", "      "+r.failure.text+"\n"
 	}
 	if r.failure != nil || verbose {
 		details += r.transcript
@@ -146,7 +127,7 @@ func (r result) describe(verbose bool) string {
 func summarize(clients []*client, results []result) (text string, passed bool) {
 	var failures, counts strings.Builder
 	for _, c := range clients {
-		var ok, repeated, failed, excused, leftOut int
+		var ok, failed, excused, leftOut int
 		var cost time.Duration
 		for _, r := range results {
 			if r.client != c {
@@ -160,15 +141,12 @@ func summarize(clients []*client, results []result) (text string, passed bool) {
 			case r.failure != nil:
 				failed++
 				fmt.Fprintf(&failures, "FAIL  %s: %s\n", r.job, r.failure.text)
-			case r.repeated != nil:
-				repeated++
-				fallthrough
 			default:
 				ok++
 			}
 		}
-		fmt.Fprintf(&counts, "%s: %d passed (%d of them at a slower pace), %d failed, %d do not apply; %.0f s of CPU time\n",
-			c.name, ok, repeated, failed, excused, cost.Seconds())
+		fmt.Fprintf(&counts, "%s: %d passed, %d failed, %d do not apply; %.0f s of CPU time\n",
+			c.name, ok, failed, excused, cost.Seconds())
 		if c.version < adapterVersion {
 			fmt.Fprintf(&counts, "%s: the adapter was written for release %s, so it got no scenario that needs newer commands. "+
 				"Send \"version\":%d in its ready event, and list what the client lacks in \"cannot\"; see test/live/conformance/README.md\n",

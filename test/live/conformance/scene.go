@@ -83,18 +83,16 @@ func (s *scene) perform() (failed *failure) {
 
 func (s *scene) atEnd(cleanup func()) { s.cleanups = append(s.cleanups, cleanup) }
 
-// require ends the scenario unless ok. Use it where a busy machine could be to blame.
+// require ends the scenario unless ok.
 func (s *scene) require(ok bool, format string, args ...any) {
 	if !ok {
 		panic(&failure{text: fmt.Sprintf(format, args...)})
 	}
 }
 
-// forbid ends the scenario if something has happened that must not, however slow the machine is.
+// forbid ends the scenario if something has happened that must not.
 func (s *scene) forbid(happened bool, format string, args ...any) {
-	if happened {
-		panic(&failure{text: fmt.Sprintf(format, args...), violation: true})
-	}
+	s.require(!happened, format, args...)
 }
 
 // must ends the scenario if the driver's own step has failed.

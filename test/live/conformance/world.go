@@ -21,7 +21,6 @@ type world struct {
 	options
 	dir    string
 	names  *nameserver.Server
-	stalls *stallMeter
 	scenes atomic.Int64 // numbers them, so that their keys and names differ
 	// starting lets one program for each processor start at a time, since starting is most of
 	// their processor time, and would starve the scenarios that are under way.
@@ -38,7 +37,7 @@ func newWorld(o options, dir string) (*world, error) {
 		return nil, fmt.Errorf("start the name server: %w", err)
 	}
 	o.ticketd = cmp.Or(o.ticketd, builtServer)
-	w := &world{options: o, dir: dir, names: names, stalls: startStallMeter(), starting: make(chan struct{}, runtime.NumCPU())}
+	w := &world{options: o, dir: dir, names: names, starting: make(chan struct{}, runtime.NumCPU())}
 	w.shared = map[topology]func() (*servers, error){
 		standalone: sync.OnceValues(func() (*servers, error) { return startStandalone(w) }),
 		// No scenario expects an election here, so a busy machine must not cause one.
@@ -54,29 +53,4 @@ func (w *world) close() { w.names.Close() }
 func (w *world) takeTurnToStart() (done func()) {
 	w.starting <- struct{}{}
 	return func() { <-w.starting }
-}
-
-// stallMeter notices when the machine is too busy to wake a sleeping thread on time.
-type stallMeter struct{ stalls atomic.Int64 }
-
-const stallThreshold = 25 * time.Millisecond
-
-func startStallMeter() *stallMeter {
-	m := &stallMeter{}
-	go func() {
-		for {
-			began := time.Now()
-			time.Sleep(stallThreshold)
-			if time.Since(began) > 2*stallThreshold {
-				m.stalls.Add(1)
-			}
-		}
-	}()
-	return m
-}
-
-// watch returns a function that reports whether there has been a stall since.
-func (m *stallMeter) watch() (stalled func() bool) {
-	before := m.stalls.Load()
-	return func() bool { return m.stalls.Load() > before }
 }

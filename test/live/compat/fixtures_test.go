@@ -154,29 +154,22 @@ func (x fixture) recordMissing(t *testing.T, name string) {
 	}
 }
 
-// check observes today's programs once for all releases. It confirms a difference before
-// it reports it. The programs have time-outs of a few seconds, so a stalled machine can
-// change a response once, while an incompatibility shows every time.
+// check observes today's programs once for all releases.
 func (x fixture) check(t *testing.T, name string) {
-	var problems []string
-	for range 3 {
-		var observed facts
-		if !t.Run("observe", func(t *testing.T) { x.observe(t, today, &observed) }) {
-			return
-		}
-		problems = nil
-		for _, release := range x.of {
-			for _, problem := range compare(readLines(t, release.testdata(name+".txt")), observed, readExceptions(t)) {
-				problems = append(problems, release.Name+": "+problem)
-			}
-		}
-		if problems == nil {
-			return
-		}
-		t.Logf("differences: %d, beginning with %s", len(problems), problems[0])
+	var observed facts
+	if !t.Run("observe", func(t *testing.T) { x.observe(t, today, &observed) }) {
+		return
 	}
-	t.Errorf("today's programs differ from a release; a deliberate change belongs in %s and the changelog:\n%s",
-		exceptionsFile, strings.Join(problems, "\n"))
+	var problems []string
+	for _, release := range x.of {
+		for _, problem := range compare(readLines(t, release.testdata(name+".txt")), observed, readExceptions(t)) {
+			problems = append(problems, release.Name+": "+problem)
+		}
+	}
+	if problems != nil {
+		t.Errorf("today's programs differ from a release; a deliberate change belongs in %s and the changelog:\n%s",
+			exceptionsFile, strings.Join(problems, "\n"))
+	}
 }
 
 func readExceptions(t *testing.T) map[string]string {

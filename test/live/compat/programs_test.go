@@ -84,6 +84,14 @@ func forEach(t *testing.T, versions []version, test func(t *testing.T, released 
 	}
 }
 
+// Go holds back the parallel tests until this one has ended, so the compiler does not starve their servers.
+func TestEveryReleaseBuilds(t *testing.T) {
+	for _, release := range cluster.Releases {
+		release.Program(t, "ticketd")
+		release.Program(t, "ticket")
+	}
+}
+
 // program builds cmd/name and returns its path.
 func (v version) program(t *testing.T, name string) string {
 	t.Helper()

@@ -79,9 +79,12 @@ func TestReleasedClientsKeepTheirContractWithTodaysServer(t *testing.T) {
 	const scenariosAtATime = "24"
 	const releasedSuite = "./test/conformance" // where the releases up to 1.7.0 have it
 	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
-		report := output(t, released.source(t), exec.Command("go", "run", "-buildvcs=false", releasedSuite,
+		suite := exec.Command("go", "run", "-buildvcs=false", releasedSuite,
 			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java",
-			"-parallel", scenariosAtATime, "-run", need.Size(sample, ".")))
-		t.Logf("%s", report)
+			"-parallel", scenariosAtATime, "-run", need.Size(sample, "."))
+		if released != release120 { // its suite has no random schedules
+			suite.Args = append(suite.Args, "-seed", fmt.Sprint(need.Seed(t)))
+		}
+		t.Logf("%s", output(t, released.source(t), suite))
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/user"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -57,9 +59,19 @@ func (f *acquireFlags) print(out *output, result grant) error {
 	return out.result(result, "%d\n", result.Token)
 }
 
+// defaultNote leaves out the command's arguments, which may contain secrets.
+func defaultNote(pid int, command string) string {
+	name := strconv.Itoa(os.Getuid())
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	host, _ := os.Hostname()
+	return strings.TrimSpace(fmt.Sprintf("%s@%s pid %d %s", name, host, pid, command))
+}
+
 // undelivered is the error of an acquire that could not print its token, which nobody then has.
 func undelivered(key string, err error) error {
-	return exitError{exitNotAcquired, fmt.Errorf("%s not acquired: %w", printable(key), err)}
+	return exitError{code: exitNotAcquired, err: fmt.Errorf("%s not acquired: %w", printable(key), err)}
 }
 
 // acquirer gets a lock of one kind, and keeps the result.
@@ -90,7 +102,7 @@ func (f *lockFlags) await(
 ) (*client.Client, error) {
 	watched := out.hasAudience()
 	if watched && f.mayMeanOneName() {
-		out.showSplit(keys)
+		showSplit(out, keys)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	came := make(chan os.Signal, 1)
@@ -112,9 +124,9 @@ func (f *lockFlags) await(
 	case s == nil:
 		// Nobody reads along in a job, but its refusal may come from a key that it never meant to lock.
 		if !watched && f.mayMeanOneName() && (diagnose(err) == reasonHeld || errors.Is(err, client.ErrDenied)) {
-			out.showSplit(keys)
+			showSplit(out, keys)
 		}
-		return nil, g.notDone(keys, "acquired", err)
+		return nil, notDone(g, keys, "acquired", err)
 	case err == nil:
 		err = a.undo()
 		c.Close()
@@ -140,7 +152,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 		return nil, err
 	}
 	if f.mayMeanOneName() {
-		out.warnIfHeldAsName(waiting, c, keys)
+		warnIfHeldAsName(waiting, out, c, keys)
 	}
 	rest := f.wait()
 	if rest != forever {
@@ -185,7 +197,7 @@ func (f *lockFlags) connect(ctx context.Context, g *globals, log clientLog) (*cl
 	if f.wait() == 0 {
 		return g.dialOnce(ctx, log)
 	}
-	defer log.out.showWaiting("a server at "+strings.Join(clientenv.SplitList(g.Addr), ", "), f.wait())()
+	defer showWaiting(log.out, "a server at "+strings.Join(clientenv.SplitList(g.Addr), ", "), f.wait())()
 	return g.dial(ctx, log)
 }
 
@@ -221,7 +233,7 @@ func (f *lockFlags) acquireSet(ctx context.Context, c *client.Client, keys keyLi
 }
 
 func endedBy(s os.Signal) error {
-	return signalError{s.(syscall.Signal), "not acquired: " + s.String()}
+	return signalError{signal: s.(syscall.Signal), message: "not acquired: " + s.String()}
 }
 
 // Run renews a lease.
@@ -232,7 +244,7 @@ func (f *renewFlags) Run(g *globals, out *output) error {
 	lease := time.Duration(f.Lease)
 	err := g.request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), *f.Token, lease) })
 	if err != nil {
-		return g.notDone(f.Key, "renewed", f.Key.explainNotHeld(err))
+		return notDone(g, f.Key, "renewed", f.Key.explainNotHeld(err))
 	}
 	return out.result(grant{Key: string(f.Key), Token: *f.Token, LeaseS: lease.Seconds()}, "")
 }
@@ -249,7 +261,7 @@ func (f *releaseFlags) Run(g *globals, out *output) error {
 		return c.ReleaseAfter(ctx, f.Key.first(), *f.Token, time.Duration(f.After))
 	})
 	if err != nil {
-		return g.notDone(f.Key, "released", f.Key.explainNotHeld(err))
+		return notDone(g, f.Key, "released", f.Key.explainNotHeld(err))
 	}
 	return out.result(struct {
 		Key      string  `json:"key"`
@@ -260,7 +272,7 @@ func (f *releaseFlags) Run(g *globals, out *output) error {
 }
 
 // notDone gives a failed request its message, reason and exit code.
-func (g *globals) notDone(keys keyList, verb string, err error) error {
+func notDone(g *globals, keys keyList, verb string, err error) error {
 	code := exitNotAcquired
 	switch {
 	case errors.As(err, new(exitError)):
@@ -278,5 +290,5 @@ func (g *globals) notDone(keys keyList, verb string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
-	return exitError{code, fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, g.folder.advise(err))}
+	return exitError{code: code, err: fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, g.folder.advise(err))}
 }

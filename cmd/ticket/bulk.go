@@ -46,7 +46,7 @@ type bulkRelease struct {
 }
 
 func (f *forceFlags) releaseBulk(a *adminClient, out *output) error {
-	cluster, err := a.meetCluster(out)
+	cluster, err := meetCluster(a, out)
 	if err != nil {
 		return a.explain(err)
 	}
@@ -68,7 +68,7 @@ func (f *forceFlags) releaseBulk(a *adminClient, out *output) error {
 		return err
 	}
 	if f.SecretName != nil && cluster.known.Rules.Active == 2 {
-		return requestError{errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"; ` + upgradeIsFinal), reasonRefused}
+		return withReason(errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"; `+upgradeIsFinal), reasonRefused)
 	}
 	if preview.Grants == 0 {
 		return b.finish("found no lock " + strings.Join(selector, " ") + " to release")
@@ -104,8 +104,8 @@ func (b *bulkRelease) preview() (*api.BulkPreview, error) {
 
 func (b *bulkRelease) explain(err error) error {
 	if responseCode(err) == http.StatusNotFound {
-		return requestError{fmt.Errorf("%s is too old for --prefix and --secret-name, which need release 1.3.0; upgrade it, or release one key at a time",
-			showHost(b.cluster.answered)), reasonRefused}
+		return withReason(fmt.Errorf("%s is too old for --prefix and --secret-name, which need release 1.3.0; upgrade it, or release one key at a time",
+			showHost(b.cluster.answered)), reasonRefused)
 	}
 	return b.cluster.admin.explain(err)
 }
@@ -252,5 +252,5 @@ func (b *bulkRelease) finish(text string) error {
 	if err := b.out.result(b, "%s\n", text); err != nil || b.Denied == 0 {
 		return err
 	}
-	return requestError{fmt.Errorf("left %s for which your secret lacks the write right; a key set needs it for all of its keys", countLocks(b.Denied)), reasonRefused}
+	return withReason(fmt.Errorf("left %s for which your secret lacks the write right; a key set needs it for all of its keys", countLocks(b.Denied)), reasonRefused)
 }

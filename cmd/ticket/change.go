@@ -40,7 +40,7 @@ func (f *replaceFlags) Run(a *adminClient, out *output) error {
 	}
 	server, err := a.post("/members/replace", query)
 	if responseCode(err) == http.StatusServiceUnavailable { // begun, perhaps, and safe to repeat
-		if c, unreachable := a.meetCluster(out); unreachable == nil {
+		if c, unreachable := meetCluster(a, out); unreachable == nil {
 			_, err = c.converge(http.MethodPost, "/members/replace", query)
 			server = c.answered
 		}

@@ -31,7 +31,7 @@ func (g *globals) dial(ctx context.Context, log clientLog) (*client.Client, erro
 	}
 	c, err := client.Dial(ctx, addrs, g.clientOptions(log)...)
 	if errors.Is(err, client.ErrArgument) {
-		return nil, exitError{exitUsage, err}
+		return nil, exitError{code: exitUsage, err: err}
 	}
 	return c, err
 }

@@ -38,7 +38,7 @@ type clusterClient struct {
 }
 
 // meetCluster fails at once if none of the given servers answers.
-func (a *adminClient) meetCluster(out *output) (*clusterClient, error) {
+func meetCluster(a *adminClient, out *output) (*clusterClient, error) {
 	s, err := a.findLeader()
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ Asks every member, and checks for a second cluster of the same name, and for cli
 func (f *doctorFlags) Run(a *adminClient, g *globals, out *output) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
-		return exitError{exitUsage, fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
+		return exitError{code: exitUsage, err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
 	}
 	report, err := createReport(f.Report)
 	if err != nil {

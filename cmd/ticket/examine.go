@@ -21,10 +21,6 @@ import (
 	"ticketing/internal/dial"
 )
 
-// examinePatience bounds each question of an examination. A server whose event loop hangs takes
-// two seconds to say so.
-const examinePatience = 4 * time.Second
-
 var errStranger = errors.New("a server of another cluster answers there")
 
 // examination is one look at a server or cluster. It collects what package checkup judges. The
@@ -94,19 +90,8 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 	return e, nil
 }
 
-// inParallel returns the result of f for each item, in their order.
-func inParallel[T, R any](items []T, f func(T) R) []R {
-	results := make([]R, len(items))
-	var all sync.WaitGroup
-	for i, item := range items {
-		all.Go(func() { results[i] = f(item) })
-	}
-	all.Wait()
-	return results
-}
-
 func (e *examination) askStatus(server url.URL) *patient {
-	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
 	defer cancel()
 	s, err := e.a.status(ctx, server)
 	if err == nil && s.Node == 0 {
@@ -115,7 +100,7 @@ func (e *examination) askStatus(server url.URL) *patient {
 	if err != nil {
 		return &patient{server: server, err: err}
 	}
-	e.a.completeStores(s)
+	completeStores(e.a, s)
 	e.answersMu.Lock()
 	defer e.answersMu.Unlock()
 	e.answers = append(e.answers, s)
@@ -124,7 +109,7 @@ func (e *examination) askStatus(server url.URL) *patient {
 
 // get decodes a server's JSON into v.
 func (e *examination) get(server url.URL, path string, query url.Values, v any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
 	defer cancel()
 	body, err := e.a.ask(ctx, server, http.MethodGet, path, query)
 	if err != nil {
@@ -289,7 +274,7 @@ func (e *examination) judgeFailure(first *serverStatus, m *api.Member, p *patien
 // takesClients connects to a member's ports for clients, and hangs up. One is enough, because a
 // member that has a port for TLS may keep the other closed.
 func takesClients(n network, first *serverStatus, m *api.Member) error {
-	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
 	defer cancel()
 	addresses := slices.DeleteFunc([]string{m.TLS, m.Client}, func(address string) bool { return address == "" })
 	if len(addresses) == 0 {
@@ -317,13 +302,13 @@ func takesClients(n network, first *serverStatus, m *api.Member) error {
 
 // views returns the statuses for checkup.Examine.
 func (e *examination) views() []*api.Status {
-	main := mostInformed(e.patients)
+	main := &clusterView{serverStatus: mostInformed(e.patients)}
 	main.views = make([]*serverStatus, len(main.Members))
 	for _, p := range e.patients {
 		if p.status == nil {
 			continue
 		}
-		if i := slices.IndexFunc(main.Members, func(m api.Member) bool { return m.Node == p.node }); i >= 0 && p.status != main {
+		if i := slices.IndexFunc(main.Members, func(m api.Member) bool { return m.Node == p.node }); i >= 0 && p.status != main.serverStatus {
 			main.views[i] = p.status
 		}
 		if p.status.Vitals == nil {

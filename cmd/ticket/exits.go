@@ -67,8 +67,8 @@ type signalError struct {
 
 func (e signalError) Error() string { return e.message }
 
-// exit prints err and returns its exit code, or dies if err reports SIGINT.
-func (o *output) exit(err error) int {
+// report prints err and returns its exit code, or dies if err reports SIGINT.
+func report(o *output, err error) int {
 	if err == nil {
 		return 0
 	}

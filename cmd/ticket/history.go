@@ -52,7 +52,7 @@ func (f *historyFlags) Validate() error {
 
 // Run tells what has happened to some keys.
 func (f *historyFlags) Run(a *adminClient, out *output) error {
-	server, stale, err := a.lister()
+	server, stale, err := lister(a)
 	if err != nil {
 		return a.explain(err)
 	}
@@ -73,7 +73,7 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return a.explain(suggestUpgrade(err))
 	}
-	a.announceList(out, server, stale)
+	announceList(a, out, server, stale)
 	if out.json {
 		return out.print("%s", body)
 	}
@@ -84,7 +84,7 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 		return err
 	}
 	if len(story.Holders)+len(story.Holds)+len(story.Refusals) == 0 {
-		out.warnf("no records: %s", a.whyNoHistory(server))
+		out.warnf("no records: %s", whyNoHistory(a, server))
 	}
 	for _, remark := range storyRemarks(&story, f.Since.Time) {
 		out.warnf("%s", remark)
@@ -103,7 +103,7 @@ func printHolds(a *adminClient, out *output, server url.URL, story *api.Story) e
 	case len(story.Refusals) > 0:
 		out.warnf("refusals are left out when the output is no terminal; add --story to see them")
 	case len(story.Holds) == 0:
-		out.warnf("no records: %s", a.whyNoHistory(server))
+		out.warnf("no records: %s", whyNoHistory(a, server))
 	}
 	var t table
 	t.add(plain, "ENDED", "KEY", "TOKEN", "HELD", "WAITERS", "WAITED", "HOW", "HOLDER")
@@ -132,7 +132,7 @@ func (f *historyFlags) query() url.Values {
 }
 
 // whyNoHistory keeps an empty list under older rules from reading as "nothing happened".
-func (a *adminClient) whyNoHistory(server url.URL) string {
+func whyNoHistory(a *adminClient, server url.URL) string {
 	const historyRules = 3
 	if s, err := a.status(context.Background(), server); err == nil && s.Rules.Active < historyRules {
 		return fmt.Sprintf("the server keeps none before rules version %d; see ticket status and ticket upgrade; %s", historyRules, upgradeIsFinal)

@@ -64,7 +64,7 @@ func TestHistoryInAPipeKeepsItsReleasedLinesAndColumns(t *testing.T) {
 }
 
 func TestStatusShowsKeptPositions(t *testing.T) {
-	var s serverStatus
+	s := clusterView{serverStatus: new(serverStatus)}
 	err := json.Unmarshal([]byte(`{"places": {"detached": 1, "kept_total": 9, "resumed_total": 6, "given_up_total": 2}}`), &s)
 	if got := s.details().render(false); err != nil || !strings.Contains(got, "1 detached now; 9 kept, 6 resumed, 2 given up") {
 		t.Errorf("%s, %v", got, err)
@@ -72,7 +72,7 @@ func TestStatusShowsKeptPositions(t *testing.T) {
 }
 
 func TestStatusShowsAFallbackAddress(t *testing.T) {
-	var s serverStatus
+	s := clusterView{serverStatus: new(serverStatus)}
 	err := json.Unmarshal([]byte(`{"members": [{"node": 1}, {"node": 2, "fallback": "192.0.2.7:5226"}]}`), &s)
 	got := s.details().render(false)
 	if err != nil || strings.Count(got, "fallback") != 1 || !strings.Contains(got, "node 2 is dialled at 192.0.2.7:5226") {

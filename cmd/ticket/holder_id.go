@@ -99,7 +99,7 @@ func (f *renewFlags) renewAs(g *globals, out *output) error {
 		return err
 	})
 	if err != nil {
-		return g.notDone(f.Key, "renewed", err)
+		return notDone(g, f.Key, "renewed", err)
 	}
 	return grantOf(&receipt).printWithKeys(out)
 }
@@ -112,7 +112,7 @@ func (f *releaseFlags) releaseAs(g *globals, out *output) error {
 		return err
 	})
 	if err != nil {
-		return g.notDone(f.Key, "released", err)
+		return notDone(g, f.Key, "released", err)
 	}
 	if !released && !out.json {
 		out.warnf("nothing to release: %s is not held with the holder ID %q; %s", printable(string(f.Key)), *f.HolderID, caller.OtherSecretAdvice)

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -22,6 +24,13 @@ import (
 
 // httpTimeout covers a whole response; a list may take the server 10 s.
 const httpTimeout = 20 * time.Second
+
+// questionPatience bounds each question to a member that may be sick. A server whose event loop hangs takes
+// two seconds to say so.
+const questionPatience = 4 * time.Second
+
+// watchSilence is when a stream counts as dead. Servers send a line every second.
+const watchSilence = 10 * time.Second
 
 // adminClient talks to the HTTP API of the servers.
 type adminClient struct {
@@ -52,7 +61,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	}
 	for _, server := range servers { // send would refuse too, but as if that server were down
 		if err := g.folder.CheckAdminSecret(server); err != nil {
-			return nil, exitError{exitUsage, err}
+			return nil, exitError{code: exitUsage, err: err}
 		}
 	}
 	adminSecret, err := g.readSecret(connection.SourceOf("--admin-token-file", g.folder.GivesAdminSecret), g.AdminTokenFile)
@@ -93,6 +102,29 @@ func (a *adminClient) ask(ctx context.Context, server url.URL, method, path stri
 		return nil, fmt.Errorf("%s: %w", server.Host, err)
 	}
 	return body, nil
+}
+
+// readStream passes each line of a response to handle, until that has had enough or fails. The end of
+// the response is an error. a.http must have no Timeout.
+func (a *adminClient) readStream(ctx context.Context, server url.URL, method, path string, query url.Values, handle func(line []byte) (enough bool, err error)) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", showHost(server))) })
+	defer silence.Stop()
+	body, err := a.open(ctx, server, method, path, query)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	defer body.Close()
+	lines := bufio.NewScanner(body)
+	lines.Buffer(nil, api.BodyMaxBytes)
+	for ; lines.Scan(); silence.Reset(watchSilence) {
+		silence.Stop() // a slow reader of our output is not the server's fault
+		if enough, err := handle(lines.Bytes()); err != nil || enough {
+			return err
+		}
+	}
+	return cmp.Or(context.Cause(ctx), fmt.Errorf("the connection to %s was closed", showHost(server)))
 }
 
 // send sends one request, with the admin secret or else the client secret. The caller must close the body.
@@ -156,7 +188,7 @@ func (a *adminClient) announce(out *output, server url.URL) {
 func (g *globals) tlsConfig() (*tls.Config, error) {
 	config, err := g.folder.TLSConfig(g.TLSCA)
 	if err != nil {
-		return nil, exitError{exitUsage, err}
+		return nil, exitError{code: exitUsage, err: err}
 	}
 	return config, nil
 }
@@ -165,7 +197,7 @@ func (g *globals) tlsConfig() (*tls.Config, error) {
 func (g *globals) readSecret(flag, path string) ([][]byte, error) {
 	spellings, err := credentials.ClientSecret(path, func(warning string) { g.out.warnf("%s: %s", flag, warning) })
 	if err != nil {
-		return nil, exitError{exitUsage, fmt.Errorf("%s: %w", flag, err)}
+		return nil, exitError{code: exitUsage, err: fmt.Errorf("%s: %w", flag, err)}
 	}
 	return spellings, nil
 }

@@ -48,7 +48,7 @@ func (f *inspectFlags) Run(g *globals, out *output) error {
 	if f.Pool != "" {
 		return f.inspectPool(g, out)
 	}
-	all, err := g.inspect([]string{string(f.Key)})
+	all, err := inspect(g, []string{string(f.Key)})
 	if err != nil {
 		return g.folder.advise(err)
 	}
@@ -57,7 +57,7 @@ func (f *inspectFlags) Run(g *globals, out *output) error {
 	if found.Holders == 0 {
 		return out.result(result, "%s is not held; %d waiting\n", key, found.Waiters)
 	}
-	return out.result(result, "%s is held %s; %d waiting\n", key, heldLockOf(found).byWhom(keyList(f.Key)), found.Waiters)
+	return out.result(result, "%s is held %s; %d waiting\n", key, heldLockOf(found).byWhom(string(f.Key)), found.Waiters)
 }
 
 func inspectionOf(found *client.Inspection) inspection {
@@ -86,7 +86,7 @@ func heldLockOf(found *client.Inspection) heldLock {
 }
 
 // inspect does without globals.request, which would take a connection that a full server reserves for holders.
-func (g *globals) inspect(keys []string) ([]*client.Inspection, error) {
+func inspect(g *globals, keys []string) ([]*client.Inspection, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderAllowance)
 	defer cancel()
 	c, err := g.dial(ctx, clientLog{out: g.out})

@@ -41,12 +41,12 @@ type inspectedDevice struct {
 func (f *inspectFlags) inspectPool(g *globals, out *output) error {
 	file := pool.File{Path: f.Pool}
 	if err := file.Read(); err != nil {
-		return exitError{exitUsage, fmt.Errorf("--pool: %w", err)}
+		return exitError{code: exitUsage, err: fmt.Errorf("--pool: %w", err)}
 	}
 	for _, warning := range file.Warnings() {
 		out.warnf("%s", warning)
 	}
-	found, err := g.inspect(file.Devices.Keys())
+	found, err := inspect(g, file.Devices.Keys())
 	if err != nil {
 		return g.folder.advise(err)
 	}

@@ -14,32 +14,8 @@ import (
 	"ticketing/proto"
 )
 
-// adviceForNames is for a user who has given the name that a program passes to a client library.
-const adviceForNames = `for one lock with that name, use the key that "ticket key NAME" prints`
-
 // nameCheckTimeout limits how long the question for a warning can delay an acquire.
 const nameCheckTimeout = time.Second
-
-// withAdviceForNames adds the advice to the error about an argument, if the client libraries would take it as a name.
-func withAdviceForNames(err error, argument string) error {
-	if _, noName := proto.KeyFor(argument); err == nil || noName != nil {
-		return err
-	}
-	return fmt.Errorf("%w; %s", err, adviceForNames)
-}
-
-// lockKey is a key that the protocol accepts.
-type lockKey string
-
-// Validate is called by the parser.
-func (k lockKey) Validate() error { return withAdviceForNames(k.check(), string(k)) }
-
-func (k lockKey) check() error {
-	if !proto.ValidKey([]byte(k)) {
-		return fmt.Errorf("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", string(k), proto.KeyMaxBytes)
-	}
-	return nil
-}
 
 // keyList is one key, or several with a space between each two.
 type keyList string
@@ -93,7 +69,7 @@ func (l keyList) hasSeveral() bool { return strings.Contains(string(l), " ") }
 func (l keyList) first() string { return l.sorted()[0] }
 
 // showSplit names several keys to a person, who may have meant one key with a space in it.
-func (o *output) showSplit(l keyList) {
+func showSplit(o *output, l keyList) {
 	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.quiet && !o.json {
 		o.warnf("locking %d keys, because a space separates keys: %s; %s",
 			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"), adviceForNames)
@@ -102,7 +78,7 @@ func (o *output) showSplit(l keyList) {
 
 // warnIfHeldAsName warns if somebody holds the whole of l as one name, which its keys do not exclude. That is almost
 // surely a mistake, so even --quiet prints it. A job that means several keys stays silent, and cron sends no mail for it.
-func (o *output) warnIfHeldAsName(ctx context.Context, c *client.Client, l keyList) {
+func warnIfHeldAsName(ctx context.Context, o *output, c *client.Client, l keyList) {
 	if !l.hasSeveral() {
 		return
 	}
@@ -140,7 +116,7 @@ Examples:
 func (f *keyFlags) Run(out *output) error {
 	key, err := proto.KeyFor(f.Name)
 	if err != nil {
-		return exitError{exitUsage, err}
+		return exitError{code: exitUsage, err: err}
 	}
 	return out.result(map[string]string{"key": key}, "%s\n", key)
 }

@@ -15,6 +15,22 @@ import (
 	"ticketing/internal/dial"
 )
 
+// serverStatus is a server's /status.
+type serverStatus struct {
+	server url.URL
+	body   []byte
+
+	api.Status
+	// These hide fields of Status, to tell which releases lack them.
+	Places       *api.Places `json:"places"`        // nil from release 1.0.0
+	SurvivesLoss *bool       `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
+}
+
+// released reports whether the server runs release 1.0.0 or 1.1.0.
+func (s *serverStatus) released() bool { return s.SurvivesLoss == nil }
+
+func (s *serverStatus) leads() bool { return s.Role == "single" || s.Role == "leader" && s.Ready }
+
 // notLeaderError carries the status of a server that did not lead to a leader.
 type notLeaderError struct{ status *serverStatus }
 

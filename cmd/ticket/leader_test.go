@@ -84,7 +84,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		a, changes := fakeMembers(t, globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
 		var printed strings.Builder
 		out := newOutput(&printed, &printed)
-		out.exit(c.run(a, out))
+		report(out, c.run(a, out))
 		if !strings.Contains(printed.String(), c.wantText) || changes.Load() != c.changes {
 			t.Errorf("case %d: %d changes and %q, want %d and %q", i, changes.Load(), &printed, c.changes, c.wantText)
 		}
@@ -112,7 +112,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 		member + `"up":false,"applicant":true}]}`:       {"DEGRADED:", "2 - waiting -"},
 		member + `"up":true,"role":"learner"}]}`:        {"DEGRADED:", "2 learner up"},
 	} {
-		var s serverStatus
+		s := clusterView{serverStatus: new(serverStatus)}
 		if err := json.Unmarshal([]byte(body), &s); err != nil {
 			t.Fatal(err)
 		}

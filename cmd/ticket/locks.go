@@ -18,6 +18,22 @@ import (
 
 const locksPerPage = api.RowsMax
 
+type locksFlags struct {
+	Key     *lockKey `arg:"" optional:"" help:"Key whose holders to list (default: all keys)."`
+	Prefix  string   `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
+	HeldFor duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
+	Limit   *int     `placeholder:"N" help:"Maximum number of locks to list (default all)."`
+}
+
+// Help is printed below the flags.
+func (*locksFlags) Help() string {
+	return `Examples:
+
+    ticket locks report
+    ticket locks --prefix jobs/
+    ticket locks --held-for 5m --json`
+}
+
 // heldLock is a row of /locks.
 type heldLock api.Lock
 
@@ -48,7 +64,7 @@ func (f *locksFlags) Run(a *adminClient, out *output) error {
 type lockRow interface{ cursor() string }
 
 func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show func([]Row) error) error {
-	server, stale, err := a.lister()
+	server, stale, err := lister(a)
 	if err != nil {
 		return a.explain(err)
 	}
@@ -58,12 +74,12 @@ func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show fun
 	} else if err != nil {
 		return a.explain(err)
 	}
-	a.announceList(out, server, stale)
+	announceList(a, out, server, stale)
 	return show(locks)
 }
 
 // announceList is announce for the results of lister.
-func (a *adminClient) announceList(out *output, server url.URL, stale bool) {
+func announceList(a *adminClient, out *output, server url.URL, stale bool) {
 	if stale {
 		out.warnf("answered by %s, whose list may be out of date: no leader could be reached", showServer(server))
 	} else {
@@ -72,7 +88,7 @@ func (a *adminClient) announceList(out *output, server url.URL, stale bool) {
 }
 
 // lister returns the leader, or else a server whose list may be stale.
-func (a *adminClient) lister() (server url.URL, stale bool, err error) {
+func lister(a *adminClient) (server url.URL, stale bool, err error) {
 	s, err := a.findLeader()
 	if response, ok := errors.AsType[api.ResponseError](err); ok && response.Code != http.StatusUnauthorized && a.hasOneMachine() {
 		return a.servers[0], false, nil // /locks waits longer for a busy server than /status
@@ -140,12 +156,4 @@ func lockTable(locks []heldLock, forScripts bool, showTime func(seconds float64)
 			showTime(l.HeldS), showTime(l.RemainingS), strconv.Itoa(l.Waiters), limit, place, l.listed())
 	}
 	return &t
-}
-
-// printable quotes a key that contains control characters.
-func printable(key string) string {
-	if quoted := strconv.Quote(key); quoted[1:len(quoted)-1] != key {
-		return quoted
-	}
-	return key
 }

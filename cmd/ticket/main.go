@@ -50,11 +50,11 @@ func run(args []string, stdout, stderr io.Writer) int {
 	out.json, flags.out = flags.JSON, out
 	if err != nil {
 		out.json = out.json || slices.Contains(args, "--json") // flags are set only if all can be read
-		return out.exit(exitError{exitUsage, fmt.Errorf("%w (see ticket --help)", err)})
+		return report(out, exitError{code: exitUsage, err: fmt.Errorf("%w (see ticket --help)", err)})
 	}
 	for _, n := range octal.Numbers(command) {
 		out.warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
 	flags.useSecretsDir(command)
-	return out.exit(command.Run())
+	return report(out, command.Run())
 }

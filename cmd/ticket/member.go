@@ -17,14 +17,14 @@ import (
 
 // Run shows the leader's list or, if there is no leader, that of a member that answers.
 func (*memberListFlags) Run(a *adminClient, out *output) error {
-	c, err := a.meetMembers(out)
+	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
 	}
 	server := c.known.server
 	body, err := a.ask(context.Background(), server, http.MethodGet, "/members", nil)
 	if err != nil {
-		return a.explainMembers(err)
+		return explainMembers(a, err)
 	}
 	var list api.MemberList
 	if err := decode(server, body, &list); err != nil {
@@ -42,7 +42,7 @@ func (*memberListFlags) Run(a *adminClient, out *output) error {
 
 // Run removes members.
 func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
-	c, err := a.meetMembers(out)
+	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
 	for _, member := range f.Members {
 		node, err := member.Find(members)
 		if err != nil {
-			return exitError{exitUsage, err}
+			return exitError{code: exitUsage, err: err}
 		}
 		if _, listed := members[node]; !listed {
 			out.warnf("%v is not a member", member) // no error, since the command may be run again
@@ -72,7 +72,7 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
 
 // Run changes a member's addresses.
 func (f *memberSetFlags) Run(a *adminClient, out *output) error {
-	c, err := a.meetMembers(out)
+	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (f *memberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember 
 
 // Run moves the leadership.
 func (f *memberLeadFlags) Run(a *adminClient, out *output) error {
-	c, err := a.meetMembers(out)
+	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
 	}
@@ -148,9 +148,9 @@ func findMember(list []api.ListedMember, member memberaddr.Selector) (int, error
 	node, err := member.Find(addressesByNode(list))
 	switch {
 	case err != nil:
-		return 0, exitError{exitUsage, err}
+		return 0, exitError{code: exitUsage, err: err}
 	case node == 0:
-		return 0, requestError{fmt.Errorf("%v is %w", member, errNotAMember), reasonRefused}
+		return 0, withReason(fmt.Errorf("%v is %w", member, errNotAMember), reasonRefused)
 	}
 	return node, nil
 }
@@ -178,26 +178,26 @@ func freeNumber(members map[int]memberaddr.Addresses) int {
 }
 
 // meetMembers is meetCluster for the commands that make no sense on a standalone server.
-func (a *adminClient) meetMembers(out *output) (*clusterClient, error) {
-	c, err := a.meetCluster(out)
+func meetMembers(a *adminClient, out *output) (*clusterClient, error) {
+	c, err := meetCluster(a, out)
 	if err != nil {
 		return nil, a.explain(err)
 	}
 	if c.known.Role == "single" {
-		return nil, requestError{fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, showServer(c.known.server)), reasonRefused}
+		return nil, withReason(fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, showServer(c.known.server)), reasonRefused)
 	}
 	return c, nil
 }
 
 // explainMembers is explain for the routes that the first releases lack.
-func (a *adminClient) explainMembers(err error) error {
+func explainMembers(a *adminClient, err error) error {
 	switch responseCode(err) {
 	case http.StatusNotFound:
 		return explain(fmt.Errorf("%w; this command needs servers of release 1.2.0 or later", err))
 	case http.StatusBadRequest:
-		return exitError{exitUsage, errors.New(briefly(err))}
+		return exitError{code: exitUsage, err: errors.New(briefly(err))}
 	case http.StatusConflict:
-		return requestError{errors.New("refused: " + briefly(err)), reasonRefused}
+		return withReason(errors.New("refused: "+briefly(err)), reasonRefused)
 	}
 	return a.folder.advise(err)
 }
@@ -229,7 +229,7 @@ func (c *clusterClient) changeMembers(path string, query url.Values, dryRun bool
 func (c *clusterClient) convergeJSON(method, path string, query url.Values, v any) error {
 	body, err := c.converge(method, path, query)
 	if err != nil {
-		return c.admin.explainMembers(err)
+		return explainMembers(c.admin, err)
 	}
 	return decode(c.answered, body, v)
 }

@@ -129,7 +129,7 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 			a.http.Transport.(*http.Transport).Proxy = nil
 			out := newOutput(cluster, cluster)
 			out.json = c.json
-			code := out.exit(c.run(a, out))
+			code := report(out, c.run(a, out))
 			rest, found := strings.Join(strings.Fields(cluster.log.String()), " "), true
 			for i := 0; found && i < len(c.want); i++ {
 				_, rest, found = strings.Cut(rest, c.want[i])
@@ -163,7 +163,7 @@ func TestStatusShowsWhatAChangeOfMembersInvolves(t *testing.T) {
 		`"change":{"phase":"pending","what":"node 4 leaves"},"members":[` + voters + `]`:                    {"DEGRADED:", "is in the log: node 4 leaves."},
 		`"grants_in_s":61.5,"members":[` + voters + `]`:                                                     {"DEGRADED: no lock is granted for another 1m2s"},
 	} {
-		var s serverStatus
+		s := clusterView{serverStatus: new(serverStatus)}
 		if err := json.Unmarshal([]byte(`{"ready":true,"cluster":"c",`+body+"}"), &s); err != nil {
 			t.Fatal(err)
 		}

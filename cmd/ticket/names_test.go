@@ -124,7 +124,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"member set":    {(&memberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
 		"member lead":   {(&memberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
 		"the holder in a refusal": {func(a *adminClient, _ *output) error {
-			_, err := a.oldestHolder(t.Context(), "k")
+			_, err := oldestHolder(t.Context(), a, "k")
 			return err
 		}, "", 0},
 	}

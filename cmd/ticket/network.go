@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"syscall"
 	"time"
 
@@ -101,4 +102,15 @@ func anySucceeds(addrs []string, try func(string) error) error {
 		errs = append(errs, err)
 	}
 	return errs
+}
+
+// inParallel returns the result of f for each item, in their order.
+func inParallel[T, R any](items []T, f func(T) R) []R {
+	results := make([]R, len(items))
+	var all sync.WaitGroup
+	for i, item := range items {
+		all.Go(func() { results[i] = f(item) })
+	}
+	all.Wait()
+	return results
 }

@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"ticketing/internal/safejson"
 )
@@ -74,6 +78,31 @@ func (o *output) warnJSON(v map[string]any) {
 		panic(fmt.Sprintf("BUG: no JSON of %v: %v", v, err))
 	}
 	fmt.Fprintf(o.stderr, "%s\n", b)
+}
+
+// hasAudience reports whether a person reads standard error, and wants more than errors.
+func (o *output) hasAudience() bool { return !o.quiet && !o.json && isWatched(o.stderr) }
+
+// isWatched reports whether w is a terminal on which ticket is not a background
+// job, which writing might stop.
+func isWatched(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	if _, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err != nil {
+		return false
+	}
+	foreground, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
+	return err != nil || foreground == syscall.Getpgrp()
+}
+
+// printable quotes a key that contains control characters.
+func printable(key string) string {
+	if quoted := strconv.Quote(key); quoted[1:len(quoted)-1] != key {
+		return quoted
+	}
+	return key
 }
 
 // textStyle is an ANSI escape sequence.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -34,19 +35,31 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	return parser.Parse(args)
 }
 
-// timesGiven counts how often a flag is on the command line.
-func timesGiven(parsed *kong.Context, flag string) (n int) {
-	for _, p := range parsed.Path {
-		if p.Flag != nil && p.Flag.Name == flag {
-			n++
-		}
-	}
-	return n
-}
+func isPoolFlag(f *kong.Flag) bool { return f != nil && f.Name == "pool" }
 
-// hasChosenLease reports whether the lease is not the default. Call it during parse, while blank variables are unset.
-func hasChosenLease(parsed *kong.Context) bool {
-	return timesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
+// dropKeyForPool removes the key from the arguments of a command that is given --pool. An optional key would not
+// do, because the parser would fill it with the first word of the command to run.
+func dropKeyForPool(parser *kong.Kong, args []string) error {
+	traced, err := kong.Trace(parser, args)
+	if err != nil || timesGiven(traced, "pool") == 0 {
+		return err
+	}
+	if timesGiven(traced, "pool") > 1 {
+		return errors.New("--pool is given more than once: use one ticket command for each pool")
+	}
+	flag := slices.IndexFunc(traced.Path, func(p *kong.Path) bool { return isPoolFlag(p.Flag) })
+	if traced.FlagValue(traced.Path[flag].Flag) == "" { // without its empty default, this would be the working directory
+		return errors.New("--pool is empty: is the variable that you gave it set?")
+	}
+	if slices.ContainsFunc(traced.Path[:flag], func(p *kong.Path) bool { return p.Positional != nil }) {
+		return errKeyAndPool
+	}
+	command := traced.Selected()
+	command.Positional = command.Positional[1:]
+	for _, argument := range command.Positional {
+		argument.Position--
+	}
+	return nil
 }
 
 // printHelp corrects the usage lines of the commands that have --pool. In run, flags after the command would be the

@@ -19,7 +19,7 @@ import (
 
 const checkTimeLimit = time.Minute
 
-var errLostInCheck = exitError{exitNotAcquired, fmt.Errorf("%w during --check", client.ErrLost)}
+var errLostInCheck = exitError{code: exitNotAcquired, err: fmt.Errorf("%w during --check", client.ErrLost)}
 
 // deviceCheck runs --check for the devices of one grant.
 type deviceCheck struct {
@@ -81,7 +81,7 @@ func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure string, er
 	result, err := job.Run()
 	switch {
 	case errors.Is(err, guard.ErrGuardDied):
-		return "", exitError{exitNotAcquired, fmt.Errorf("--check: %w", err)}
+		return "", exitError{code: exitNotAcquired, err: fmt.Errorf("--check: %w", err)}
 	case result.Lost, errors.Is(err, guard.ErrTooLate):
 		err = errLostInCheck
 	case err != nil:

@@ -16,33 +16,6 @@ const poolWait = time.Hour
 
 var errKeyAndPool = errors.New("give either keys or --pool, not both")
 
-func isPoolFlag(f *kong.Flag) bool { return f != nil && f.Name == "pool" }
-
-// dropKeyForPool removes the key from the arguments of a command that is given --pool. An optional key would not
-// do, because the parser would fill it with the first word of the command to run.
-func dropKeyForPool(parser *kong.Kong, args []string) error {
-	traced, err := kong.Trace(parser, args)
-	if err != nil || timesGiven(traced, "pool") == 0 {
-		return err
-	}
-	if timesGiven(traced, "pool") > 1 {
-		return errors.New("--pool is given more than once: use one ticket command for each pool")
-	}
-	flag := slices.IndexFunc(traced.Path, func(p *kong.Path) bool { return isPoolFlag(p.Flag) })
-	if traced.FlagValue(traced.Path[flag].Flag) == "" { // without its empty default, this would be the working directory
-		return errors.New("--pool is empty: is the variable that you gave it set?")
-	}
-	if slices.ContainsFunc(traced.Path[:flag], func(p *kong.Path) bool { return p.Positional != nil }) {
-		return errKeyAndPool
-	}
-	command := traced.Selected()
-	command.Positional = command.Positional[1:]
-	for _, argument := range command.Positional {
-		argument.Position--
-	}
-	return nil
-}
-
 // checkWithPool is the part of Validate for --pool.
 func (f *runFlags) checkWithPool(parsed *kong.Context) error {
 	switch {

@@ -121,7 +121,7 @@ func (s *deviceSearch) report(text string) {
 
 func (s *deviceSearch) noGoodDevices() error {
 	text := s.devices.withFaults(s.devices.wanted() + " not acquired: too few good ones were found")
-	return exitError{exitNotAcquired, requestError{errors.New(text), reasonNoDevices}}
+	return exitError{code: exitNotAcquired, err: withReason(errors.New(text), reasonNoDevices)}
 }
 
 // explainRefusal blames the holders only if the job could have run without them.

@@ -29,6 +29,9 @@ type requestError struct {
 
 func (e requestError) Unwrap() error { return e.error }
 
+// withReason makes err a failed request, for one of the reasons above.
+func withReason(err error, reason string) error { return requestError{err, reason} }
+
 // reasonOf returns "" unless err is a failed request.
 func reasonOf(err error) string {
 	failed, _ := errors.AsType[requestError](err)
@@ -36,7 +39,7 @@ func reasonOf(err error) string {
 }
 
 // explain adds the reason for a failed request.
-func explain(err error) error { return requestError{err, diagnose(err)} }
+func explain(err error) error { return withReason(err, diagnose(err)) }
 
 func diagnose(err error) (reason string) {
 	response, _ := errors.AsType[api.ResponseError](err)

@@ -10,7 +10,7 @@ import (
 // completeUnreported completes s with the view of each member whose health the server does not
 // know. Members of releases 1.0.0 and 1.1.0 neither send reports to the others nor read
 // them, but their /status says whom they reach. A member that cannot be asked stays unreported.
-func (s *serverStatus) completeUnreported() {
+func (s *clusterView) completeUnreported() {
 	for i := range s.Members {
 		if m := &s.Members[i]; s.released() {
 			m.Unreported, m.Condition = true, conditionOf(m)
@@ -31,7 +31,7 @@ func (s *serverStatus) completeUnreported() {
 
 // completeShortages completes s with the full disks and connections of the members that have answered.
 // Those of releases up to 1.5.0 do not tell the others.
-func (s *serverStatus) completeShortages() {
+func (s *clusterView) completeShortages() {
 	for _, view := range s.allViews() {
 		checkup.AddShortages(&s.Status, view)
 	}

@@ -12,7 +12,7 @@ import (
 
 // remarks are what ticket status says beside its verdict: whether it has reached the leader, how far a
 // change of the members has come, and the findings.
-func (s *serverStatus) remarks(paint painter) string {
+func (s *clusterView) remarks(paint painter) string {
 	var text strings.Builder
 	if leader := s.unreachedLeader(); leader != nil {
 		fmt.Fprintf(&text, "This is the view of %s, because the leader has not answered over HTTP. "+
@@ -30,7 +30,7 @@ func (s *serverStatus) remarks(paint painter) string {
 }
 
 // leaderView returns the status of another member that leads, or nil.
-func (s *serverStatus) leaderView() *serverStatus {
+func (s *clusterView) leaderView() *serverStatus {
 	if i := slices.IndexFunc(s.views, func(view *serverStatus) bool { return view != nil && view.leads() }); i >= 0 {
 		return s.views[i]
 	}
@@ -39,7 +39,7 @@ func (s *serverStatus) leaderView() *serverStatus {
 
 // unreachedLeader returns the member that leads according to s, if askMembers has had no answer from it. Otherwise
 // it returns nil. The members may well reach a leader that is cut off from this machine, and from the clients.
-func (s *serverStatus) unreachedLeader() *api.Member {
+func (s *clusterView) unreachedLeader() *api.Member {
 	for i, view := range s.views {
 		m := &s.Members[i]
 		isOtherLeader := m.Role == "leader" && m.Node != s.Node
@@ -52,7 +52,7 @@ func (s *serverStatus) unreachedLeader() *api.Member {
 
 // completeLearners takes the learners' progress from the leader, which alone knows it. With one
 // DNS name for all members, the operator cannot choose to ask the leader.
-func (s *serverStatus) completeLearners() {
+func (s *clusterView) completeLearners() {
 	leader := s.leaderView()
 	if leader == nil {
 		return
@@ -78,7 +78,7 @@ func remarkOnLearner(m *api.Member) string {
 }
 
 // allViews returns s and the other members' statuses, as package checkup takes them.
-func (s *serverStatus) allViews() []*api.Status {
+func (s *clusterView) allViews() []*api.Status {
 	views := []*api.Status{&s.Status}
 	for _, view := range s.views {
 		if view != nil {

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ticketing/cmd/internal/build"
 )
 
 // reportRoutes are all that a report has of a server. None of them shows a secret, a key or a holder.
@@ -46,7 +48,7 @@ func (e *examination) writeReport(file *os.File) (missing []string, err error) {
 		{title: "not checked", body: strings.Join(e.Unchecked, "\n")},
 	}
 	var text bytes.Buffer
-	fmt.Fprintf(&text, "Report of ticket doctor %s, %s\n", version, time.Now().UTC().Format(time.RFC3339))
+	fmt.Fprintf(&text, "Report of ticket doctor %s, %s\n", build.Version(), time.Now().UTC().Format(time.RFC3339))
 	for _, s := range append(sections, slices.Concat(inParallel(e.patients, e.reportOn)...)...) {
 		if s.err != nil {
 			s.body, missing = "not available: "+s.err.Error(), append(missing, s.title)

@@ -24,7 +24,7 @@ func (a *adminClient) maySendSecret(server url.URL) bool {
 
 // missingRight returns a client.ErrDenied if a server says that the client secret may
 // not lock one of keys. known is false if no server tells.
-func (a *adminClient) missingRight(ctx context.Context, keys keyList) (known bool, denied error) {
+func (a *adminClient) missingRight(ctx context.Context, keys []string) (known bool, denied error) {
 	asClient := *a
 	asClient.adminSecret = [][]byte{nil}
 	body, server, err := firstAnswer(ctx, a, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
@@ -35,7 +35,7 @@ func (a *adminClient) missingRight(ctx context.Context, keys keyList) (known boo
 		response, answered := errors.AsType[api.ResponseError](err)
 		return answered && !response.TakesClientSecrets, nil // then it has no rights file
 	}
-	for _, key := range keys.sorted() {
+	for _, key := range keys {
 		if !id.May(credentials.Write, key) {
 			return true, fmt.Errorf("%w: %w", client.ErrDenied, &credentials.DeniedError{Name: id.Name, Right: credentials.Write, Key: key})
 		}

@@ -32,7 +32,7 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	notices := newNotices(out, f.Quiet)
 	devices, err := f.openPool(notices.warn) // while Ctrl-C can still end the reading of a pipe
 	if err != nil {
-		return exitError{exitUsage, err}
+		return exitError{code: exitUsage, err: err}
 	}
 	signals := catchSignals()
 	var c *client.Client
@@ -57,7 +57,7 @@ func (f *runFlags) Run(g *globals, out *output) error {
 		out.warnf("%v", h.warning)
 	}
 	if interrupted && !h.result.Lost {
-		return signalError{syscall.SIGINT, exitError{err: err}.Error()}
+		return signalError{signal: syscall.SIGINT, message: exitError{err: err}.Error()}
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func (h *holder) run() error {
 	granted := guard.Now()
 	switch err := h.supervise(); {
 	case errors.Is(err, guard.ErrGuardDied): // survivors get the rest of the lease
-		return exitError{exitLost, err}
+		return exitError{code: exitLost, err: err}
 	case err != nil:
 		return errors.Join(notStarted(err), release(h.lock))
 	case h.result.Prevented != 0:
@@ -256,14 +256,14 @@ func changesUser(path string, uid int) bool {
 // exit is how ticket ends after its command.
 func (h *holder) exit() error {
 	r := h.result
-	var exit error = exitError{code: r.Status.ExitStatus()}
+	var end error = exitError{code: r.Status.ExitStatus()}
 	if r.Status.Signaled() {
-		exit = signalError{signal: r.Status.Signal()}
+		end = signalError{signal: r.Status.Signal()}
 	}
 	if r.Lost {
-		return exitError{exitLost, fmt.Errorf("%w; the command ended with: %s", h.whyLost(), describeStatus(r.Status))}
+		return exitError{code: exitLost, err: fmt.Errorf("%w; the command ended with: %s", h.whyLost(), describeStatus(r.Status))}
 	}
-	return exit
+	return end
 }
 
 func describeStatus(status syscall.WaitStatus) string {
@@ -292,9 +292,9 @@ func (h *holder) whyLost() error {
 func notStarted(err error) error {
 	switch {
 	case errors.Is(err, guard.ErrTooLate):
-		return exitError{exitLost, err}
+		return exitError{code: exitLost, err: err}
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
-		return exitError{exitNoCommand, err}
+		return exitError{code: exitNoCommand, err: err}
 	}
-	return exitError{exitCannotRun, err}
+	return exitError{code: exitCannotRun, err: err}
 }

@@ -20,15 +20,23 @@ import (
 // port may well be closed to this machine.
 const remarkPatience = time.Second
 
-// serverStatus is a server's /status.
-type serverStatus struct {
-	server url.URL
-	body   []byte
+type statusFlags struct {
+	Ready bool `help:"Only check readiness: exit 0 if any of the servers is ready, otherwise print the reason and exit 1."`
+}
 
-	api.Status
-	// These hide fields of Status, to tell which releases lack them.
-	Places       *api.Places `json:"places"`        // nil from release 1.0.0
-	SurvivesLoss *bool       `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
+// Help is printed below the flags.
+func (*statusFlags) Help() string {
+	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. A voter whose disk has no room for its next log file is DEGRADED, and so is a leader or standalone server at --max-keys, --max-waiters or --max-conns. One member's address shows its own view; several, or one name for all members, show the leader's. If the leader itself has not answered, an OK says so. Scripts should use --json or --ready.
+
+Examples:
+
+    ticket status
+    ticket status --json`
+}
+
+// clusterView is the status of one server, completed with what the others have said.
+type clusterView struct {
+	*serverStatus
 
 	// views are set by askMembers: the other members' own status, in the order of Members, or nil.
 	views []*serverStatus
@@ -38,32 +46,28 @@ type serverStatus struct {
 	hasUncheckedDisk bool
 }
 
-// released reports whether the server runs release 1.0.0 or 1.1.0.
-func (s *serverStatus) released() bool { return s.SurvivesLoss == nil }
-
-func (s *serverStatus) leads() bool { return s.Role == "single" || s.Role == "leader" && s.Ready }
-
 // Run shows the status of the only server given, or else of the leader.
 func (f *statusFlags) Run(a *adminClient, out *output) error {
 	if f.Ready {
 		return checkReady(a, out)
 	}
-	s, err := a.statusOfGiven()
+	given, err := a.statusOfGiven()
 	if err != nil {
 		return a.explain(err)
 	}
-	a.completeStores(s)
+	completeStores(a, given)
+	s := &clusterView{serverStatus: given}
 	if out.json {
 		a.announce(out, s.server)
 		if s.Cluster != "" {
-			for _, f := range findSplitBrain(s, a.askGiven(s)) { // the output is only one server's
+			for _, f := range findSplitBrain(given, askGiven(a, given)) { // the output is only one server's
 				out.warnf("%s", harmless(f.What))
 			}
 		}
 		return out.print("%s", s.body)
 	}
 	if s.Cluster != "" {
-		a.askMembers(s)
+		askMembers(a, s)
 	}
 	if s.Cluster != "" && s.Ready {
 		s.completeUnreported()
@@ -86,22 +90,22 @@ func (f *statusFlags) Run(a *adminClient, out *output) error {
 
 // askMembers fills in s.views, for what only each member itself knows, and s.splitBrain. It also asks
 // the members that seem down, because a server of another cluster may have taken their address.
-func (a *adminClient) askMembers(s *serverStatus) {
+func askMembers(a *adminClient, s *clusterView) {
 	var given []*serverStatus
 	var asking sync.WaitGroup
-	asking.Go(func() { given = a.askGiven(s) })
+	asking.Go(func() { given = askGiven(a, s.serverStatus) })
 	listed := inParallel(s.Members, func(m api.Member) *serverStatus {
 		server, usable := s.memberServer(m.HTTP)
 		switch {
 		case !usable || m.Node == s.Node:
 			return nil
 		case s.Ready && m.Up && (m.Unreported || s.released()):
-			return a.statusWithin(dialPatience, server) // the verdict depends on it
+			return statusWithin(a, dialPatience, server) // the verdict depends on it
 		}
-		return a.statusWithin(remarkPatience, server)
+		return statusWithin(a, remarkPatience, server)
 	})
 	asking.Wait()
-	s.splitBrain = findSplitBrain(s, slices.Concat(given, listed))
+	s.splitBrain = findSplitBrain(s.serverStatus, slices.Concat(given, listed))
 	s.views = make([]*serverStatus, len(s.Members))
 	for i, view := range listed {
 		if m := &s.Members[i]; s.Ready && m.Up && view != nil && view.Node == m.Node && !checkup.DifferentClusters(&s.Status, &view.Status) {
@@ -111,30 +115,30 @@ func (a *adminClient) askMembers(s *serverStatus) {
 }
 
 // askGiven returns the status of each other server that the user has named, or nil for it.
-func (a *adminClient) askGiven(s *serverStatus) []*serverStatus {
+func askGiven(a *adminClient, s *serverStatus) []*serverStatus {
 	return inParallel(a.everyAddress(), func(server url.URL) *serverStatus {
 		if server == s.server {
 			return nil
 		}
-		return a.statusWithin(remarkPatience, server)
+		return statusWithin(a, remarkPatience, server)
 	})
 }
 
 // statusWithin returns nil if there is no answer in time.
-func (a *adminClient) statusWithin(patience time.Duration, server url.URL) *serverStatus {
+func statusWithin(a *adminClient, patience time.Duration, server url.URL) *serverStatus {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	s, err := a.status(ctx, server)
 	if err != nil {
 		return nil
 	}
-	a.completeStores(s)
+	completeStores(a, s)
 	return s
 }
 
 // completeStores adds the members' stores to a status of release 1.2.0, which has them only in /members.
 // Without an answer, its cluster is known only by its fingerprint.
-func (a *adminClient) completeStores(s *serverStatus) {
+func completeStores(a *adminClient, s *serverStatus) {
 	if s.Cluster == "" || !s.Ready || s.released() || s.Self().Store != "" {
 		return
 	}
@@ -173,7 +177,7 @@ func checkReady(a *adminClient, out *output) error {
 }
 
 // verdict says in one line whether all is well.
-func (s *serverStatus) verdict() (textStyle, string) {
+func (s *clusterView) verdict() (textStyle, string) {
 	cluster := api.Assess(&s.Status)
 	full := s.reachedLimit()
 	switch {
@@ -215,8 +219,8 @@ func (s *serverStatus) verdict() (textStyle, string) {
 }
 
 // reachedLimit says what the leader refuses because it is at a limit, or returns "".
-func (s *serverStatus) reachedLimit() string {
-	if full := checkup.FullTable(&cmp.Or(s.leaderView(), s).Status); full != "" {
+func (s *clusterView) reachedLimit() string {
+	if full := checkup.FullTable(&cmp.Or(s.leaderView(), s.serverStatus).Status); full != "" {
 		return full
 	}
 	if checkup.FullLeader(&s.Status) != 0 {
@@ -226,7 +230,7 @@ func (s *serverStatus) reachedLimit() string {
 }
 
 // memberState is the column STATE.
-func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
+func (s *clusterView) memberState(m *api.Member) (textStyle, string) {
 	switch {
 	case m.Condition == api.ConditionDiskHung, m.Condition == api.ConditionStoreLost:
 		return red, m.Condition
@@ -244,7 +248,7 @@ func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
 	return plain, "up"
 }
 
-func (s *serverStatus) memberTable() *table {
+func (s *clusterView) memberTable() *table {
 	var t table
 	t.add(bold, "NODE", "ROLE", "STATE", "LAG", "ADDRESS", "HTTP")
 	for _, m := range s.Members {
@@ -266,7 +270,7 @@ func (s *serverStatus) memberTable() *table {
 }
 
 // details uses the names in /status where it shows the same values.
-func (s *serverStatus) details() *table {
+func (s *clusterView) details() *table {
 	var t table
 	add := func(name string, value any) { t.add(plain, name, fmt.Sprint(value)) }
 	add("server", showServer(s.server))

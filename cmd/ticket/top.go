@@ -154,7 +154,7 @@ func (f *topFlags) askMember(a *adminClient, s *serverStatus, m *api.Member) (ap
 	if !m.Up {
 		return api.Usage{}, errors.New("it is down")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
 	defer cancel()
 	member := a.statusOfMember(ctx, s, m.HTTP)
 	if member == nil || member.Node != m.Node {

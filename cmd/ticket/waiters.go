@@ -37,7 +37,7 @@ type queued struct {
 
 // Run lists the queues.
 func (f *waitersFlags) Run(a *adminClient, out *output) error {
-	server, stale, err := a.lister()
+	server, stale, err := lister(a)
 	if err != nil {
 		return a.explain(err)
 	}
@@ -58,7 +58,7 @@ func (f *waitersFlags) Run(a *adminClient, out *output) error {
 			all = append(all, queued{key, i + 1, w})
 		}
 	}
-	a.announceList(out, server, stale)
+	announceList(a, out, server, stale)
 	return out.result(all, "%s", waiterTable(all, isWatched(out.stdout)).render(out.paint))
 }
 

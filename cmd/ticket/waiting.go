@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"ticketing/client"
 	"ticketing/internal/sleep"
@@ -35,10 +31,10 @@ func (f *lockFlags) showQueueing(out *output, c *client.Client, keys keyList) (s
 	if f.Take != nil {
 		what = cmp.Or(f.wantedOfPool, fmt.Sprintf("%d of %s", *f.Take, printable(string(keys))))
 	}
-	stopShowing := out.showWaiting(what, f.wait())
+	stopShowing := showWaiting(out, what, f.wait())
 	ctx, cancel := context.WithCancel(context.Background())
 	hasLog := f.wantedOfPool != "" || os.Getenv("CI") != ""
-	go out.reportWait(ctx, what, hasLog, func() ([]*client.Inspection, error) { return inspectAll(ctx, c, keys.sorted()) })
+	go reportWait(ctx, out, what, hasLog, func() ([]*client.Inspection, error) { return inspectAll(ctx, c, keys.sorted()) })
 	return func() {
 		stopShowing()
 		cancel()
@@ -47,7 +43,7 @@ func (f *lockFlags) showQueueing(out *output, c *client.Client, keys keyList) (s
 
 // reportWait prints what inspect finds, until ctx is done. Unless the job has a log, it does so only
 // on a terminal, because cron would send it as mail.
-func (o *output) reportWait(ctx context.Context, what string, hasLog bool, inspect func() ([]*client.Inspection, error)) {
+func reportWait(ctx context.Context, o *output, what string, hasLog bool, inspect func() ([]*client.Inspection, error)) {
 	began := time.Now()
 	for pause := firstWaitReport; sleep.For(ctx, pause); pause = waitReportEvery {
 		if o.quiet || o.json || !hasLog && !isWatched(o.stderr) {
@@ -104,7 +100,7 @@ func describeState(found *client.Inspection) string {
 		}
 		return "reserved for the first waiter, which needs more keys"
 	}
-	text := "held " + heldLockOf(found).byWhom(keyList(found.Key))
+	text := "held " + heldLockOf(found).byWhom(found.Key)
 	if found.Remaining >= notableLease && !found.Done {
 		text += ", with " + roughDuration(found.Remaining.Seconds()) + " of its lease left"
 	}
@@ -113,7 +109,7 @@ func describeState(found *client.Inspection) string {
 
 // showWaiting tells a person at a terminal what takes so long, unless stop is called
 // first. stop never waits for the terminal.
-func (o *output) showWaiting(what string, wait time.Duration) (stop func() bool) {
+func showWaiting(o *output, what string, wait time.Duration) (stop func() bool) {
 	return time.AfterFunc(noticeableWait, func() {
 		switch {
 		case !o.hasAudience():
@@ -123,21 +119,4 @@ func (o *output) showWaiting(what string, wait time.Duration) (stop func() bool)
 			o.warnf("waiting up to %v for %s", wait.Round(100*time.Millisecond), what)
 		}
 	}).Stop
-}
-
-// hasAudience reports whether a person reads standard error, and wants more than errors.
-func (o *output) hasAudience() bool { return !o.quiet && !o.json && isWatched(o.stderr) }
-
-// isWatched reports whether w is a terminal on which ticket is not a background
-// job, which writing might stop.
-func isWatched(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	if _, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err != nil {
-		return false
-	}
-	foreground, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
-	return err != nil || foreground == syscall.Getpgrp()
 }

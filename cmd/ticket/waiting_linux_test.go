@@ -39,12 +39,12 @@ func TestWaitingIsShownOnlyToAPersonWhoWaits(t *testing.T) {
 	var piped strings.Builder
 	synctest.Test(t, func(*testing.T) {
 		for _, out := range []*output{{stderr: slave, quiet: true}, {stderr: slave, json: true}, {stderr: &piped}} {
-			out.showWaiting("nothing", forever)
+			showWaiting(out, "nothing", forever)
 		}
 		out := &output{stderr: slave}
-		out.showWaiting("a moment", forever)()
+		showWaiting(out, "a moment", forever)()
 		<-time.After(time.Minute)
-		out.showWaiting("this", forever)
+		showWaiting(out, "this", forever)
 		<-time.After(time.Minute)
 	})
 	slave.Close()

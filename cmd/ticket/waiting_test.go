@@ -43,7 +43,7 @@ ticket: still waiting after 3m3s for it
 			defer cancel()
 			var printed strings.Builder
 			c.out.stderr = &printed
-			c.out.reportWait(ctx, "it", c.hasLog, func() ([]*client.Inspection, error) {
+			reportWait(ctx, &c.out, "it", c.hasLog, func() ([]*client.Inspection, error) {
 				if printed.Len() == 0 {
 					return nil, errors.New("no leader")
 				}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -17,12 +16,8 @@ import (
 	"ticketing/internal/dial"
 )
 
-const (
-	// watchSilence is when a stream counts as dead. Servers send a line every second.
-	watchSilence = 10 * time.Second
-	// watchRetry is the pause after every server has been tried.
-	watchRetry = time.Second
-)
+// watchRetry is the pause after every server has been tried.
+const watchRetry = time.Second
 
 type watchFlags struct {
 	Key   lockKey `arg:"" help:"Key to watch."`
@@ -52,7 +47,7 @@ type watcher struct {
 
 // Run gives up only if no server answers at first, or all refuse.
 func (f *watchFlags) Run(a *adminClient, out *output) error {
-	a.http.Timeout = 0 // watchSilence takes its place
+	a.http.Timeout = 0 // readStream notices a silent server
 	a.asksForReserve = true
 	w := &watcher{watchFlags: f, admin: a, out: out}
 	for ; ; time.Sleep(watchRetry) {
@@ -105,29 +100,6 @@ func (w *watcher) follow(server url.URL, hasOthers bool) error {
 		err := w.handle(server, line)
 		return w.done() || w.stale && hasOthers, err
 	})
-}
-
-// readStream passes each line of a response to handle, until that has had enough or fails. The end of
-// the response is an error. a.http must have no Timeout.
-func (a *adminClient) readStream(ctx context.Context, server url.URL, method, path string, query url.Values, handle func(line []byte) (enough bool, err error)) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", showHost(server))) })
-	defer silence.Stop()
-	body, err := a.open(ctx, server, method, path, query)
-	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
-	}
-	defer body.Close()
-	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, api.BodyMaxBytes)
-	for ; lines.Scan(); silence.Reset(watchSilence) {
-		silence.Stop() // a slow reader of our output is not the server's fault
-		if enough, err := handle(lines.Bytes()); err != nil || enough {
-			return err
-		}
-	}
-	return cmp.Or(context.Cause(ctx), fmt.Errorf("the connection to %s was closed", showHost(server)))
 }
 
 func (w *watcher) handle(server url.URL, line []byte) error {

@@ -57,7 +57,7 @@ func TestWatchReconnects(t *testing.T) {
 			}
 			var printed strings.Builder
 			out := newOutput(&printed, &printed)
-			out.exit((&watchFlags{Key: "k", Count: 3}).Run(a, out))
+			report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))
 			wantLines(t, printed.String(), tc.want...)
 			if len(servers.responses) > 0 {
 				t.Errorf("%s: never asked for %q", name, servers.responses)

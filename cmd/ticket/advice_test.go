@@ -1,14 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
-	"ticketing/client"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/rawclient"
@@ -58,12 +56,5 @@ func TestAdviceAtAFullServerNamesItsLimit(t *testing.T) {
 	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "-n"), exitNotAcquired)
 	if !strings.Contains(stderr, "--max-conns") || strings.Contains(stderr, "--addr") || strings.Contains(stderr, "--tls") {
 		t.Errorf("got %s", stderr)
-	}
-}
-
-func TestAFullMemberDoesNotHideTheAdviceOnAMissingLeader(t *testing.T) {
-	err := fmt.Errorf("%w: %w (b:5225: too_many_connections)", client.ErrUnavailable, client.ErrNoLeader)
-	if advice := new(secretsFolder).adviceOn(err); !strings.Contains(advice, "majority") || !strings.Contains(advice, "--max-conns") {
-		t.Errorf("advice: %s", advice)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/rawclient"
 	"ticketing/test/kit/require"
+	"ticketing/test/kit/tempdir"
 )
 
 // leak takes the keys "leak/0" and so on as fast as the server grants them.
@@ -93,15 +93,6 @@ func TestABulkReleaseNeedsASelector(t *testing.T) {
 	}
 }
 
-// Standalone servers have nothing that tells them apart, and one's tokens say nothing about another's locks.
-func TestABulkReleaseStaysWithTheStandaloneServerOfItsPreview(t *testing.T) {
-	previewed, other := url.URL{Host: "previewed"}, url.URL{Host: "other"}
-	c := clusterClient{admin: &adminClient{servers: []url.URL{other, previewed}}, known: &serverStatus{server: previewed}}
-	if got := c.candidates(); len(got) != 1 || got[0].given != previewed {
-		t.Errorf("it may go to %v", got)
-	}
-}
-
 func TestABulkReleaseByNameIsRefusedWhileLocksHaveNoNames(t *testing.T) {
 	t.Parallel()
 	// One response does for the status and for a preview that has found nothing.
@@ -117,11 +108,11 @@ func TestABulkReleaseByNameIsRefusedWhileLocksHaveNoNames(t *testing.T) {
 
 func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
 	t.Parallel()
-	s := serveProcess(t, "--admin-token-file", privateFile(t, "root"), "--rights-file", privateFile(t,
+	s := serveProcess(t, "--admin-token-file", tempdir.PrivateFile(t, "root"), "--rights-file", tempdir.PrivateFile(t,
 		"[team-a]\nsecrets = ['alpha']\nwrite = ['x/a/']\nread = ['x/seen/']\n[team-b]\nsecrets = ['beta']\nwrite = ['']\n"+
 			"[reader]\nsecrets = ['gamma']\nread = ['']"))
-	gamma := "--auth-token-file=" + privateFile(t, "gamma")
-	alpha, beta, root := "--auth-token-file="+privateFile(t, "alpha"), "--auth-token-file="+privateFile(t, "beta"), "--admin-token-file="+privateFile(t, "root")
+	gamma := "--auth-token-file=" + tempdir.PrivateFile(t, "gamma")
+	alpha, beta, root := "--auth-token-file="+tempdir.PrivateFile(t, "alpha"), "--auth-token-file="+tempdir.PrivateFile(t, "beta"), "--admin-token-file="+tempdir.PrivateFile(t, "root")
 	for secret, grants := range map[string][]string{
 		alpha: {"x/a/1", "x/a/2 x/a/3"},
 		beta:  {"x/a/4", "x/a/5 x/a/6", "x/a/7 x/hidden/1", "hidden x/a/8", "x/seen/1", "x/hidden/2"},

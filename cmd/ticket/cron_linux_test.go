@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -100,18 +99,5 @@ func TestRunRejectsImpossibleFlags(t *testing.T) {
 	}
 	for _, flags := range []string{"--stop-before=0", "--stop-before=1800", "--no-keep --stop-before=50m"} {
 		wantCode(t, s.command("ticket run k "+flags+" -- true"), 0)
-	}
-}
-
-func TestSetUserIDProgramsAreRecognised(t *testing.T) {
-	file, owner := t.TempDir()+"/program", os.Geteuid()
-	if err := os.WriteFile(file, nil, 0o600); err != nil || changesUser(file, owner+1) {
-		t.Fatalf("an ordinary file counts; error %v", err)
-	}
-	if err := os.Chmod(file, 0o600|os.ModeSetuid); err != nil {
-		t.Fatal(err)
-	}
-	if !changesUser(file, owner+1) || changesUser(file, owner) || changesUser(file, 0) {
-		t.Error("only users other than the owner and root need the warning")
 	}
 }

@@ -31,6 +31,7 @@ import (
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/rawclient"
 	"ticketing/test/kit/require"
+	"ticketing/test/kit/tempdir"
 )
 
 const day = 24 * time.Hour
@@ -279,7 +280,7 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 		}
 		cfg.MaxConns, cfg.StayOnVersion = 100+node, node == 1 // these may differ
 	})
-	s.flags = append(s.flags, "--admin-token-file", privateFile(t, "a"))
+	s.flags = append(s.flags, "--admin-token-file", tempdir.PrivateFile(t, "a"))
 	settings := []string{
 		"settings_differ: The members differ in --max-keys: 1000000 on nodes 1 and 2; 5000 on node 3",
 		"settings_differ: …--release-on-disconnect: not set on nodes 1 and 2; set on node 3",
@@ -299,27 +300,27 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 		"rights_differ: The rights of ops differ between the members: missing on nodes 1 and 2",
 	})...)
 
-	s.flags[2], s.flags[3] = "--auth-token-file", privateFile(t, "r")
+	s.flags[2], s.flags[3] = "--auth-token-file", tempdir.PrivateFile(t, "r")
 	if e := s.awaitFindings(settings...); len(e.Unchecked) != 1 || !strings.Contains(e.Unchecked[0], "takes the admin secret") {
 		t.Errorf("with a client secret, unchecked: %q", e.Unchecked)
 	}
-	s.flags[3] = privateFile(t, "x")
+	s.flags[3] = tempdir.PrivateFile(t, "x")
 	s.awaitFindings("secrets_differ: Node 2 refuses this command", "secrets_differ: Node 3 refuses this command")
 }
 
 // withTLS gives a member a certificate for both clients and members, issued 90 days ago.
 func withTLS(t *testing.T, cfg *server.Config, ca *certtest.Authority, ends time.Duration) (pair credentials.Pair) {
 	cert, key := ca.Issue(certtest.Options{Begins: -90 * day, Ends: ends})
-	pair = credentials.Pair{Cert: privateFile(t, string(cert)), Key: privateFile(t, string(key))}
+	pair = credentials.Pair{Cert: tempdir.PrivateFile(t, string(cert)), Key: tempdir.PrivateFile(t, string(key))}
 	cfg.Credentials.TLS, cfg.TLSOnly = require.Value(credentials.ForClients(pair, "")), true
 	if cfg.Member != nil {
-		cfg.Credentials.PeerTLS = require.Value(credentials.ForMembers(pair, "", privateFile(t, string(ca.PEM)), cfg.Addresses.Peer))
+		cfg.Credentials.PeerTLS = require.Value(credentials.ForMembers(pair, "", tempdir.PrivateFile(t, string(ca.PEM)), cfg.Addresses.Peer))
 	}
 	return pair
 }
 
 func (s *stage) trust(ca *certtest.Authority) {
-	s.flags = []string{"--http", "https://" + s.servers[0].Addresses().HTTP, "--tls-ca", privateFile(s.t, string(ca.PEM))}
+	s.flags = []string{"--http", "https://" + s.servers[0].Addresses().HTTP, "--tls-ca", tempdir.PrivateFile(s.t, string(ca.PEM))}
 }
 
 func TestDoctorFindsCertificatesThatExpireSoon(t *testing.T) {
@@ -446,7 +447,7 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		secrets = append(secrets, strings.Split(key, "\n")[2]) // the first line is mostly the same for all keys
 	})
 	s.trust(ca)
-	s.flags = append(s.flags, "--admin-token-file", privateFile(t, secrets[0]), "--auth-token-file", privateFile(t, secrets[4]))
+	s.flags = append(s.flags, "--admin-token-file", tempdir.PrivateFile(t, secrets[0]), "--auth-token-file", tempdir.PrivateFile(t, secrets[4]))
 	s.wantSilence("with TLS and secrets")
 	web := api.HTTPClient{Do: (&http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.Pool()}, DisableKeepAlives: true}).RoundTrip, Secret: secrets[4]}
 	require.Value(web.Ask(t.Context(), http.MethodPost, s.flags[1]+"/acquire?lease=1h&key="+secrets[5]+"&note="+secrets[6]))

@@ -2,24 +2,16 @@ package main
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
-)
 
-// wantLines requires one line for each of parts, which contains it.
-func wantLines(t *testing.T, text string, parts ...string) {
-	t.Helper()
-	if !slices.EqualFunc(slices.Collect(strings.Lines(text)), parts, strings.Contains) {
-		t.Errorf("want lines with %q, got\n%s", parts, text)
-	}
-}
+	"ticketing/test/kit/require"
+)
 
 func TestWatchAndHistoryShowAForcedRelease(t *testing.T) {
 	t.Parallel()
@@ -35,14 +27,14 @@ func TestWatchAndHistoryShowAForcedRelease(t *testing.T) {
 	token, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h"), 0)
 	wantCode(t, ticket(t, s, "force-release", "k"), 0)
 	rest, _ := io.ReadAll(events)
-	wantLines(t, first+string(rest), "held by nobody", "token "+token, "forced after")
+	require.Lines(t, first+string(rest), "held by nobody", "token "+token, "forced after")
 
 	stdout, _ := wantCode(t, ticket(t, s, "history", "k"), 0)
-	wantLines(t, stdout, "ENDED", fmt.Sprintf(" %s ", strings.TrimSpace(token)))
+	require.Lines(t, stdout, "ENDED", fmt.Sprintf(" %s ", strings.TrimSpace(token)))
 	stdout, _ = wantCode(t, ticket(t, s, "history", "--story"), 0)
-	wantLines(t, stdout, "HOW", "forced")
+	require.Lines(t, stdout, "HOW", "forced")
 	stdout, _ = wantCode(t, ticket(t, s, "history", "other", "--json"), 0)
-	wantLines(t, stdout, "[]")
+	require.Lines(t, stdout, "[]")
 	wantCode(t, ticket(t, s, "history", "a b"), exitUsage)
 	wantCode(t, ticket(t, s, "history", "k", "--limit=0"), exitUsage)
 }
@@ -60,24 +52,7 @@ func TestHistoryInAPipeKeepsItsReleasedLinesAndColumns(t *testing.T) {
 	if !regexp.MustCompile(want).MatchString(stdout) {
 		t.Errorf("a script reads\n%s", stdout)
 	}
-	wantLines(t, stderr, "--story")
-}
-
-func TestStatusShowsKeptPositions(t *testing.T) {
-	s := clusterView{serverStatus: new(serverStatus)}
-	err := json.Unmarshal([]byte(`{"places": {"detached": 1, "kept_total": 9, "resumed_total": 6, "given_up_total": 2}}`), &s)
-	if got := s.details().render(false); err != nil || !strings.Contains(got, "1 detached now; 9 kept, 6 resumed, 2 given up") {
-		t.Errorf("%s, %v", got, err)
-	}
-}
-
-func TestStatusShowsAFallbackAddress(t *testing.T) {
-	s := clusterView{serverStatus: new(serverStatus)}
-	err := json.Unmarshal([]byte(`{"members": [{"node": 1}, {"node": 2, "fallback": "192.0.2.7:5226"}]}`), &s)
-	got := s.details().render(false)
-	if err != nil || strings.Count(got, "fallback") != 1 || !strings.Contains(got, "node 2 is dialled at 192.0.2.7:5226") {
-		t.Errorf("%s, %v", got, err)
-	}
+	require.Lines(t, stderr, "--story")
 }
 
 func TestAnEmptyHistoryNamesTheUpgradeIfThatIsWhy(t *testing.T) {

@@ -50,7 +50,7 @@ func TestThreeRetriesOfOneHostTakeOnePlace(t *testing.T) {
 	s := serve(t)
 	for i, host := range []string{"web-1", "web-2", "web-2", "web-2", "web-3"} {
 		stdout, _ := wantCode(t, ticket(t, s, "acquire", "reboot", "--limit=3", "--holder-id", host, "--lease=1h", "-n", "--json"), 0)
-		var got grant
+		var got struct{ Place *int }
 		require.NoError(t, json.Unmarshal([]byte(stdout), &got))
 		if want := []int{0, 1, 1, 1, 2}[i]; got.Place == nil || *got.Place != want {
 			t.Errorf("call %d printed %s, want the place %d", i, stdout, want)

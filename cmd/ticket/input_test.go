@@ -2,52 +2,10 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 )
-
-func TestWaitValues(t *testing.T) {
-	for text, want := range map[string]time.Duration{
-		"0": 0, "90": 90 * time.Second, " 5m\r": 5 * time.Minute, "720h": 720 * time.Hour, "forever": forever, "99999999999": forever,
-		"": -1, "-1": -1, "1.5": 1500 * time.Millisecond, "1m30": -1, "soon": -1,
-	} {
-		var got waitTime
-		if err := got.UnmarshalText([]byte(text)); (err != nil) != (want < 0) || err == nil && time.Duration(got) != want {
-			t.Errorf("%q: got %v, %v", text, time.Duration(got), err)
-		}
-	}
-}
-
-func TestAddressLists(t *testing.T) {
-	for _, text := range []string{"a:1,[::1]:2", " a:1 , [::1]:2 ,", "\uFEFFa:1\r\n[::1]:2\r", "a:1\t[::1]:2,,a:1"} {
-		g := globals{Addr: strings.Split(text, ",")}
-		if got, err := g.lockAddrs(); err != nil || !slices.Equal(got, []string{"a:1", "[::1]:2"}) {
-			t.Errorf("%q: got %q, %v", text, got, err)
-		}
-	}
-	for _, text := range []string{",", "a", "a:", "a:0", "a:99999", "a:-1", "a:1,b:99999", "a:1;b:2", `"a:1"`, "http://a:1", "::1:2"} {
-		g := globals{Addr: strings.Split(text, ",")}
-		if got, err := g.lockAddrs(); err == nil || !strings.Contains(err.Error(), "--addr") {
-			t.Errorf("%q: got %q, %v", text, got, err)
-		}
-	}
-	for text, want := range map[string]string{
-		"":                               "http://a:5280 http://[::1]:5280 ",
-		"b:1, http://c:2/,https://d/x\r": "http://b:1 http://c:2 https://d/x ",
-		"b:99999":                        "", "ftp://b:1": "", "http://": "", "b:1;c:2": "",
-	} {
-		g, got := globals{Addr: []string{"a:1", "a:2", "[::1]:2"}, HTTP: strings.Split(text, ",")}, ""
-		servers, err := g.httpServers()
-		for _, server := range servers {
-			got += server.String() + " "
-		}
-		if got != want || (err != nil) != (want == "") {
-			t.Errorf("--http %q: got %q, %v", text, got, err)
-		}
-	}
-}
 
 func TestUntidyVariablesAreForgivenAndPassedOn(t *testing.T) {
 	t.Parallel()
@@ -97,6 +55,16 @@ func TestAnOctalNumberKeepsItsValueAndIsWarnedAbout(t *testing.T) {
 		_, stderr := wantCode(t, inEnv(ticket(t, s, strings.Fields(tc.args)...), strings.Fields(tc.variable)...), tc.code)
 		if !strings.Contains(stderr, tc.warning) || strings.Contains(stderr, "octal") != (tc.warning != "") {
 			t.Errorf("%s %s: printed %q, want %q", tc.variable, tc.args, stderr, tc.warning)
+		}
+	}
+}
+
+func TestMemberCommandsRejectBadNumbers(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"", "remove", "remove 0", "remove 2 45", "remove 4,5", "set 2", "set 8 --address a", "lead", "lead 1 2"} {
+		var printed strings.Builder
+		if code := run(strings.Fields("member "+line), &printed, &printed); code != exitUsage {
+			t.Errorf("%q: exit code %d: %s", line, code, &printed)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"ticketing/server"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
+	"ticketing/test/kit/tempdir"
 )
 
 // These tests check that a real server treats pools and holder IDs alike through Go, ticket and HTTP.
@@ -108,7 +109,7 @@ func ticketUser(s *stage, secret string) jobUser {
 		s.t.Helper()
 		args := []string{call.verb, call.keys, "--addr", strings.Join(s.lockAddrs(), ",")}
 		if secret != "" {
-			args = append(args, "--auth-token-file", privateFile(s.t, secret))
+			args = append(args, "--auth-token-file", tempdir.PrivateFile(s.t, secret))
 		}
 		if call.verb == "acquire" {
 			args = append(args, "-n")

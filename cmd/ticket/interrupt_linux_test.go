@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/test/kit/require"
+	"ticketing/test/kit/terminal"
 )
 
 // diedOfSIGINT is how os.ProcessState describes that end.
@@ -22,7 +23,7 @@ var interrupters = map[string]func(*testing.T, *exec.Cmd) func() error{
 		return func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	},
 	"Ctrl-C": func(t *testing.T, cmd *exec.Cmd) func() error {
-		master, slave := openTerminal(t)
+		master, slave := terminal.Open(t)
 		cmd.ExtraFiles = []*os.File{slave}
 		cmd.SysProcAttr.Setctty, cmd.SysProcAttr.Ctty = true, 3
 		return func() error { _, err := master.WriteString("\x03"); return err }

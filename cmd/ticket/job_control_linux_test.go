@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/test/kit/need"
+	"ticketing/test/kit/terminal"
 )
 
 const (
@@ -23,7 +24,7 @@ type keyboard func(keys string)
 
 // inTerminal starts line as the first process of a new terminal.
 func (s *scene) inTerminal(line string) (*exec.Cmd, keyboard) {
-	master, slave := openTerminal(s.T)
+	master, slave := terminal.Open(s.T)
 	cmd := s.command(line)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Setctty = slave, slave, slave, true
 	go io.Copy(io.Discard, master)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -98,28 +97,6 @@ func TestTheOnlyServerThatWasMeantIsNotNamed(t *testing.T) {
 		var stdout, stderr strings.Builder
 		if err := new(locksFlags).Run(a, newOutput(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
 			t.Errorf("%v %v: %v, %q", g.Addr, g.HTTP, err, &stderr)
-		}
-	}
-}
-
-func TestStatusSaysWhetherAllIsWell(t *testing.T) {
-	const member = `{"ready":true,"cluster":"c","members":[{"node":2,"client":"a:1","http":"a:2",`
-	for body, want := range map[string][2]string{
-		`{"ready":true}`:                                {"OK:", ""},
-		`{"not_ready":"no leader"}`:                     {"NOT READY: no leader", ""},
-		member + `"up":true,"role":"leader","lag":0}]}`: {"OK:", "2 leader up 0 a:1 http://a:2"},
-		member + `"up":false}]}`:                        {"DEGRADED:", "2 - down -"},
-		member + `"up":false,"applicant":true}]}`:       {"DEGRADED:", "2 - waiting -"},
-		member + `"up":true,"role":"learner"}]}`:        {"DEGRADED:", "2 learner up"},
-	} {
-		s := clusterView{serverStatus: new(serverStatus)}
-		if err := json.Unmarshal([]byte(body), &s); err != nil {
-			t.Fatal(err)
-		}
-		s.server.Scheme = "http"
-		_, verdict := s.verdict()
-		if table := stable(s.memberTable().render(false)); !strings.HasPrefix(verdict, want[0]) || !strings.Contains(table, want[1]) {
-			t.Errorf("%s gives\n%s\n%s", body, verdict, table)
 		}
 	}
 }

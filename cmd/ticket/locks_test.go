@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 )
 
 func TestLocksListsMoreThanAPage(t *testing.T) {
@@ -21,7 +22,7 @@ func TestLocksListsMoreThanAPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	const workers, all = 100, locksPerPage + 100
+	const workers, all = 100, api.RowsMax + 100
 	var wg sync.WaitGroup
 	for first := range workers {
 		wg.Go(func() {
@@ -36,7 +37,7 @@ func TestLocksListsMoreThanAPage(t *testing.T) {
 	if n := strings.Count(rows, "\n"); n != all || !strings.HasPrefix(stable(header), "KEY TOKEN OWNER HELD LEFT WAITERS") {
 		t.Errorf("%d rows below %q", n, header)
 	}
-	var locks []heldLock
+	var locks []api.Lock
 	stdout, _ = wantCode(t, ticket(t, s, "locks", "--json", fmt.Sprint("--limit=", all-1)), 0)
 	if err := json.Unmarshal([]byte(stdout), &locks); err != nil || len(locks) != all-1 {
 		t.Errorf("%d locks, %v", len(locks), err)
@@ -51,7 +52,7 @@ func TestLocksWarnsIfTheServerHasNoPages(t *testing.T) {
 			http.Error(w, "unknown", http.StatusBadRequest)
 			return
 		}
-		fmt.Fprint(w, "[", strings.Repeat("{},", locksPerPage-1), "{}]")
+		fmt.Fprint(w, "[", strings.Repeat("{},", api.RowsMax-1), "{}]")
 	}))
 	defer old.Close()
 	if _, stderr := wantCode(t, ticket(t, nil, "locks", "--http", old.URL), 0); !strings.Contains(stderr, "only the oldest 10000") {

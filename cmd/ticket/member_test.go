@@ -141,16 +141,6 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 	}
 }
 
-func TestMemberCommandsRejectBadNumbers(t *testing.T) {
-	t.Parallel()
-	for _, line := range []string{"", "remove", "remove 0", "remove 2 45", "remove 4,5", "set 2", "set 8 --address a", "lead", "lead 1 2"} {
-		var printed strings.Builder
-		if code := run(strings.Fields("member "+line), &printed, &printed); code != exitUsage {
-			t.Errorf("%q: exit code %d: %s", line, code, &printed)
-		}
-	}
-}
-
 func TestStatusShowsWhatAChangeOfMembersInvolves(t *testing.T) {
 	const voters = `{"node":1,"up":true},{"node":3,"up":true},{"node":4,"up":true}`
 	for body, wants := range map[string][]string{

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -152,27 +151,6 @@ func TestWithoutTheLeaderANameLeadsToAMemberThatIsReady(t *testing.T) {
 	for _, find := range []func() (*serverStatus, error){a.findLeader, a.statusOfGiven} {
 		if s, err := find(); err != nil || showServer(s.server) != "http://locks.test:5280 (192.0.2.3)" {
 			t.Errorf("%+v, %v", s, err)
-		}
-	}
-}
-
-func TestWhichNamesStandForSeveralMachines(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		ips     string
-		proxied bool
-		want    int
-	}{
-		{"192.0.2.1", false, 1}, {"::1 127.0.0.1", false, 1}, {"192.0.2.1 192.0.2.2", false, 2},
-		{"2001:db8::1 2001:db8::2 192.0.2.1", false, 3}, {"192.0.2.1 192.0.2.2", true, 1},
-	} {
-		a, _ := behindOneName(t, "http")
-		a.network.lookup = func(context.Context, string) ([]string, error) { return strings.Fields(c.ips), nil }
-		if c.proxied {
-			a.http.Transport.(*http.Transport).Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
-		}
-		if got := a.everyAddress(); len(got) != c.want || isPinned(got[0]) != (c.want > 1) {
-			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }

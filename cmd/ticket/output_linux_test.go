@@ -1,39 +1,18 @@
 package main
 
 import (
-	"os"
 	"os/exec"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
-	"unsafe"
-)
 
-// openTerminal opens both ends of a new pseudo-terminal.
-func openTerminal(t *testing.T) (master, slave *os.File) {
-	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { master.Close() })
-	var number, unlock int32
-	ioctl(t, master, syscall.TIOCSPTLCK, &unlock)
-	ioctl(t, master, syscall.TIOCGPTN, &number)
-	slave, err = os.OpenFile("/dev/pts/"+strconv.Itoa(int(number)), os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { slave.Close() })
-	return master, slave
-}
+	"ticketing/test/kit/terminal"
+)
 
 // onTerminal runs cmd with its output on a terminal, and returns that output.
 func onTerminal(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
-	master, slave := openTerminal(t)
+	master, slave := terminal.Open(t)
 	cmd.Stdout, cmd.Stderr = slave, slave
 	err := cmd.Start()
 	slave.Close()
@@ -50,13 +29,6 @@ func onTerminal(t *testing.T, cmd *exec.Cmd) string {
 	}
 	_ = cmd.Wait() // other tests check its exit code
 	return text.String()
-}
-
-func ioctl(t *testing.T, f *os.File, request uintptr, value *int32) {
-	t.Helper()
-	if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, f.Fd(), request, uintptr(unsafe.Pointer(value))); errno != 0 {
-		t.Fatal(errno)
-	}
 }
 
 func TestOnlyScriptsGetTheOwnerColumn(t *testing.T) {
@@ -80,7 +52,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 	locks := func(env ...string) string {
 		return onTerminal(t, inEnv(ticket(t, s, "locks"), append([]string{"TERM=xterm", "NO_COLOR="}, env...)...))
 	}
-	if text := locks(); !strings.Contains(text, string(bold)+"KEY") || !strings.Contains(text, reset) {
+	if text := locks(); !strings.Contains(text, string(bold)+"KEY") || !strings.Contains(text, "\x1b[0m") {
 		t.Errorf("no colours on a terminal: %q", text)
 	}
 	for _, env := range []string{"NO_COLOR=1", "TERM=dumb", "TERM="} {

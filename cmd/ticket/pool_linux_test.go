@@ -3,18 +3,15 @@ package main
 import (
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
-	"ticketing/cmd/ticket/internal/pool"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
 )
@@ -197,22 +194,10 @@ func TestTheDefaultWaitWithAPool(t *testing.T) {
 		t.Setenv("TICKET_WAIT", c.variable)
 		var flags cli
 		parser := kong.Must(&flags, kong.DefaultEnvars("TICKET"))
-		if _, err := parse(parser, strings.Fields("run --pool p "+c.flags+" true")); err != nil || flags.Run.wait() != c.want {
-			t.Errorf("%+v: got %v, %v", c, flags.Run.wait(), err)
+		if _, err := parse(parser, strings.Fields("run --pool p "+c.flags+" true")); err != nil || time.Duration(flags.Run.Wait) != c.want {
+			t.Errorf("%+v: got %v, %v", c, time.Duration(flags.Run.Wait), err)
 		}
 	}
-}
-
-func TestAJobWaitsForTheRestOfAHalfSavedFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "p")
-	synctest.Test(t, func(t *testing.T) {
-		require.NoError(t, os.WriteFile(path, []byte("a X='"), 0o600))
-		require.NoError(t, os.Chtimes(path, time.Time{}, time.Now()))
-		time.AfterFunc(savingTime/2, func() { os.WriteFile(path, []byte("a X='1'"), 0o600) })
-		flags := runFlags{Pool: path, lockFlags: lockFlags{Take: new(1)}}
-		_, err := flags.openPool(nil)
-		require.NoError(t, err)
-	})
 }
 
 func TestASignalEndsTheSearchForDevices(t *testing.T) {
@@ -252,17 +237,6 @@ func TestJobControlWorksAfterACheck(t *testing.T) {
 		s.awaitText("want", "\n")
 		s.awaitFile("got", strings.TrimSpace(s.read("want")))
 	})
-}
-
-func TestACheckThatHangsFails(t *testing.T) {
-	t.Setenv(beTicket, "1") // this binary is the guard
-	lock := take(t, serve(t), "a", patience, time.Hour)
-	for _, command := range []string{"trap '' TERM; sleep 1000", "kill -STOP $$"} {
-		check := deviceCheck{flags: &runFlags{Check: &command}, lock: lock, warn: func(string) {}, limit: 200 * time.Millisecond}
-		if failures, err := check.runAll(t.Context(), pool.Devices{{Key: "a"}}); err != nil || failures["a"] != "killed after 200ms" {
-			t.Errorf("%s: got %v, %v", command, failures, err)
-		}
-	}
 }
 
 func TestInspectShowsEachDeviceOfAPool(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/kit/cluster"
 )
@@ -73,7 +74,7 @@ func TestRenew(t *testing.T) {
 	if got, _ := wantCode(t, ticket(t, s, "renew", "k", token, "--json"), 0); got != `{"key":"k","token":"`+token+`","lease_s":30}`+"\n" {
 		t.Errorf("got %s", got)
 	}
-	var locks []heldLock
+	var locks []api.Lock
 	stdout, _ := wantCode(t, ticket(t, s, "locks", "--json"), 0)
 	if err := json.Unmarshal([]byte(stdout), &locks); err != nil || len(locks) != 1 || locks[0].RemainingS < 3600 {
 		t.Errorf("the lease was not extended, or shortened again: %s", stdout)

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"ticketing/test/kit/require"
 )
 
 // scriptedLock is renewed at every moment but those for which fails is true.
@@ -65,25 +62,5 @@ func TestFailingRenewalsAreReportedOnceAfterFiveSeconds(t *testing.T) {
 				t.Errorf("%s: warned at %v, want %v", name, warnedAt, test.want)
 			}
 		})
-	}
-}
-
-func TestRunSaysWhyItsRenewalsFail(t *testing.T) {
-	t.Parallel()
-	s := serveProcess(t)
-	cmd := ticket(t, s, "run", "k", "--lease=1h", "--", "sh", "-c", "echo started >&2; cat")
-	stdin, err := cmd.StdinPipe()
-	require.NoError(t, err)
-	stderr, err := cmd.StderrPipe()
-	require.NoError(t, err)
-	require.NoError(t, cmd.Start())
-	defer cmd.Wait()
-	defer cmd.Process.Kill()
-	defer stdin.Close()
-	lines := bufio.NewScanner(stderr)
-	lines.Scan()
-	require.NoError(t, s.Kill())
-	if lines.Scan(); !strings.Contains(lines.Text(), "renewals have failed") || !strings.Contains(lines.Text(), "refused") {
-		t.Errorf("ticket printed %q", lines.Text())
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"errors"
 	"os"
 	"os/exec"
@@ -166,14 +167,22 @@ func closedPipe(t *testing.T) *os.File {
 	return w
 }
 
-func TestTheDefaultNotice(t *testing.T) {
-	for lease, want := range map[time.Duration]time.Duration{time.Second: 250 * time.Millisecond, time.Hour: 10 * time.Second} {
-		var f runFlags
-		if got := f.stopBefore(lease); got != want {
-			t.Errorf("lease %v: got %v, want %v", lease, got, want)
-		}
-		if f.NoKeep = true; f.stopBefore(lease) != 0 {
-			t.Errorf("lease %v with --no-keep: got %v", lease, f.stopBefore(lease))
-		}
+func TestRunSaysWhyItsRenewalsFail(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t)
+	cmd := ticket(t, s, "run", "k", "--lease=1h", "--", "sh", "-c", "echo started >&2; cat")
+	stdin, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	stderr, err := cmd.StderrPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
+	defer stdin.Close()
+	lines := bufio.NewScanner(stderr)
+	lines.Scan()
+	require.NoError(t, s.Kill())
+	if lines.Scan(); !strings.Contains(lines.Text(), "renewals have failed") || !strings.Contains(lines.Text(), "refused") {
+		t.Errorf("ticket printed %q", lines.Text())
 	}
 }

@@ -3,12 +3,14 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"ticketing/test/kit/tempdir"
 )
 
 func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
 	flags := func(text string) []string {
-		path := privateFile(t, text)
+		path := tempdir.PrivateFile(t, text)
 		return []string{"--auth-token-file=" + path, "--admin-token-file=" + path}
 	}
 	for _, tc := range []struct {

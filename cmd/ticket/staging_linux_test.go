@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
@@ -23,6 +24,7 @@ import (
 	"ticketing/server"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
+	"ticketing/test/kit/tempdir"
 )
 
 // stage is real servers in this process, on which a test stages a problem for ticket doctor.
@@ -160,13 +162,19 @@ func (s *stage) wantSilence(when string) {
 	}
 }
 
+// doctorResult is what ticket doctor --json prints.
+type doctorResult struct {
+	Findings  []api.Finding
+	Unchecked []string
+}
+
 // awaitFindings returns once the doctor finds all of these and nothing else. Each is a check, a
 // colon, and pieces of its texts with "…" between them.
-func (s *stage) awaitFindings(wants ...string) (e examination) {
+func (s *stage) awaitFindings(wants ...string) (e doctorResult) {
 	s.t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
 		code, stdout, stderr := s.ticket("doctor", "--json", "--settle", "0")
-		e = examination{}
+		e = doctorResult{}
 		_ = json.Unmarshal([]byte(stdout), &e) // there is none while the servers start
 		var got []string
 		for _, f := range e.Findings {
@@ -218,11 +226,11 @@ func (s *stage) keepBusy(clients int) {
 }
 
 func secretsOf(t *testing.T, text string) *credentials.Reloadable[[][]byte] {
-	return require.Value(credentials.Secrets("--secrets", privateFile(t, text)))
+	return require.Value(credentials.Secrets("--secrets", tempdir.PrivateFile(t, text)))
 }
 
 func rightsOf(t *testing.T, text string) *credentials.Reloadable[*credentials.Rights] {
-	return require.Value(credentials.LoadRights("--rights-file", privateFile(t, text), tomltext.Decode))
+	return require.Value(credentials.LoadRights("--rights-file", tempdir.PrivateFile(t, text), tomltext.Decode))
 }
 
 // beforeSyncs returns a file system that calls wait before each sync.

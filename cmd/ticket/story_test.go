@@ -3,9 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
-	"ticketing/internal/api"
+	"ticketing/test/kit/require"
 )
 
 func TestHistorySaysWhyAJobDidNotGetItsLock(t *testing.T) {
@@ -16,56 +15,16 @@ func TestHistorySaysWhyAJobDidNotGetItsLock(t *testing.T) {
 		t.Fatal("it has the lock")
 	}
 	stdout, stderr := wantCode(t, ticket(t, s, "history", "jobs/report", "--since=8h"), 0)
-	wantLines(t, stdout, "BEGAN", " holds ", " nightly; held by backup since ")
+	require.Lines(t, stdout, "BEGAN", " holds ", " nightly; held by backup since ")
 	if !strings.Contains(stderr, "the records are complete only since ") {
 		t.Errorf("it does not say how far back it knows: %s", stderr)
 	}
 	stdout, _ = wantCode(t, ticket(t, s, "history", "--prefix=jobs/"), 0)
-	wantLines(t, stdout, "KEY", "jobs/report")
+	require.Lines(t, stdout, "KEY", "jobs/report")
 	stdout, _ = wantCode(t, ticket(t, s, "history", "--prefix=jobs/", "--until=1h"), 0)
-	wantLines(t, stdout, "KEY")
+	require.Lines(t, stdout, "KEY")
 	if stdout, _ = wantCode(t, ticket(t, s, "history", "--json", "--story"), 0); !strings.Contains(stdout, `"nightly"`) {
 		t.Errorf("the refusal is not in %s", stdout)
 	}
 	wantCode(t, ticket(t, s, "history", "--since=1h", "--until=2h"), exitUsage)
-}
-
-func TestMoments(t *testing.T) {
-	now := time.Date(2031, 3, 1, 9, 0, 0, 0, time.FixedZone("", 3600))
-	for text, want := range map[string]time.Duration{
-		"8h": 8 * time.Hour, "90": 90 * time.Second, "03:00": 6 * time.Hour, "23:00:30": 10*time.Hour - 30*time.Second, "2031-03-01": 9 * time.Hour,
-		"2031-03-01 03:00": 6 * time.Hour, "2031-03-01T03:00:00": 6 * time.Hour, "2031-03-01T03:00:00Z": 5 * time.Hour,
-	} {
-		if got, err := parseMoment(text, now); err != nil || now.Sub(got.Time) != want {
-			t.Errorf("%s: %v, %v", text, got, err)
-		}
-	}
-	for _, text := range []string{"", "-1h", "25:00", "yesterday"} {
-		if got, err := parseMoment(text, now); err == nil {
-			t.Errorf("%q is read as %v", text, got)
-		}
-	}
-}
-
-func TestAPeriodOfTheDayCanBeAskedForAtAnyTime(t *testing.T) {
-	for minute := range 24 * 60 {
-		now := time.Date(2031, 3, 1, 0, minute, 0, 0, time.UTC)
-		since, _ := parseMoment("02:50", now)
-		until, _ := parseMoment("03:10", now)
-		flags := historyFlags{Limit: 1, Since: since, Until: until}
-		if err := flags.Validate(); err != nil || flags.Until.Sub(flags.Since.Time) != 20*time.Minute {
-			t.Errorf("at %v, the period is from %v to %v: %v", now, flags.Since.Time, flags.Until.Time, err)
-		}
-	}
-}
-
-func TestAStorySaysWhatItLeavesOut(t *testing.T) {
-	then := time.Now()
-	story := api.Story{
-		Holds: []api.EndedLock{{EndedAt: then}}, MoreHolds: true,
-		CompleteSince: api.Reach{Refusals: then.Add(-time.Hour), HoldsInTheWay: then.Add(-time.Hour), Holds: then},
-	}
-	wantLines(t, strings.Join(storyRemarks(&story, time.Time{}), "\n"),
-		"holds before "+localTime(then)+" are not shown", "; refusals since "+localTime(then.Add(-time.Hour)))
-	wantLines(t, strings.Join(storyRemarks(&api.Story{}, then), "\n"), "only under rules version 4")
 }

@@ -14,22 +14,28 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
-	"ticketing/internal/quota"
 	"ticketing/server"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/rawclient"
 	"ticketing/test/kit/require"
+	"ticketing/test/kit/tempdir"
+	"ticketing/test/kit/terminal"
 )
 
-func (s *stage) top(args ...string) (u clusterUsage) {
+// topResult is what ticket top --json prints.
+type topResult struct {
+	api.Usage
+	Incomplete []string
+}
+
+func (s *stage) top(args ...string) (u topResult) {
 	s.t.Helper()
 	code, stdout, stderr := s.ticket(append([]string{"top", "--json"}, args...)...)
 	if err := json.Unmarshal([]byte(stdout), &u); code != 0 || err != nil {
@@ -130,10 +136,10 @@ func TestTopAndTheMetricsShowATeamOnlyItself(t *testing.T) {
 			return strings.Contains(callFrom(t, 1, only, "gamma", "GET /metrics"), "\nticketd_name_"+sample+"\n")
 		})
 	}
-	if u := s.top("--auth-token-file", privateFile(t, "gamma")); len(u.Names) != 3 || len(u.Hosts) != 2 || len(u.Prefixes) != 2 {
+	if u := s.top("--auth-token-file", tempdir.PrivateFile(t, "gamma")); len(u.Names) != 3 || len(u.Hosts) != 2 || len(u.Prefixes) != 2 {
 		t.Errorf("the monitor sees %+v", u)
 	}
-	u := s.top("--auth-token-file", privateFile(t, "alpha"))
+	u := s.top("--auth-token-file", tempdir.PrivateFile(t, "alpha"))
 	if len(u.Names) != 1 || u.Names[0].Keys != 3 || u.Names[0].Quota.Keys != 50 || len(u.Hosts) != 1 || u.Hosts[0].Host != "127.0.0.2" ||
 		!slices.Equal(u.Prefixes, []api.PrefixUsage{{Prefix: "a/", Keys: 3}}) {
 		t.Errorf("a team sees %+v", u)
@@ -162,7 +168,7 @@ func TestTopSaysThatAServerIsTooOld(t *testing.T) {
 func TestTopRefreshesOnATerminalAndOutlastsTheServer(t *testing.T) {
 	t.Parallel()
 	s := stageStandalone(t, func(*server.Config) {})
-	master, slave := openTerminal(t)
+	master, slave := terminal.Open(t)
 	if err := unix.IoctlSetWinsize(int(slave.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 200}); err != nil {
 		t.Fatal(err)
 	}
@@ -188,26 +194,4 @@ func TestTopRefreshesOnATerminalAndOutlastsTheServer(t *testing.T) {
 	s.stop(1)
 	await("out of date")
 	await("127.0.0.2")
-}
-
-func TestTopFitsEveryTerminalAndKeepsTheSortedColumn(t *testing.T) {
-	u := api.Usage{PrefixesEstimated: true}
-	for i := range 30 {
-		row := api.UsageRow{Name: strings.Repeat("n", 60), Keys: 1e6, RefusalsPerS: 4711, Quota: quota.Quota{Keys: 1e6}}
-		u.Names = append(u.Names, row)
-		row.Host, row.Quota = fmt.Sprint("192.0.2.", i), quota.Quota{}
-		u.Hosts, u.Prefixes = append(u.Hosts, row), append(u.Prefixes, api.PrefixUsage{Prefix: "\x1b[31m" + strings.Repeat("é", 60), Keys: 9})
-	}
-	control := regexp.MustCompile(`\x1b\[(H|K|J|\?7[lh])`)
-	for width := 1; width <= 130; width++ {
-		for _, height := range []int{1, 5, 13, 24} {
-			screen := control.ReplaceAllString(topScreen("title", []string{"late"}, &u, "refusals", width, height, false), "")
-			lines := strings.Split(screen, "\n")
-			tooWide := slices.ContainsFunc(lines, func(line string) bool { return utf8.RuneCountInString(line) > width })
-			useful := regexp.MustCompile(`(?s)\nnnn[^\n]* 4711\n.*\n192.0.2.0 [^\n]* 4711.*PREFIX\n +~9`).MatchString(screen)
-			if len(lines) > height || tooWide || strings.Contains(screen, "\x1b") || width >= 27 && height >= 13 && !useful {
-				t.Fatalf("%d by %d:\n%s", width, height, screen)
-			}
-		}
-	}
 }

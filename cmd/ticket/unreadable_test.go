@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 )
 
 // A script's "$token" may be empty or hold anything, and must not mean "whoever holds the key".
@@ -44,12 +43,5 @@ func TestJSONOutputCannotControlATerminal(t *testing.T) {
 		if printed := stdout + stderr; !strings.Contains(printed, escaped) || strings.ContainsAny(printed, "\u009b\u202e") {
 			t.Errorf("%q printed %q", command, printed)
 		}
-	}
-}
-
-func TestALeaseInDays(t *testing.T) {
-	var lease leaseTime
-	if err := lease.UnmarshalText([]byte("49d")); err != nil || time.Duration(lease) != 49*24*time.Hour {
-		t.Errorf("%v, %v", time.Duration(lease), err)
 	}
 }

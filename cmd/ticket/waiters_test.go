@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/test/kit/require"
 )
 
@@ -31,7 +32,7 @@ func TestOneKeysHoldersAndWaitersAreListed(t *testing.T) {
 	queue := func(key string, options ...client.AcquireOption) {
 		go c.Acquire(t.Context(), key, options...)
 		for waiting++; t.Context().Err() == nil; {
-			var all []queued
+			var all []api.Waiter
 			stdout, _ := wantCode(t, ticket(t, s, "waiters", "--json"), 0)
 			if err := json.Unmarshal([]byte(stdout), &all); err != nil {
 				t.Fatal(err)

@@ -4,8 +4,9 @@ import (
 	"bufio"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"ticketing/test/kit/terminal"
 )
 
 func TestATerminalShowsWhatIsAwaited(t *testing.T) {
@@ -17,7 +18,7 @@ func TestATerminalShowsWhatIsAwaited(t *testing.T) {
 		"run k -w forever -- true":           "waiting for the lock k",
 		"acquire k -w 100h --addr " + silent: "waiting up to 100h0m0s for a server at " + silent,
 	} {
-		master, slave := openTerminal(t)
+		master, slave := terminal.Open(t)
 		cmd := ticket(t, s, strings.Fields(args)...)
 		cmd.Stderr = slave
 		if err := cmd.Start(); err != nil {
@@ -31,25 +32,6 @@ func TestATerminalShowsWhatIsAwaited(t *testing.T) {
 		}
 		cmd.Process.Kill()
 		cmd.Wait()
-	}
-}
-
-func TestWaitingIsShownOnlyToAPersonWhoWaits(t *testing.T) {
-	master, slave := openTerminal(t)
-	var piped strings.Builder
-	synctest.Test(t, func(*testing.T) {
-		for _, out := range []*output{{stderr: slave, quiet: true}, {stderr: slave, json: true}, {stderr: &piped}} {
-			showWaiting(out, "nothing", forever)
-		}
-		out := &output{stderr: slave}
-		showWaiting(out, "a moment", forever)()
-		<-time.After(time.Minute)
-		showWaiting(out, "this", forever)
-		<-time.After(time.Minute)
-	})
-	slave.Close()
-	if line, _ := bufio.NewReader(master).ReadString('\n'); line != "ticket: waiting for this\r\n" || piped.Len() > 0 {
-		t.Errorf("the terminal shows %q, the pipe %q", line, &piped)
 	}
 }
 

@@ -4,12 +4,13 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
+
+	"ticketing/test/kit/require"
 )
 
 // scriptedServers answers each request with the next of its responses: "HOST down",
@@ -51,14 +52,14 @@ func TestWatchReconnects(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			servers := &scriptedServers{t, tc.responses}
-			a := &adminClient{adminSecret: [][]byte{nil}, http: http.Client{Transport: servers}}
-			for _, host := range tc.hosts {
-				a.servers = append(a.servers, url.URL{Scheme: "http", Host: string(host)})
-			}
+			g := globals{HTTP: strings.Split(tc.hosts, "")}
+			a, err := g.adminClient(network{})
+			require.NoError(t, err)
+			a.http = http.Client{Transport: servers}
 			var printed strings.Builder
 			out := newOutput(&printed, &printed)
 			report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))
-			wantLines(t, printed.String(), tc.want...)
+			require.Lines(t, printed.String(), tc.want...)
 			if len(servers.responses) > 0 {
 				t.Errorf("%s: never asked for %q", name, servers.responses)
 			}

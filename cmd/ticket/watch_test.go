@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
+	"ticketing/test/kit/tempdir"
 )
 
 func TestAnOperatorsWatchGetsThroughWhenProgramsHaveTakenAllRoom(t *testing.T) {
@@ -28,8 +29,8 @@ func TestAnOperatorsWatchGetsThroughWhenProgramsHaveTakenAllRoom(t *testing.T) {
 
 func TestATeamCannotTakeTheRoomOfOperatorsWatches(t *testing.T) {
 	t.Parallel()
-	s := serveProcess(t, "--max-watchers=1", "--admin-token-file", privateFile(t, "admin"),
-		"--rights-file", privateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
+	s := serveProcess(t, "--max-watchers=1", "--admin-token-file", tempdir.PrivateFile(t, "admin"),
+		"--rights-file", tempdir.PrivateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
 	watch := func(do func(*http.Request) (*http.Response, error), secret string) error {
 		_, err := api.HTTPClient{Do: do, Secret: secret}.Open(t.Context(), http.MethodGet, "http://"+s.HTTP+"/locks/watch?key=a/k")
 		return err // the stream ends with the test

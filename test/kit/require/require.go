@@ -2,6 +2,8 @@
 package require
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -36,6 +38,14 @@ func Value[T any](value T, err error) T {
 		panic(err)
 	}
 	return value
+}
+
+// Lines ends the test unless text has one line for each of parts, which contains it.
+func Lines(t testing.TB, text string, parts ...string) {
+	t.Helper()
+	if !slices.EqualFunc(slices.Collect(strings.Lines(text)), parts, strings.Contains) {
+		t.Fatalf("want lines with %q, got\n%s", parts, text)
+	}
 }
 
 // Eventually calls done until it reports true, and ends the test if that takes minutes.

@@ -1,28 +1,29 @@
 package main
 
 import (
-	"net/url"
 	"testing"
 	"time"
 
 	"ticketing/client"
-	"ticketing/internal/connection"
 )
 
-// FuzzServerAddress: what --http accepts is a URL that names the same server when it is used.
-func FuzzServerAddress(f *testing.F) {
-	for _, text := range []string{"127.0.0.1:5280", "https://locks.example/status?x", "[fe80::1%eth0]:5280", "http://u:p@a", "a:0", "[::%\x81]"} {
-		f.Add(text)
+func TestWaitValues(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"0": 0, "90": 90 * time.Second, " 5m\r": 5 * time.Minute, "720h": 720 * time.Hour, "forever": forever, "99999999999": forever,
+		"": -1, "-1": -1, "1.5": 1500 * time.Millisecond, "1m30": -1, "soon": -1,
+	} {
+		var got waitTime
+		if err := got.UnmarshalText([]byte(text)); (err != nil) != (want < 0) || err == nil && time.Duration(got) != want {
+			t.Errorf("%q: got %v, %v", text, time.Duration(got), err)
+		}
 	}
-	f.Fuzz(func(t *testing.T, text string) {
-		server, err := connection.ParseServer("http", text)
-		if err != nil {
-			return
-		}
-		if used, err := url.Parse(server.String()); err != nil || *used != server || server.Host == "" {
-			t.Errorf("%q is %#v, which is used as %#v, %v", text, server, used, err)
-		}
-	})
+}
+
+func TestALeaseInDays(t *testing.T) {
+	var lease leaseTime
+	if err := lease.UnmarshalText([]byte("49d")); err != nil || time.Duration(lease) != 49*24*time.Hour {
+		t.Errorf("%v, %v", time.Duration(lease), err)
+	}
 }
 
 // FuzzDurations: the three kinds of flag agree wherever their ranges overlap.

@@ -3,16 +3,20 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"ticketing/client"
 	"ticketing/internal/api"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/tempdir"
 )
 
 func TestARefusalThatNamesTheHolderNeedsNoHTTP(t *testing.T) {
@@ -60,14 +64,45 @@ func TestTheHolderOfAnOlderServerIsLookedUp(t *testing.T) {
 	}
 }
 
-func TestLockTableShowsLimitPlaceAndHolder(t *testing.T) {
-	for want, l := range map[string]heldLock{
-		" 1 - -":         {}, // from an older server
-		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: api.Client{Address: "x:1"}},
-		` shared - "\a"`: {Holders: 1, Client: api.Client{Note: "\a"}},
+// Older servers answer a request that they deny as if the key were held.
+func TestAMissingRightIsLookedUp(t *testing.T) {
+	t.Parallel()
+	s := cluster.Serve(t, "--memory", "--rights-file", tempdir.PrivateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
+	g := globals{HTTP: []string{s.HTTP}, AuthTokenFile: tempdir.PrivateFile(t, "alpha\n")}
+	err := refusal{err: client.ErrTimeout, keys: "b/x", quiet: true, maybeDenied: true}.explain(t.Context(), &g, realNetwork)
+	if !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), `team-a has no write right for key "b/x"`) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTheSecretIsSentOverHTTPOnlyWhereItIsWanted(t *testing.T) {
+	for _, tc := range []struct {
+		addr, http, challenge string
+		sent                  bool
+	}{
+		{"127.0.0.1:5225", "", api.SecretsChallenge, true},
+		{"192.0.2.1:5225", "192.0.2.1:5280", api.SecretsChallenge, true},
+		{"192.0.2.1:5225", "", api.SecretsChallenge, false},
+		{"127.0.0.1:5225", "", "Bearer", false},
 	} {
-		if got := stable(lockTable([]heldLock{l}, true, inSeconds).render(false)); !strings.HasSuffix(got, want) {
-			t.Errorf("got %q, want it to end in %q", got, want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			var sent atomic.Bool
+			n := network{connect: func(context.Context, string, string) (net.Conn, error) {
+				near, far := net.Pipe()
+				go func() {
+					defer far.Close()
+					if r, err := http.ReadRequest(bufio.NewReader(far)); err == nil && r.Header.Get("Authorization") != "" {
+						sent.Store(true)
+					}
+					fmt.Fprint(far, "HTTP/1.0 401 Unauthorized\r\nWWW-Authenticate: ", tc.challenge, "\r\n\r\n")
+				}()
+				return near, nil
+			}}
+			g := globals{Addr: []string{tc.addr}, HTTP: []string{tc.http}, AuthTokenFile: tempdir.PrivateFile(t, "alpha")}
+			err := refusal{err: client.ErrTimeout, keys: "k", maybeDenied: true}.explain(t.Context(), &g, n)
+			if sent.Load() != tc.sent || strings.Contains(err.Error(), "or the secret") != (tc.challenge != "Bearer") {
+				t.Errorf("%+v: sent %v; %v", tc, sent.Load(), err)
+			}
+		})
 	}
 }

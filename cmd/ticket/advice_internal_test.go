@@ -1,0 +1,16 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"ticketing/client"
+)
+
+func TestAFullMemberDoesNotHideTheAdviceOnAMissingLeader(t *testing.T) {
+	err := fmt.Errorf("%w: %w (b:5225: too_many_connections)", client.ErrUnavailable, client.ErrNoLeader)
+	if advice := new(secretsFolder).adviceOn(err); !strings.Contains(advice, "majority") || !strings.Contains(advice, "--max-conns") {
+		t.Errorf("advice: %s", advice)
+	}
+}

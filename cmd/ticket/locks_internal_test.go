@@ -1,0 +1,20 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"ticketing/internal/api"
+)
+
+func TestLockTableShowsLimitPlaceAndHolder(t *testing.T) {
+	for want, l := range map[string]heldLock{
+		" 1 - -":         {}, // from an older server
+		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: api.Client{Address: "x:1"}},
+		` shared - "\a"`: {Holders: 1, Client: api.Client{Note: "\a"}},
+	} {
+		if got := strings.Join(strings.Fields(lockTable([]heldLock{l}, true, inSeconds).render(false)), " "); !strings.HasSuffix(got, want) {
+			t.Errorf("got %q, want it to end in %q", got, want)
+		}
+	}
+}

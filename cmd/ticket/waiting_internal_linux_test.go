@@ -1,0 +1,30 @@
+package main
+
+import (
+	"bufio"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/test/kit/terminal"
+)
+
+func TestWaitingIsShownOnlyToAPersonWhoWaits(t *testing.T) {
+	master, slave := terminal.Open(t)
+	var piped strings.Builder
+	synctest.Test(t, func(*testing.T) {
+		for _, out := range []*output{{stderr: slave, quiet: true}, {stderr: slave, json: true}, {stderr: &piped}} {
+			showWaiting(out, "nothing", forever)
+		}
+		out := &output{stderr: slave}
+		showWaiting(out, "a moment", forever)()
+		<-time.After(time.Minute)
+		showWaiting(out, "this", forever)
+		<-time.After(time.Minute)
+	})
+	slave.Close()
+	if line, _ := bufio.NewReader(master).ReadString('\n'); line != "ticket: waiting for this\r\n" || piped.Len() > 0 {
+		t.Errorf("the terminal shows %q, the pipe %q", line, &piped)
+	}
+}

@@ -1,0 +1,2 @@
+// Package terminal gives a test a pseudo-terminal, on Linux.
+package terminal

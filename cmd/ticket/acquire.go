@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/clientenv"
 )
 
@@ -27,10 +28,12 @@ type grant struct {
 	EnteredAgain *bool `json:"entered_again,omitempty"` // of acquire with --holder-id
 }
 
-func (g grant) printWithKeys(out *output) error { return out.result(g, "%d %s\n", g.Token, g.Key) }
+func (g grant) printWithKeys(out *output.Streams) error {
+	return out.Result(g, "%d %s\n", g.Token, g.Key)
+}
 
 // Run prints the token of a lock that outlives this program.
-func (f *acquireFlags) Run(g *globals, out *output) error {
+func (f *acquireFlags) Run(g *globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.acquireAs(g, out)
 	}
@@ -52,11 +55,11 @@ func (f *acquireFlags) Run(g *globals, out *output) error {
 }
 
 // print adds the keys only with --take, because scripts take the whole output for the token.
-func (f *acquireFlags) print(out *output, result grant) error {
+func (f *acquireFlags) print(out *output.Streams, result grant) error {
 	if f.Take != nil {
 		return result.printWithKeys(out)
 	}
-	return out.result(result, "%d\n", result.Token)
+	return out.Result(result, "%d\n", result.Token)
 }
 
 // defaultNote leaves out the command's arguments, which may contain secrets.
@@ -71,7 +74,7 @@ func defaultNote(pid int, command string) string {
 
 // undelivered is the error of an acquire that could not print its token, which nobody then has.
 func undelivered(key string, err error) error {
-	return exitError{code: exitNotAcquired, err: fmt.Errorf("%s not acquired: %w", printable(key), err)}
+	return exitError{code: exitNotAcquired, err: fmt.Errorf("%s not acquired: %w", output.Printable(key), err)}
 }
 
 // acquirer gets a lock of one kind, and keeps the result.
@@ -82,7 +85,7 @@ type acquirer struct {
 
 // lock is await for a lock that belongs to this process.
 func (f *lockFlags) lock(
-	ctx context.Context, g *globals, out *output, keys keyList, signals <-chan os.Signal,
+	ctx context.Context, g *globals, out *output.Streams, keys keyList, signals <-chan os.Signal,
 ) (*client.Client, *client.Set, error) {
 	var set *client.Set
 	c, err := f.await(ctx, g, out, keys, signals, acquirer{
@@ -98,9 +101,9 @@ func (f *lockFlags) lock(
 // await connects and waits for the keys, or for a signal. Without an error the
 // caller closes the Client.
 func (f *lockFlags) await(
-	ctx context.Context, g *globals, out *output, keys keyList, signals <-chan os.Signal, a acquirer,
+	ctx context.Context, g *globals, out *output.Streams, keys keyList, signals <-chan os.Signal, a acquirer,
 ) (*client.Client, error) {
-	watched := out.hasAudience()
+	watched := out.HasAudience()
 	if watched && f.mayMeanOneName() {
 		showSplit(out, keys)
 	}
@@ -139,12 +142,12 @@ func (f *lockFlags) await(
 func (f *lockFlags) mayMeanOneName() bool { return f.Take == nil }
 
 // connectAndAcquire gives both steps one deadline.
-func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *output, keys keyList, a acquirer) (*client.Client, error) {
+func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *output.Streams, keys keyList, a acquirer) (*client.Client, error) {
 	log := clientLog{out: out, began: time.Now()}
 	waiting, cancel := context.WithTimeout(ctx, f.wait()+leaderAllowance)
 	defer cancel()
 	// A script that reads JSON expects one object, and a limited wait ends with an error that says it all.
-	if f.wait() > 0 && !out.quiet && (!out.json || f.wait() == forever) {
+	if f.wait() > 0 && !out.Quiet && (!out.JSON || f.wait() == forever) {
 		log.waiting = waiting
 	}
 	c, err := f.connect(waiting, g, log)
@@ -171,7 +174,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	c.Close()
 	if diagnose(err) == reasonHeld {
 		// After a longer wait, the Go client has recognised a denial by itself.
-		r := refusal{err: err, keys: keys, quiet: out.quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
+		r := refusal{err: err, keys: keys, quiet: out.Quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
 		err = r.explain(ctx, g, realNetwork)
 	}
 	return nil, err
@@ -237,7 +240,7 @@ func endedBy(s os.Signal) error {
 }
 
 // Run renews a lease.
-func (f *renewFlags) Run(g *globals, out *output) error {
+func (f *renewFlags) Run(g *globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.renewAs(g, out)
 	}
@@ -246,11 +249,11 @@ func (f *renewFlags) Run(g *globals, out *output) error {
 	if err != nil {
 		return notDone(g, f.Key, "renewed", f.Key.explainNotHeld(err))
 	}
-	return out.result(grant{Key: string(f.Key), Token: *f.Token, LeaseS: lease.Seconds()}, "")
+	return out.Result(grant{Key: string(f.Key), Token: *f.Token, LeaseS: lease.Seconds()}, "")
 }
 
 // Run releases a lock.
-func (f *releaseFlags) Run(g *globals, out *output) error {
+func (f *releaseFlags) Run(g *globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.releaseAs(g, out)
 	}
@@ -263,7 +266,7 @@ func (f *releaseFlags) Run(g *globals, out *output) error {
 	if err != nil {
 		return notDone(g, f.Key, "released", f.Key.explainNotHeld(err))
 	}
-	return out.result(struct {
+	return out.Result(struct {
 		Key      string  `json:"key"`
 		Token    uint64  `json:"token,string"`
 		Released bool    `json:"released"`
@@ -290,5 +293,5 @@ func notDone(g *globals, keys keyList, verb string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
-	return exitError{code: code, err: fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, g.folder.advise(err))}
+	return exitError{code: code, err: fmt.Errorf("%s not %s: %w", output.Printable(string(keys)), verb, g.folder.advise(err))}
 }

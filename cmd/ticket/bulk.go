@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -37,7 +38,7 @@ type bulkRelease struct {
 	Denied   int    `json:"denied"`
 
 	cluster *clusterClient
-	out     *output
+	out     *output.Streams
 	query   url.Values
 	done    bool
 	// broken says that a response has ended early, so that its last releases may not have been counted.
@@ -45,7 +46,7 @@ type bulkRelease struct {
 	logged time.Time // when progress was last written as a line
 }
 
-func (f *forceFlags) releaseBulk(a *adminClient, out *output) error {
+func (f *forceFlags) releaseBulk(a *adminClient, out *output.Streams) error {
 	cluster, err := meetCluster(a, out)
 	if err != nil {
 		return a.explain(err)
@@ -119,8 +120,8 @@ func countLocks(n int) string {
 
 // show says what would be released, and warns.
 func (b *bulkRelease) show(p *api.BulkPreview, selector string) error {
-	if b.out.json {
-		b.out.warnJSON(map[string]any{"message": bulkWarning, "preview": p})
+	if b.out.JSON {
+		b.out.WarnJSON(map[string]any{"message": bulkWarning, "preview": p})
 		return nil
 	}
 	var rows []heldLock
@@ -128,7 +129,7 @@ func (b *bulkRelease) show(p *api.BulkPreview, selector string) error {
 		rows = append(rows, heldLock(l))
 	}
 	var text strings.Builder
-	text.WriteString(lockTable(rows, false, timeFormatFor(b.out.stdout)).render(b.out.paint))
+	text.WriteString(lockTable(rows, false, output.TimeFormatFor(b.out.Stdout)).Render(b.out.Paint))
 	if more := p.Grants - len(rows); more > 0 {
 		fmt.Fprintf(&text, "and %d more\n", more)
 	}
@@ -142,14 +143,14 @@ func (b *bulkRelease) show(p *api.BulkPreview, selector string) error {
 	if p.Denied > 0 {
 		fmt.Fprintf(&text, "It leaves %s for which your secret lacks the write right.\n", countLocks(p.Denied))
 	}
-	return b.out.print("%s%s\n", &text, b.out.paint.as(yellow, bulkWarning))
+	return b.out.Print("%s%s\n", &text, b.out.Paint.As(output.Yellow, bulkWarning))
 }
 
 // listNames puts the name with the most locks first.
 func listNames(locks map[string]int) string {
 	names := slices.SortedFunc(maps.Keys(locks), func(a, b string) int { return cmp.Or(locks[b]-locks[a], strings.Compare(a, b)) })
 	for i, name := range names {
-		names[i] = fmt.Sprint(cmp.Or(printable(name), "(no name)"), " ", locks[name])
+		names[i] = fmt.Sprint(cmp.Or(output.Printable(name), "(no name)"), " ", locks[name])
 	}
 	return strings.Join(names, ", ")
 }
@@ -157,14 +158,14 @@ func listNames(locks map[string]int) string {
 // confirm reads the answer from standard input.
 func (b *bulkRelease) confirm() error {
 	question := fmt.Sprintf("Release %s? [y/N]", countLocks(b.Selected))
-	if b.out.json {
-		b.out.warnf("%s", question)
+	if b.out.JSON {
+		b.out.Warnf("%s", question)
 	} else {
-		fmt.Fprint(b.out.stderr, question, " ")
+		fmt.Fprint(b.out.Stderr, question, " ")
 	}
 	answer, err := bufio.NewReader(os.Stdin).ReadString('\n')
-	if !b.out.json && (err != nil || !isWatched(os.Stdin)) { // no line end has been echoed
-		fmt.Fprintln(b.out.stderr)
+	if !b.out.JSON && (err != nil || !output.IsWatched(os.Stdin)) { // no line end has been echoed
+		fmt.Fprintln(b.out.Stderr)
 	}
 	switch answer = strings.ToLower(strings.TrimSpace(answer)); {
 	case answer == "y", answer == "yes":
@@ -218,12 +219,12 @@ func (b *bulkRelease) releaseAt(ctx context.Context, server url.URL) error {
 		}
 		return p.Done, nil
 	})
-	if shown && b.out.hasAudience() {
-		fmt.Fprintln(b.out.stderr)
+	if shown && b.out.HasAudience() {
+		fmt.Fprintln(b.out.Stderr)
 	}
 	b.broken = b.broken || shown && !b.done
 	if err != nil && b.Released > before && ctx.Err() == nil {
-		b.out.warnf("%v; going on", err)
+		b.out.Warnf("%v; going on", err)
 		return nil
 	}
 	return err
@@ -231,11 +232,11 @@ func (b *bulkRelease) releaseAt(ctx context.Context, server url.URL) error {
 
 func (b *bulkRelease) showProgress() {
 	text := fmt.Sprintf("released %d of %d (%d%%)", b.Released, b.Selected, 100*b.Released/b.Selected)
-	if b.out.hasAudience() {
-		fmt.Fprintf(b.out.stderr, "\rticket: %s", text)
+	if b.out.HasAudience() {
+		fmt.Fprintf(b.out.Stderr, "\rticket: %s", text)
 	} else if time.Since(b.logged) >= bulkLogInterval {
 		b.logged = time.Now()
-		b.out.warnf("%s", text)
+		b.out.Warnf("%s", text)
 	}
 }
 
@@ -249,7 +250,7 @@ func (b *bulkRelease) count() string {
 
 // finish prints the result. Locks that had to be left make the command fail.
 func (b *bulkRelease) finish(text string) error {
-	if err := b.out.result(b, "%s\n", text); err != nil || b.Denied == 0 {
+	if err := b.out.Result(b, "%s\n", text); err != nil || b.Denied == 0 {
 		return err
 	}
 	return withReason(fmt.Errorf("left %s for which your secret lacks the write right; a key set needs it for all of its keys", countLocks(b.Denied)), reasonRefused)

@@ -4,10 +4,12 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	"ticketing/cmd/ticket/internal/output"
 )
 
 // Run releases a lock regardless of its holder.
-func (f *forceFlags) Run(a *adminClient, out *output) error {
+func (f *forceFlags) Run(a *adminClient, out *output.Streams) error {
 	if f.Key == nil {
 		return f.releaseBulk(a, out)
 	}
@@ -19,14 +21,14 @@ func (f *forceFlags) Run(a *adminClient, out *output) error {
 	if err := a.change(out, "/locks/release", query); err != nil {
 		return err
 	}
-	return out.result(struct {
+	return out.Result(struct {
 		Key      string `json:"key"`
 		Released bool   `json:"released"`
-	}{key, true}, "%s is released\n", printable(key))
+	}{key, true}, "%s is released\n", output.Printable(key))
 }
 
 // Run replaces a store.
-func (f *replaceFlags) Run(a *adminClient, out *output) error {
+func (f *replaceFlags) Run(a *adminClient, out *output.Streams) error {
 	// Scripts run this command on a member, whatever their --addr.
 	switch local := (url.URL{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}); {
 	case a.guessed && a.folder.givesAddresses:
@@ -49,18 +51,18 @@ func (f *replaceFlags) Run(a *adminClient, out *output) error {
 		return a.explain(err)
 	}
 	a.announce(out, server)
-	return out.result(struct {
+	return out.Result(struct {
 		Node  int    `json:"node"`
 		Store string `json:"store"`
 	}{f.Node, f.Store}, "node %d now uses store %s\n", f.Node, f.Store)
 }
 
 // Run activates the newest rules.
-func (*upgradeFlags) Run(a *adminClient, out *output) error {
+func (*upgradeFlags) Run(a *adminClient, out *output.Streams) error {
 	if err := a.change(out, "/upgrade", nil); err != nil {
 		return err
 	}
-	return out.result(struct {
+	return out.Result(struct {
 		Upgraded bool `json:"upgraded"`
 	}{true}, "the newest rules are active\n")
 }

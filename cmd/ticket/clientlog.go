@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 )
@@ -19,7 +20,7 @@ const troubleDelay = 2 * time.Second
 // Most warnings are errors that it retries. They matter only to somebody who waits: a request that
 // fails and a lock that is lost name their causes themselves.
 type clientLog struct {
-	out *output
+	out *output.Streams
 	// waiting ends with the wait for the lock. If it is nil, those warnings are dropped.
 	waiting context.Context
 	began   time.Time
@@ -27,7 +28,7 @@ type clientLog struct {
 
 func (l clientLog) Handle(_ context.Context, record slog.Record) error {
 	if record.Level < slog.LevelWarn {
-		l.out.warnf("%s", record.Message)
+		l.out.Warnf("%s", record.Message)
 		return nil
 	}
 	switch record.Message {
@@ -35,7 +36,7 @@ func (l clientLog) Handle(_ context.Context, record slog.Record) error {
 		return nil
 	case caller.TypoWarning, caller.LeftBehindWarning:
 		for problem := range record.Attrs {
-			l.out.warnf("%s", problem.Value)
+			l.out.Warnf("%s", problem.Value)
 		}
 		return nil
 	}
@@ -47,7 +48,7 @@ func (l clientLog) Handle(_ context.Context, record slog.Record) error {
 		text += ": " + a.Value.String()
 		return true
 	})
-	l.out.warnf("still waiting: %s", text)
+	l.out.Warnf("still waiting: %s", text)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/caller"
 )
 
@@ -21,7 +22,7 @@ func TestRetriedErrorsArePrintedOnlyDuringALongWait(t *testing.T) {
 			var printed strings.Builder
 			waiting, cancel := context.WithTimeout(t.Context(), wait)
 			defer cancel()
-			log := slog.New(clientLog{out: &output{stderr: &printed}, waiting: waiting, began: time.Now()})
+			log := slog.New(clientLog{out: &output.Streams{Stderr: &printed}, waiting: waiting, began: time.Now()})
 			log.Warn("cannot connect", "at", "a:1", "error", errors.New("refused"))
 			<-waiting.Done()
 			<-time.After(time.Minute)
@@ -35,7 +36,7 @@ func TestRetriedErrorsArePrintedOnlyDuringALongWait(t *testing.T) {
 
 func TestWhatCronWouldMailIsNeverPrinted(t *testing.T) {
 	var printed strings.Builder
-	log := slog.New(clientLog{out: &output{stderr: &printed}, waiting: t.Context(), began: time.Now().Add(-troubleDelay)})
+	log := slog.New(clientLog{out: &output.Streams{Stderr: &printed}, waiting: t.Context(), began: time.Now().Add(-troubleDelay)})
 	log.Warn(caller.ShortenedLeaseWarning)
 	log.Warn(caller.WaitingPeriodWarning)
 	log.Warn("another warning")

@@ -4,6 +4,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/output"
 )
 
 type completionFlags struct {
@@ -28,6 +29,6 @@ Examples:
 }
 
 // Run prints the script.
-func (f *completionFlags) Run(k *kong.Context, out *output) error {
-	return out.print("%s", help.Completion(k.Model, f.Shell))
+func (f *completionFlags) Run(k *kong.Context, out *output.Streams) error {
+	return out.Print("%s", help.Completion(k.Model, f.Shell))
 }

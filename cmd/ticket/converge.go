@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 	"ticketing/internal/dial"
@@ -30,7 +31,7 @@ var errNoLeader = errors.New("no leader can be reached")
 // the members' HTTP addresses, because a change may remove the only one that the user named.
 type clusterClient struct {
 	admin *adminClient
-	out   *output
+	out   *output.Streams
 	// known is the latest status from this cluster.
 	known *serverStatus
 	// answered is the server that gave the last response.
@@ -38,7 +39,7 @@ type clusterClient struct {
 }
 
 // meetCluster fails at once if none of the given servers answers.
-func meetCluster(a *adminClient, out *output) (*clusterClient, error) {
+func meetCluster(a *adminClient, out *output.Streams) (*clusterClient, error) {
 	s, err := a.findLeader()
 	if err != nil {
 		return nil, err
@@ -70,7 +71,7 @@ func (c *clusterClient) repeat(ctx context.Context, send request) error {
 		}
 		if reason != told && time.Since(began) > convergeQuiet {
 			told = reason
-			c.out.warnf("%s; trying again", reason)
+			c.out.Warnf("%s; trying again", reason)
 		}
 		if !sleep.For(ctx, convergePause) {
 			return fmt.Errorf("gave up after %v: %s. It is safe to run the command again", convergePatience, reason)

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 	"ticketing/internal/connection"
@@ -38,7 +39,7 @@ Asks every member, and checks for a second cluster of the same name, and for cli
 }
 
 // Run examines the server or cluster.
-func (f *doctorFlags) Run(a *adminClient, g *globals, out *output) error {
+func (f *doctorFlags) Run(a *adminClient, g *globals, out *output.Streams) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
 		return exitError{code: exitUsage, err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
@@ -62,9 +63,9 @@ func (f *doctorFlags) Run(a *adminClient, g *globals, out *output) error {
 			return err
 		}
 		if missing != nil {
-			out.warnf("the report lacks these, and says why: %s", strings.Join(missing, ", "))
+			out.Warnf("the report lacks these, and says why: %s", strings.Join(missing, ", "))
 		}
-		out.warnf("wrote %s; it has no secret, but it does have host names, paths, and the names and prefixes of the rights file", f.Report)
+		out.Warnf("wrote %s; it has no secret, but it does have host names, paths, and the names and prefixes of the rights file", f.Report)
 	}
 	if len(e.Findings) > 0 {
 		return exitError{code: exitFound}
@@ -92,26 +93,26 @@ func (f *doctorFlags) settle(examine func() (*examination, error)) (*examination
 }
 
 // print lists the findings on standard output, and the notes and what was left out on standard error.
-func (e *examination) print(out *output) error {
-	if !out.json {
+func (e *examination) print(out *output.Streams) error {
+	if !out.JSON {
 		for _, text := range e.Unchecked {
-			out.warnf("%s", harmless(text))
+			out.Warnf("%s", harmless(text))
 		}
 	}
-	if out.hasAudience() { // cron would mail a note at every run
+	if out.HasAudience() { // cron would mail a note at every run
 		for _, note := range e.Notes {
-			out.warnf("note: %s %s", note.What, note.Advice)
+			out.Warnf("note: %s %s", note.What, note.Advice)
 		}
 	}
-	return out.result(e, "%s", renderFindings(e.Findings, out.paint))
+	return out.Result(e, "%s", renderFindings(e.Findings, out.Paint))
 }
 
 // renderFindings gives each finding two lines: what is wrong, and what to do.
-func renderFindings(found []api.Finding, paint painter) string {
+func renderFindings(found []api.Finding, paint output.Painter) string {
 	var text strings.Builder
 	for _, f := range found {
-		style := map[string]textStyle{api.Critical: red, api.Warning: yellow}[f.Severity]
-		fmt.Fprintf(&text, "%s\n    %s\n", paint.as(style, harmless(f.What)), harmless(f.Advice))
+		style := map[string]output.Style{api.Critical: output.Red, api.Warning: output.Yellow}[f.Severity]
+		fmt.Fprintf(&text, "%s\n    %s\n", paint.As(style, harmless(f.What)), harmless(f.Advice))
 	}
 	return text.String()
 }

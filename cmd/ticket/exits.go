@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 )
 
 // Exit codes of ticket itself. Otherwise, run passes on that of its command.
@@ -68,7 +69,7 @@ type signalError struct {
 func (e signalError) Error() string { return e.message }
 
 // report prints err and returns its exit code, or dies if err reports SIGINT.
-func report(o *output, err error) int {
+func report(o *output.Streams, err error) int {
 	if err == nil {
 		return 0
 	}
@@ -84,7 +85,7 @@ func report(o *output, err error) int {
 		code = exitSignal + int(signalled.signal)
 	}
 	if text := err.Error(); text != "" {
-		o.printError(text, reasonOf(err), code)
+		o.PrintError(text, reasonOf(err), code)
 	}
 	if signalled.signal == syscall.SIGINT {
 		dieOfInterrupt()

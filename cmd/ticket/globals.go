@@ -1,6 +1,10 @@
 package main
 
-import "github.com/alecthomas/kong"
+import (
+	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/ticket/internal/output"
+)
 
 type globals struct {
 	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of all cluster members, separated by commas (default ${default})."`
@@ -14,6 +18,6 @@ type globals struct {
 
 	Version kong.VersionFlag `env:"-" help:"Print the version."`
 
-	out    *output // for warnings about the files above
+	out    *output.Streams // for warnings about the files above
 	folder secretsFolder
 }

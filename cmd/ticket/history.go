@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -51,7 +52,7 @@ func (f *historyFlags) Validate() error {
 }
 
 // Run tells what has happened to some keys.
-func (f *historyFlags) Run(a *adminClient, out *output) error {
+func (f *historyFlags) Run(a *adminClient, out *output.Streams) error {
 	server, stale, err := lister(a)
 	if err != nil {
 		return a.explain(err)
@@ -62,11 +63,11 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 		body, err = a.ask(context.Background(), server, http.MethodGet, path, f.query())
 		return cmp.Or(err, decode(server, body, into))
 	}
-	onlyHolds := out.json && !f.Story
+	onlyHolds := out.JSON && !f.Story
 	if !onlyHolds {
 		err = get("/locks/story", &story)
 	}
-	if onlyHolds || !out.json && notFound(err) && f.Since.IsZero() && f.Until.IsZero() { // release 1.1.0 has only this
+	if onlyHolds || !out.JSON && notFound(err) && f.Since.IsZero() && f.Until.IsZero() { // release 1.1.0 has only this
 		err = get("/locks/history", &story.Holds)
 		story.MoreHolds = len(story.Holds) == f.Limit
 	}
@@ -74,20 +75,20 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 		return a.explain(suggestUpgrade(err))
 	}
 	announceList(a, out, server, stale)
-	if out.json {
-		return out.print("%s", body)
+	if out.JSON {
+		return out.Print("%s", body)
 	}
-	if !isWatched(out.stdout) && !f.asksForStory() {
+	if !output.IsWatched(out.Stdout) && !f.asksForStory() {
 		return printHolds(a, out, server, &story)
 	}
-	if err := out.print("%s", storyTable(&story, f.Key == nil).render(out.paint)); err != nil {
+	if err := out.Print("%s", storyTable(&story, f.Key == nil).Render(out.Paint)); err != nil {
 		return err
 	}
 	if len(story.Holders)+len(story.Holds)+len(story.Refusals) == 0 {
-		out.warnf("no records: %s", whyNoHistory(a, server))
+		out.Warnf("no records: %s", whyNoHistory(a, server))
 	}
 	for _, remark := range storyRemarks(&story, f.Since.Time) {
-		out.warnf("%s", remark)
+		out.Warnf("%s", remark)
 	}
 	return nil
 }
@@ -98,24 +99,24 @@ func (f *historyFlags) asksForStory() bool {
 }
 
 // printHolds prints the table of release 1.1.0, whose lines and columns scripts count.
-func printHolds(a *adminClient, out *output, server url.URL, story *api.Story) error {
+func printHolds(a *adminClient, out *output.Streams, server url.URL, story *api.Story) error {
 	switch {
 	case len(story.Refusals) > 0:
-		out.warnf("refusals are left out when the output is no terminal; add --story to see them")
+		out.Warnf("refusals are left out when the output is no terminal; add --story to see them")
 	case len(story.Holds) == 0:
-		out.warnf("no records: %s", whyNoHistory(a, server))
+		out.Warnf("no records: %s", whyNoHistory(a, server))
 	}
-	var t table
-	t.add(plain, "ENDED", "KEY", "TOKEN", "HELD", "WAITERS", "WAITED", "HOW", "HOLDER")
+	var t output.Table
+	t.Add(output.Plain, "ENDED", "KEY", "TOKEN", "HELD", "WAITERS", "WAITED", "HOW", "HOLDER")
 	for _, e := range story.Holds {
 		at := "-"
 		if !e.EndedAt.IsZero() {
 			at = e.EndedAt.Local().Format(time.RFC3339)
 		}
-		t.add(plain, at, printable(e.Key), strconv.FormatUint(e.Token, 10), fmt.Sprintf("%.1fs", e.HeldS),
+		t.Add(output.Plain, at, output.Printable(e.Key), strconv.FormatUint(e.Token, 10), fmt.Sprintf("%.1fs", e.HeldS),
 			strconv.Itoa(e.Waiters), fmt.Sprintf("%.1fs", e.WaitedS), strings.ReplaceAll(e.Reason, " ", "-"), listedClient(e.Client, e.HasHolderID))
 	}
-	return out.print("%s", t.render(false))
+	return out.Print("%s", t.Render(false))
 }
 
 func (f *historyFlags) query() url.Values {

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/caller"
 	"ticketing/internal/typos"
 	"ticketing/proto"
@@ -56,7 +57,7 @@ func checkTokenOrHolderID(keys keyList, token *uint64, id *holderID) error {
 }
 
 // acquireAs is Run with --holder-id.
-func (f *acquireFlags) acquireAs(g *globals, out *output) error {
+func (f *acquireFlags) acquireAs(g *globals, out *output.Streams) error {
 	id := string(*f.HolderID)
 	f.Note = cmp.Or(f.Note, new(typos.NoteFor(id)))
 	ctx, withdraw := caller.Withdrawable(context.Background())
@@ -92,7 +93,7 @@ func (f *acquireFlags) acquireAs(g *globals, out *output) error {
 }
 
 // renewAs is Run with --holder-id.
-func (f *renewFlags) renewAs(g *globals, out *output) error {
+func (f *renewFlags) renewAs(g *globals, out *output.Streams) error {
 	var receipt client.Receipt
 	err := g.request(func(ctx context.Context, c *client.Client) (err error) {
 		receipt, err = c.KeepAs(ctx, string(*f.HolderID), f.Key.sorted(), time.Duration(f.Lease))
@@ -105,7 +106,7 @@ func (f *renewFlags) renewAs(g *globals, out *output) error {
 }
 
 // releaseAs is Run with --holder-id. It succeeds if nothing is held, because clean-ups run then too.
-func (f *releaseFlags) releaseAs(g *globals, out *output) error {
+func (f *releaseFlags) releaseAs(g *globals, out *output.Streams) error {
 	var released bool
 	err := g.request(func(ctx context.Context, c *client.Client) (err error) {
 		released, err = c.ReleaseAs(ctx, string(*f.HolderID), f.Key.sorted())
@@ -114,10 +115,10 @@ func (f *releaseFlags) releaseAs(g *globals, out *output) error {
 	if err != nil {
 		return notDone(g, f.Key, "released", err)
 	}
-	if !released && !out.json {
-		out.warnf("nothing to release: %s is not held with the holder ID %q; %s", printable(string(f.Key)), *f.HolderID, caller.OtherSecretAdvice)
+	if !released && !out.JSON {
+		out.Warnf("nothing to release: %s is not held with the holder ID %q; %s", output.Printable(string(f.Key)), *f.HolderID, caller.OtherSecretAdvice)
 	}
-	return out.result(map[string]any{"key": f.Key, "released": released}, "")
+	return out.Result(map[string]any{"key": f.Key, "released": released}, "")
 }
 
 func grantOf(receipt *client.Receipt) grant {

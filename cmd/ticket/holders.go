@@ -8,14 +8,15 @@ import (
 	"net/url"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
 // holder names who holds l. Older servers do not say.
 func (l heldLock) holder() string {
-	who := printable(cmp.Or(l.Note, l.Address, "-"))
+	who := output.Printable(cmp.Or(l.Note, l.Address, "-"))
 	if l.Name != "" {
-		who = printable(l.Name) + ": " + who
+		who = output.Printable(l.Name) + ": " + who
 	}
 	return who
 }
@@ -47,7 +48,7 @@ func (l heldLock) byWhom(keys string) string {
 		text = "for earlier waiters"
 	}
 	if l.Key != keys {
-		text += fmt.Sprintf(" (key %s)", printable(l.Key))
+		text += fmt.Sprintf(" (key %s)", output.Printable(l.Key))
 	}
 	if l.Done {
 		text += "; that holder is done, and its lock ends in " + shortDuration(l.RemainingS)

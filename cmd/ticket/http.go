@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
 	"ticketing/internal/connection"
@@ -50,7 +51,7 @@ type adminClient struct {
 	network          network
 	pinnedTransports *sync.Map // see clientFor
 
-	out          *output
+	out          *output.Streams
 	ignoredPaths *sync.Map // the servers whose path has been warned about
 }
 
@@ -178,9 +179,9 @@ func (a *adminClient) explain(err error) error {
 }
 
 // announce names the server that answered, unless that is the only one that the user can have meant.
-func (a *adminClient) announce(out *output, server url.URL) {
+func (a *adminClient) announce(out *output.Streams, server url.URL) {
 	if a.doubtful || !slices.Equal(a.servers, []url.URL{unpinned(server)}) {
-		out.warnf("answered by %s", showServer(server))
+		out.Warnf("answered by %s", showServer(server))
 	}
 }
 
@@ -195,7 +196,7 @@ func (g *globals) tlsConfig() (*tls.Config, error) {
 
 // readSecret returns the spellings of a secret, to be tried in order.
 func (g *globals) readSecret(flag, path string) ([][]byte, error) {
-	spellings, err := credentials.ClientSecret(path, func(warning string) { g.out.warnf("%s: %s", flag, warning) })
+	spellings, err := credentials.ClientSecret(path, func(warning string) { g.out.Warnf("%s: %s", flag, warning) })
 	if err != nil {
 		return nil, exitError{code: exitUsage, err: fmt.Errorf("%s: %w", flag, err)}
 	}

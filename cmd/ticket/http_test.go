@@ -17,6 +17,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
 )
@@ -59,7 +60,7 @@ func TestTheFoldersSecretsAreNeverSentInClear(t *testing.T) {
 		}
 		for _, server := range []string{"http://example.com", "http://localhost", "https://example.com"} {
 			for _, named := range []bool{false, true} { // whoever names the file has asked for it
-				g := globals{SecretsDir: dir, HTTP: []string{server}, out: newOutput(io.Discard, io.Discard)}
+				g := globals{SecretsDir: dir, HTTP: []string{server}, out: output.New(io.Discard, io.Discard)}
 				if named && secretFile == clientenv.AdminSecretFile {
 					g.AdminTokenFile = filepath.Join(dir, secretFile)
 				} else if named {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -44,7 +45,7 @@ type inspectedHolder struct {
 }
 
 // Run prints who holds a key.
-func (f *inspectFlags) Run(g *globals, out *output) error {
+func (f *inspectFlags) Run(g *globals, out *output.Streams) error {
 	if f.Pool != "" {
 		return f.inspectPool(g, out)
 	}
@@ -53,11 +54,11 @@ func (f *inspectFlags) Run(g *globals, out *output) error {
 		return g.folder.advise(err)
 	}
 	found := all[0]
-	key, result := printable(found.Key), inspectionOf(found)
+	key, result := output.Printable(found.Key), inspectionOf(found)
 	if found.Holders == 0 {
-		return out.result(result, "%s is not held; %d waiting\n", key, found.Waiters)
+		return out.Result(result, "%s is not held; %d waiting\n", key, found.Waiters)
 	}
-	return out.result(result, "%s is held %s; %d waiting\n", key, heldLockOf(found).byWhom(string(f.Key)), found.Waiters)
+	return out.Result(result, "%s is held %s; %d waiting\n", key, heldLockOf(found).byWhom(string(f.Key)), found.Waiters)
 }
 
 func inspectionOf(found *client.Inspection) inspection {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
 )
 
@@ -38,36 +39,36 @@ type inspectedDevice struct {
 }
 
 // inspectPool is Run with --pool. It lists the whole file, whatever variables are set.
-func (f *inspectFlags) inspectPool(g *globals, out *output) error {
+func (f *inspectFlags) inspectPool(g *globals, out *output.Streams) error {
 	file := pool.File{Path: f.Pool}
 	if err := file.Read(); err != nil {
 		return exitError{code: exitUsage, err: fmt.Errorf("--pool: %w", err)}
 	}
 	for _, warning := range file.Warnings() {
-		out.warnf("%s", warning)
+		out.Warnf("%s", warning)
 	}
 	found, err := inspect(g, file.Devices.Keys())
 	if err != nil {
 		return g.folder.advise(err)
 	}
-	styles := map[deviceState]textStyle{stateFree: green, stateReserved: yellow, stateHeld: plain, stateOut: red}
+	styles := map[deviceState]output.Style{stateFree: output.Green, stateReserved: output.Yellow, stateHeld: output.Plain, stateOut: output.Red}
 	var devices []inspectedDevice
-	var t table
-	t.add(bold, "KEY", "STATE", "HELD", "LEFT", "WAITERS", "HOLDER")
+	var t output.Table
+	t.Add(output.Bold, "KEY", "STATE", "HELD", "LEFT", "WAITERS", "HOLDER")
 	for i, d := range file.Devices {
 		state, lock := stateOf(found[i]), heldLockOf(found[i])
 		held, left, holder := "-", "-", lock.listed()
 		if state == stateHeld {
-			held, left = roughDuration(lock.HeldS), roughDuration(lock.RemainingS)
+			held, left = output.RoughDuration(lock.HeldS), output.RoughDuration(lock.RemainingS)
 		}
 		if d.Out {
 			state = stateOut
 		}
 		if d.Out && d.Comment != "" {
-			holder += "  # " + printable(d.Comment)
+			holder += "  # " + output.Printable(d.Comment)
 		}
-		t.add(styles[state], d.Key, string(state), held, left, strconv.Itoa(found[i].Waiters), holder)
+		t.Add(styles[state], d.Key, string(state), held, left, strconv.Itoa(found[i].Waiters), holder)
 		devices = append(devices, inspectedDevice{inspectionOf(found[i]), state, d.Variables, d.Comment})
 	}
-	return out.result(map[string]any{"devices": devices}, "%s", t.render(out.paint))
+	return out.Result(map[string]any{"devices": devices}, "%s", t.Render(out.Paint))
 }

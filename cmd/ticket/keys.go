@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/proto"
 )
 
@@ -69,16 +70,16 @@ func (l keyList) hasSeveral() bool { return strings.Contains(string(l), " ") }
 func (l keyList) first() string { return l.sorted()[0] }
 
 // showSplit names several keys to a person, who may have meant one key with a space in it.
-func showSplit(o *output, l keyList) {
-	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.quiet && !o.json {
-		o.warnf("locking %d keys, because a space separates keys: %s; %s",
+func showSplit(o *output.Streams, l keyList) {
+	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.Quiet && !o.JSON {
+		o.Warnf("locking %d keys, because a space separates keys: %s; %s",
 			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"), adviceForNames)
 	}
 }
 
 // warnIfHeldAsName warns if somebody holds the whole of l as one name, which its keys do not exclude. That is almost
 // surely a mistake, so even --quiet prints it. A job that means several keys stays silent, and cron sends no mail for it.
-func warnIfHeldAsName(ctx context.Context, o *output, c *client.Client, l keyList) {
+func warnIfHeldAsName(ctx context.Context, o *output.Streams, c *client.Client, l keyList) {
 	if !l.hasSeveral() {
 		return
 	}
@@ -86,7 +87,7 @@ func warnIfHeldAsName(ctx context.Context, o *output, c *client.Client, l keyLis
 	defer cancel()
 	// The acquire goes ahead without an answer, as from a server that is too old for the question.
 	if found, err := c.Inspect(ctx, string(l)); err == nil && found.Holders > 0 {
-		o.warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, adviceForNames)
+		o.Warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, adviceForNames)
 	}
 }
 
@@ -113,10 +114,10 @@ Examples:
 }
 
 // Run prints the key of a name.
-func (f *keyFlags) Run(out *output) error {
+func (f *keyFlags) Run(out *output.Streams) error {
 	key, err := proto.KeyFor(f.Name)
 	if err != nil {
 		return exitError{code: exitUsage, err: err}
 	}
-	return out.result(map[string]string{"key": key}, "%s\n", key)
+	return out.Result(map[string]string{"key": key}, "%s\n", key)
 }

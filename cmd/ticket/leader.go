@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 	"ticketing/internal/connection"
@@ -134,7 +135,7 @@ func (a *adminClient) status(ctx context.Context, server url.URL) (*serverStatus
 }
 
 // change sends a request to the leader.
-func (a *adminClient) change(out *output, path string, query url.Values) error {
+func (a *adminClient) change(out *output.Streams, path string, query url.Values) error {
 	server, err := a.post(path, query)
 	if err != nil {
 		return a.explain(err)

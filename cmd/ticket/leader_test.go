@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/need"
 )
 
@@ -61,7 +62,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	force := (&forceFlags{Key: new(lockKey("k"))}).Run
 	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
 	for i, c := range []struct {
-		run                  func(*adminClient, *output) error
+		run                  func(*adminClient, *output.Streams) error
 		addr, http, wantText string
 		changes              int32
 	}{
@@ -82,7 +83,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	} {
 		a, changes := fakeMembers(t, globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
 		var printed strings.Builder
-		out := newOutput(&printed, &printed)
+		out := output.New(&printed, &printed)
 		report(out, c.run(a, out))
 		if !strings.Contains(printed.String(), c.wantText) || changes.Load() != c.changes {
 			t.Errorf("case %d: %d changes and %q, want %d and %q", i, changes.Load(), &printed, c.changes, c.wantText)
@@ -95,7 +96,7 @@ func TestTheOnlyServerThatWasMeantIsNotNamed(t *testing.T) {
 	for _, g := range []globals{{Addr: []string{"127.0.0.1:5225"}}, {Addr: []string{"a:5225"}}, {Addr: []string{"b:1"}, HTTP: []string{"a:2"}}} {
 		a, _ := fakeMembers(t, g)
 		var stdout, stderr strings.Builder
-		if err := new(locksFlags).Run(a, newOutput(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
+		if err := new(locksFlags).Run(a, output.New(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
 			t.Errorf("%v %v: %v, %q", g.Addr, g.HTTP, err, &stderr)
 		}
 	}
@@ -107,7 +108,7 @@ func TestReplaceStoreAsksTheAddressesOfTheSecretsDirectory(t *testing.T) {
 	for addr, want := range map[string]string{"a:5225": "http://a:5280", "down:5225": "http://127.0.0.1:5280"} {
 		a, changes := fakeMembers(t, globals{Addr: []string{addr}, folder: secretsFolder{givesAddresses: true}})
 		var printed strings.Builder
-		if err := new(replaceFlags).Run(a, newOutput(&printed, &printed)); err != nil || !strings.Contains(printed.String(), want) || changes.Load() != 1 {
+		if err := new(replaceFlags).Run(a, output.New(&printed, &printed)); err != nil || !strings.Contains(printed.String(), want) || changes.Load() != 1 {
 			t.Errorf("%s: %v, %d changes, and %q", addr, err, changes.Load(), &printed)
 		}
 	}

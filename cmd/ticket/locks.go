@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/safejson"
 )
@@ -50,27 +51,27 @@ func (r rawLock) cursor() string {
 }
 
 // Run lists held keys.
-func (f *locksFlags) Run(a *adminClient, out *output) error {
-	if out.json {
-		encoder := json.NewEncoder(safejson.Writer{To: out.stdout})
+func (f *locksFlags) Run(a *adminClient, out *output.Streams) error {
+	if out.JSON {
+		encoder := json.NewEncoder(safejson.Writer{To: out.Stdout})
 		encoder.SetIndent("", "  ")
 		return listLocks(f, a, out, func(locks []rawLock) error { return encoder.Encode(locks) })
 	}
 	return listLocks(f, a, out, func(locks []heldLock) error {
-		return out.print("%s", lockTable(locks, !isWatched(out.stdout), timeFormatFor(out.stdout)).render(out.paint))
+		return out.Print("%s", lockTable(locks, !output.IsWatched(out.Stdout), output.TimeFormatFor(out.Stdout)).Render(out.Paint))
 	})
 }
 
 type lockRow interface{ cursor() string }
 
-func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show func([]Row) error) error {
+func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output.Streams, show func([]Row) error) error {
 	server, stale, err := lister(a)
 	if err != nil {
 		return a.explain(err)
 	}
 	locks, err := fetchLocks[Row](a, server, f.filter(), f.Limit)
 	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusBadRequest && len(locks) > 0 {
-		out.warnf("this server lists only the oldest %d locks; upgrade it, or use --prefix", len(locks))
+		out.Warnf("this server lists only the oldest %d locks; upgrade it, or use --prefix", len(locks))
 	} else if err != nil {
 		return a.explain(err)
 	}
@@ -79,9 +80,9 @@ func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show fun
 }
 
 // announceList is announce for the results of lister.
-func announceList(a *adminClient, out *output, server url.URL, stale bool) {
+func announceList(a *adminClient, out *output.Streams, server url.URL, stale bool) {
 	if stale {
-		out.warnf("answered by %s, whose list may be out of date: no leader could be reached", showServer(server))
+		out.Warnf("answered by %s, whose list may be out of date: no leader could be reached", showServer(server))
 	} else {
 		a.announce(out, server)
 	}
@@ -131,20 +132,20 @@ func fetchLocks[Row lockRow](a *adminClient, server url.URL, query url.Values, a
 
 // lockTable is read by scripts that count columns: keep their order. Only HOLDER has spaces.
 // OWNER tells a person nothing, and is there only so that those scripts keep working.
-func lockTable(locks []heldLock, forScripts bool, showTime func(seconds float64) string) *table {
+func lockTable(locks []heldLock, forScripts bool, showTime func(seconds float64) string) *output.Table {
 	const ownerColumn = 2
-	var t table
-	add := func(style textStyle, cells ...string) {
+	var t output.Table
+	add := func(style output.Style, cells ...string) {
 		if !forScripts {
 			cells = slices.Delete(cells, ownerColumn, ownerColumn+1)
 		}
-		t.add(style, cells...)
+		t.Add(style, cells...)
 	}
-	add(bold, "KEY", "TOKEN", "OWNER", "HELD", "LEFT", "WAITERS", "LIMIT", "PLACE", "HOLDER")
+	add(output.Bold, "KEY", "TOKEN", "OWNER", "HELD", "LEFT", "WAITERS", "LIMIT", "PLACE", "HOLDER")
 	for _, l := range locks {
-		style, limit, place := plain, strconv.Itoa(max(l.Limit, 1)), "-"
+		style, limit, place := output.Plain, strconv.Itoa(max(l.Limit, 1)), "-"
 		if l.RemainingS == 0 {
-			style = dim // expired, and not requested since
+			style = output.Dim // expired, and not requested since
 		}
 		if l.Limit == 0 && l.Holders > 0 { // older servers send neither
 			limit = "shared"
@@ -152,7 +153,7 @@ func lockTable(locks []heldLock, forScripts bool, showTime func(seconds float64)
 		if l.Place != nil {
 			place = strconv.Itoa(*l.Place)
 		}
-		add(style, printable(l.Key), strconv.FormatUint(l.Token, 10), strconv.FormatUint(l.Owner, 10),
+		add(style, output.Printable(l.Key), strconv.FormatUint(l.Token, 10), strconv.FormatUint(l.Owner, 10),
 			showTime(l.HeldS), showTime(l.RemainingS), strconv.Itoa(l.Waiters), limit, place, l.listed())
 	}
 	return &t

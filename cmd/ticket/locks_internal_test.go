@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -13,7 +14,7 @@ func TestLockTableShowsLimitPlaceAndHolder(t *testing.T) {
 		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: api.Client{Address: "x:1"}},
 		` shared - "\a"`: {Holders: 1, Client: api.Client{Note: "\a"}},
 	} {
-		if got := strings.Join(strings.Fields(lockTable([]heldLock{l}, true, inSeconds).render(false)), " "); !strings.HasSuffix(got, want) {
+		if got := strings.Join(strings.Fields(lockTable([]heldLock{l}, true, output.InSeconds).Render(false)), " "); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want it to end in %q", got, want)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"ticketing/cmd/internal/octal"
 	"ticketing/cmd/internal/rawargs"
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/cmd/ticket/internal/output"
 )
 
 var version = build.Version()
@@ -27,7 +28,7 @@ func main() {
 
 func run(args []string, stdout, stderr io.Writer) int {
 	var flags cli
-	out := newOutput(stdout, stderr)
+	out := output.New(stdout, stderr)
 	exited := -1
 	parser := kong.Must(&flags,
 		kong.Name("ticket"),
@@ -47,13 +48,13 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if exited >= 0 {
 		return exited // --help, --version
 	}
-	out.json, flags.out = flags.JSON, out
+	out.JSON, flags.out = flags.JSON, out
 	if err != nil {
-		out.json = out.json || slices.Contains(args, "--json") // flags are set only if all can be read
+		out.JSON = out.JSON || slices.Contains(args, "--json") // flags are set only if all can be read
 		return report(out, exitError{code: exitUsage, err: fmt.Errorf("%w (see ticket --help)", err)})
 	}
 	for _, n := range octal.Numbers(command) {
-		out.warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
+		out.Warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
 	flags.useSecretsDir(command)
 	return report(out, command.Run())

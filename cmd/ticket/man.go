@@ -6,6 +6,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/output"
 )
 
 type manFlags struct{}
@@ -18,7 +19,7 @@ func (*manFlags) Help() string {
 }
 
 // Run prints the page.
-func (*manFlags) Run(k *kong.Context, out *output) error {
+func (*manFlags) Run(k *kong.Context, out *output.Streams) error {
 	manual := help.Manual{
 		Section:     1,
 		Version:     version,
@@ -29,5 +30,5 @@ func (*manFlags) Run(k *kong.Context, out *output) error {
 	for _, e := range exits {
 		manual.Exits = append(manual.Exits, help.Item{Term: fmt.Sprint(e.code), Text: e.means + "."})
 	}
-	return out.print("%s", manual.Page(k.Model))
+	return out.Print("%s", manual.Page(k.Model))
 }

@@ -11,12 +11,13 @@ import (
 	"slices"
 	"strconv"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/memberaddr"
 )
 
 // Run shows the leader's list or, if there is no leader, that of a member that answers.
-func (*memberListFlags) Run(a *adminClient, out *output) error {
+func (*memberListFlags) Run(a *adminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -32,16 +33,16 @@ func (*memberListFlags) Run(a *adminClient, out *output) error {
 	}
 	a.announce(out, server)
 	if !c.known.leads() {
-		out.warnf("%s is not the leader, so its list may be out of date", showServer(server))
+		out.Warnf("%s is not the leader, so its list may be out of date", showServer(server))
 	}
 	if list.Change != nil {
-		out.warnf("a change of the members is under way (%s)", list.Change.What)
+		out.Warnf("a change of the members is under way (%s)", list.Change.What)
 	}
-	return out.result(list, "%s", listTable(list.Members).render(out.paint))
+	return out.Result(list, "%s", listTable(list.Members).Render(out.Paint))
 }
 
 // Run removes members.
-func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
+func (f *memberRemoveFlags) Run(a *adminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -57,7 +58,7 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
 			return exitError{code: exitUsage, err: err}
 		}
 		if _, listed := members[node]; !listed {
-			out.warnf("%v is not a member", member) // no error, since the command may be run again
+			out.Warnf("%v is not a member", member) // no error, since the command may be run again
 		}
 		// Removing a free number changes nothing, but waits for an interrupted removal to end.
 		if node = cmp.Or(node, freeNumber(members)); node != 0 {
@@ -71,7 +72,7 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
 }
 
 // Run changes a member's addresses.
-func (f *memberSetFlags) Run(a *adminClient, out *output) error {
+func (f *memberSetFlags) Run(a *adminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -82,7 +83,7 @@ func (f *memberSetFlags) Run(a *adminClient, out *output) error {
 	}
 	node, err := findMember(list, f.Member)
 	if moved := f.movedMember(list); errors.Is(err, errNotAMember) && moved != nil {
-		out.warnf("%v is not a member, and node %d has the new address already", f.Member, moved.Node)
+		out.Warnf("%v is not a member, and node %d has the new address already", f.Member, moved.Node)
 		node, err = moved.Node, nil
 	}
 	if err != nil {
@@ -105,7 +106,7 @@ func (f *memberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember 
 }
 
 // Run moves the leadership.
-func (f *memberLeadFlags) Run(a *adminClient, out *output) error {
+func (f *memberLeadFlags) Run(a *adminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -118,8 +119,8 @@ func (f *memberLeadFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return err
 	}
-	return c.changeMembers("/members/lead", url.Values{"node": {strconv.Itoa(node)}}, false, func(out *output, plan *api.MemberPlan) error {
-		return out.result(plan, "node %d is the leader\n", node)
+	return c.changeMembers("/members/lead", url.Values{"node": {strconv.Itoa(node)}}, false, func(out *output.Streams, plan *api.MemberPlan) error {
+		return out.Result(plan, "node %d is the leader\n", node)
 	})
 }
 
@@ -178,7 +179,7 @@ func freeNumber(members map[int]memberaddr.Addresses) int {
 }
 
 // meetMembers is meetCluster for the commands that make no sense on a standalone server.
-func meetMembers(a *adminClient, out *output) (*clusterClient, error) {
+func meetMembers(a *adminClient, out *output.Streams) (*clusterClient, error) {
 	c, err := meetCluster(a, out)
 	if err != nil {
 		return nil, a.explain(err)
@@ -203,7 +204,7 @@ func explainMembers(a *adminClient, err error) error {
 }
 
 // changeMembers makes a dry run first, so that the advice is on the screen before anything changes.
-func (c *clusterClient) changeMembers(path string, query url.Values, dryRun bool, show func(*output, *api.MemberPlan) error) error {
+func (c *clusterClient) changeMembers(path string, query url.Values, dryRun bool, show func(*output.Streams, *api.MemberPlan) error) error {
 	var plan api.MemberPlan
 	trial := maps.Clone(query)
 	trial.Set("dry_run", "true")
@@ -211,10 +212,10 @@ func (c *clusterClient) changeMembers(path string, query url.Values, dryRun bool
 		return err
 	}
 	for _, advice := range plan.Advice {
-		c.out.warnf("%s", advice)
+		c.out.Warnf("%s", advice)
 	}
 	if dryRun {
-		c.out.warnf("this is a dry run: nothing was changed")
+		c.out.Warnf("this is a dry run: nothing was changed")
 	} else {
 		advice := slices.Clone(plan.Advice) // the answer to a repeated request has none
 		if err := c.convergeJSON(http.MethodPost, path, query, &plan); err != nil {
@@ -234,21 +235,21 @@ func (c *clusterClient) convergeJSON(method, path string, query url.Values, v an
 	return decode(c.answered, body, v)
 }
 
-func showList(out *output, plan *api.MemberPlan) error {
+func showList(out *output.Streams, plan *api.MemberPlan) error {
 	if plan.Done {
-		out.warnf("if the servers have --members, update it on every machine to match this list")
+		out.Warnf("if the servers have --members, update it on every machine to match this list")
 	}
-	return out.result(plan, "%s", listTable(plan.Members).render(out.paint))
+	return out.Result(plan, "%s", listTable(plan.Members).Render(out.Paint))
 }
 
 // listTable leaves out the kinds of address that no member has.
-func listTable(members []api.ListedMember) *table {
+func listTable(members []api.ListedMember) *output.Table {
 	rows := [][]string{{"NODE", "VOTES", "CLIENT", "PEER", "HTTP", "TLS", "WIRE3", "STORE"}}
 	for _, m := range members {
 		votes := map[bool]string{true: "yes", false: "no"}[m.Voter]
 		rows = append(rows, []string{strconv.Itoa(m.Node), votes, m.Client, m.Peer, m.HTTP, m.TLS, m.Wire3, m.Store})
 	}
-	var t table
+	var t output.Table
 	for i, row := range rows {
 		var cells []string
 		for column, cell := range row {
@@ -256,7 +257,7 @@ func listTable(members []api.ListedMember) *table {
 				cells = append(cells, cmp.Or(cell, "-"))
 			}
 		}
-		t.add(map[bool]textStyle{true: bold}[i == 0], cells...)
+		t.Add(map[bool]output.Style{true: output.Bold}[i == 0], cells...)
 	}
 	return &t
 }

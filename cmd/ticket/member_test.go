@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/memberaddr"
 	"ticketing/test/kit/need"
 )
@@ -82,7 +83,7 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 	}
 	remove := (&memberRemoveFlags{Members: []selector{{Node: 1}}}).Run
 	for name, c := range map[string]struct {
-		run    func(*adminClient, *output) error
+		run    func(*adminClient, *output.Streams) error
 		http   string
 		json   bool
 		script script
@@ -127,8 +128,8 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 				t.Fatal(err)
 			}
 			a.http.Transport.(*http.Transport).Proxy = nil
-			out := newOutput(cluster, cluster)
-			out.json = c.json
+			out := output.New(cluster, cluster)
+			out.JSON = c.json
 			code := report(out, c.run(a, out))
 			rest, found := strings.Join(strings.Fields(cluster.log.String()), " "), true
 			for i := 0; found && i < len(c.want); i++ {
@@ -158,7 +159,7 @@ func TestStatusShowsWhatAChangeOfMembersInvolves(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, verdict := s.verdict()
-		got := strings.Join(strings.Fields(verdict+" "+s.memberTable().render(false)+s.remarks(false)), " ")
+		got := strings.Join(strings.Fields(verdict+" "+s.memberTable().Render(false)+s.remarks(false)), " ")
 		for _, want := range wants {
 			if !strings.Contains(got, want) {
 				t.Errorf("no %q in %s", want, got)

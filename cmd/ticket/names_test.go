@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberaddr"
 	"ticketing/test/kit/need"
@@ -107,7 +108,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	commands := map[string]struct {
-		run     func(*adminClient, *output) error
+		run     func(*adminClient, *output.Streams) error
 		want    string
 		changes int32
 	}{
@@ -122,7 +123,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"member remove": {(&memberRemoveFlags{Members: []memberaddr.Selector{{Node: 2}}}).Run, "", 1},
 		"member set":    {(&memberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
 		"member lead":   {(&memberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
-		"the holder in a refusal": {func(a *adminClient, _ *output) error {
+		"the holder in a refusal": {func(a *adminClient, _ *output.Streams) error {
 			_, err := oldestHolder(t.Context(), a, "k")
 			return err
 		}, "", 0},
@@ -134,7 +135,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 				for name, c := range commands {
 					a, changes := behindOneName(t, scheme, first, "follower", "leader")
 					var printed strings.Builder
-					err := c.run(a, newOutput(&printed, &printed))
+					err := c.run(a, output.New(&printed, &printed))
 					if text := printed.String(); err != nil || !strings.Contains(text, c.want) || strings.Contains(text, "out of date") || changes.Load() != c.changes {
 						t.Errorf("%s over %s, the first is %s: %v, %d changes, and %q", name, scheme, first, err, changes.Load(), text)
 					}

@@ -1,18 +1,20 @@
 package main
 
+import "ticketing/cmd/ticket/internal/output"
+
 // notices prints messages in the background, because standard error may block.
 type notices struct {
 	queue   chan string
 	printed chan struct{}
 }
 
-func newNotices(out *output, quiet bool) notices {
+func newNotices(out *output.Streams, quiet bool) notices {
 	n := notices{make(chan string, 8), make(chan struct{})}
 	go func() {
 		defer close(n.printed)
 		for text := range n.queue {
 			if !quiet {
-				out.warnf("%s", text)
+				out.Warnf("%s", text)
 			}
 		}
 	}()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/terminal"
 )
 
@@ -52,7 +53,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 	locks := func(env ...string) string {
 		return onTerminal(t, inEnv(ticket(t, s, "locks"), append([]string{"TERM=xterm", "NO_COLOR="}, env...)...))
 	}
-	if text := locks(); !strings.Contains(text, string(bold)+"KEY") || !strings.Contains(text, "\x1b[0m") {
+	if text := locks(); !strings.Contains(text, string(output.Bold)+"KEY") || !strings.Contains(text, "\x1b[0m") {
 		t.Errorf("no colours on a terminal: %q", text)
 	}
 	for _, env := range []string{"NO_COLOR=1", "TERM=dumb", "TERM="} {
@@ -66,10 +67,10 @@ func TestColoursAreForTerminals(t *testing.T) {
 			t.Errorf("%q: colours without a terminal: %q", args, stdout+stderr)
 		}
 	}
-	if text := onTerminal(t, inEnv(ticket(t, s, "status"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(green)+"OK: ") {
+	if text := onTerminal(t, inEnv(ticket(t, s, "status"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(output.Green)+"OK: ") {
 		t.Errorf("got %q", text)
 	}
-	if text := onTerminal(t, inEnv(ticket(t, s, "acquire", "k", "--wait=0s"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(red)+"ticket:") {
+	if text := onTerminal(t, inEnv(ticket(t, s, "acquire", "k", "--wait=0s"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(output.Red)+"ticket:") {
 		t.Errorf("got %q", text)
 	}
 }

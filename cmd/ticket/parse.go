@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/clientenv"
 )
 
@@ -79,6 +80,6 @@ func printHelp(options kong.HelpOptions, k *kong.Context) error {
 type versionFlags struct{}
 
 // Run prints what --version prints.
-func (*versionFlags) Run(out *output) error {
-	return out.result(map[string]string{"version": version}, "%s\n", version)
+func (*versionFlags) Run(out *output.Streams) error {
+	return out.Result(map[string]string{"version": version}, "%s\n", version)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
 )
 
@@ -112,7 +113,7 @@ func (l *deviceList) faults(keys []string) (faults []string) {
 		case !found:
 			faults = append(faults, key+" is no longer in the pool")
 		case d.Out && d.Comment != "":
-			faults = append(faults, fmt.Sprintf("%s is out (%s)", key, printable(d.Comment)))
+			faults = append(faults, fmt.Sprintf("%s is out (%s)", key, output.Printable(d.Comment)))
 		case d.Out:
 			faults = append(faults, key+" is out")
 		case l.failures[key] != "":

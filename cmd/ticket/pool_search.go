@@ -13,6 +13,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/sleep"
 )
 
@@ -73,8 +74,8 @@ func (s *deviceSearch) lock(ctx context.Context) (*client.Client, *client.Set, e
 
 // showGrant tells a person that the shell which follows holds devices, and a log that its wait is over.
 func (s *deviceSearch) showGrant(set *client.Set) {
-	if s.globals.out.hasAudience() || time.Since(s.began) >= firstWaitReport {
-		s.report(fmt.Sprintf("holding %s until %s exits", strings.Join(set.Keys(), " "), printable(s.flags.commandLine()[0])))
+	if s.globals.out.HasAudience() || time.Since(s.began) >= firstWaitReport {
+		s.report(fmt.Sprintf("holding %s until %s exits", strings.Join(set.Keys(), " "), output.Printable(s.flags.commandLine()[0])))
 	}
 }
 

@@ -29,7 +29,7 @@ func (a *adminClient) open(ctx context.Context, server url.URL, method, path str
 	}
 	given := unpinned(server)
 	if _, warned := a.ignoredPaths.LoadOrStore(given, true); !warned {
-		a.out.warnf("no server answers under %s, so its path is ignored", &given)
+		a.out.Warnf("no server answers under %s, so its path is ignored", &given)
 	}
 	return a.send(ctx, under("", path), method)
 }

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ticketing/cmd/ticket/internal/output"
 )
 
 func TestThePathOfAServersURLIsAPrefix(t *testing.T) {
@@ -27,7 +29,7 @@ func TestThePathOfAServersURLIsAPrefix(t *testing.T) {
 		{"/status?x", "/status", "/status", 1},
 	} {
 		var stderr strings.Builder
-		g := globals{HTTP: []string{proxy.URL + c.prefix}, out: &output{stderr: &stderr}}
+		g := globals{HTTP: []string{proxy.URL + c.prefix}, out: &output.Streams{Stderr: &stderr}}
 		a, err := g.adminClient(realNetwork)
 		if err != nil {
 			t.Fatal(err)

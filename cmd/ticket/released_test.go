@@ -8,6 +8,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ticketing/cmd/ticket/internal/output"
 )
 
 // statusAmong runs "ticket status" against node 1 of a fake cluster, whose members have the
@@ -33,7 +35,7 @@ func statusAmong(t *testing.T, bodies ...string) string {
 	}
 	a.http.Transport.(*http.Transport).Proxy = nil
 	var printed strings.Builder
-	if err := new(statusFlags).Run(a, newOutput(&printed, &printed)); err != nil {
+	if err := new(statusFlags).Run(a, output.New(&printed, &printed)); err != nil {
 		t.Fatal(err)
 	}
 	return printed.String()

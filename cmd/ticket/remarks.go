@@ -6,13 +6,14 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
 
 // remarks are what ticket status says beside its verdict: whether it has reached the leader, how far a
 // change of the members has come, and the findings.
-func (s *clusterView) remarks(paint painter) string {
+func (s *clusterView) remarks(paint output.Painter) string {
 	var text strings.Builder
 	if leader := s.unreachedLeader(); leader != nil {
 		fmt.Fprintf(&text, "This is the view of %s, because the leader has not answered over HTTP. "+

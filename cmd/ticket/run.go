@@ -16,13 +16,14 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/caller"
 )
 
 // Run holds the key while the command runs.
-func (f *runFlags) Run(g *globals, out *output) error {
+func (f *runFlags) Run(g *globals, out *output.Streams) error {
 	guard.CollectOrphans()
-	out.quiet = f.Quiet
+	out.Quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))
 	ctx := caller.StopBefore(context.Background(), f.stopBefore)
 	ctx = caller.ShortestLease(ctx, f.shortestLease())
@@ -54,7 +55,7 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	interrupted := restoreSignals(signals) || h.result.MissedSIGINT
 	h.notices.flush()
 	if h.warning != nil {
-		out.warnf("%v", h.warning)
+		out.Warnf("%v", h.warning)
 	}
 	if interrupted && !h.result.Lost {
 		return signalError{signal: syscall.SIGINT, message: exitError{err: err}.Error()}
@@ -123,7 +124,7 @@ func (h *holder) supervise() error {
 		return err
 	}
 	if changesUser(path, os.Geteuid()) {
-		h.notices.warn(printable(path) + " is set-user-ID: ticket may be unable to stop it if the lock is lost")
+		h.notices.warn(output.Printable(path) + " is set-user-ID: ticket may be unable to stop it if the lock is lost")
 	}
 	if err := h.exportGrant(); err != nil {
 		return err
@@ -205,7 +206,7 @@ func (h *holder) releaseLater(until time.Duration) {
 		// The second: an older server granted the lock, and has not said whether it was upgraded since.
 		h.linger(until)
 	case err != nil:
-		h.afterRelease(fmt.Errorf("%s may not be kept for --at-least, but only until its lease ends: %w", printable(h.lock.Key()), err))
+		h.afterRelease(fmt.Errorf("%s may not be kept for --at-least, but only until its lease ends: %w", output.Printable(h.lock.Key()), err))
 	}
 }
 
@@ -242,7 +243,7 @@ func (h *holder) awaitStop(ctx context.Context) error {
 // release releases lock and names its key in the error.
 func release(lock *client.Lock) error {
 	if err := lock.Release(context.Background()); err != nil {
-		return fmt.Errorf("%s not released: %w", printable(lock.Key()), err)
+		return fmt.Errorf("%s not released: %w", output.Printable(lock.Key()), err)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -47,7 +48,7 @@ type clusterView struct {
 }
 
 // Run shows the status of the only server given, or else of the leader.
-func (f *statusFlags) Run(a *adminClient, out *output) error {
+func (f *statusFlags) Run(a *adminClient, out *output.Streams) error {
 	if f.Ready {
 		return checkReady(a, out)
 	}
@@ -57,14 +58,14 @@ func (f *statusFlags) Run(a *adminClient, out *output) error {
 	}
 	completeStores(a, given)
 	s := &clusterView{serverStatus: given}
-	if out.json {
+	if out.JSON {
 		a.announce(out, s.server)
 		if s.Cluster != "" {
 			for _, f := range findSplitBrain(given, askGiven(a, given)) { // the output is only one server's
-				out.warnf("%s", harmless(f.What))
+				out.Warnf("%s", harmless(f.What))
 			}
 		}
-		return out.print("%s", s.body)
+		return out.Print("%s", s.body)
 	}
 	if s.Cluster != "" {
 		askMembers(a, s)
@@ -74,18 +75,18 @@ func (f *statusFlags) Run(a *adminClient, out *output) error {
 		s.completeLearners()
 	}
 	s.completeShortages()
-	parts := []string{out.paint.as(s.verdict()) + "\n"}
+	parts := []string{out.Paint.As(s.verdict()) + "\n"}
 	if s.Cluster != "" {
-		parts = append(parts, s.memberTable().render(out.paint))
+		parts = append(parts, s.memberTable().Render(out.Paint))
 	}
-	if remarks := s.remarks(out.paint); remarks != "" {
+	if remarks := s.remarks(out.Paint); remarks != "" {
 		parts = append(parts, remarks)
 	}
-	parts = append(parts, s.details().render(out.paint))
-	if s.Rules.Active != 0 && s.Rules.WaitingFor != "" && isWatched(out.stdout) {
+	parts = append(parts, s.details().Render(out.Paint))
+	if s.Rules.Active != 0 && s.Rules.WaitingFor != "" && output.IsWatched(out.Stdout) {
 		parts = append(parts, "Note that "+upgradeIsFinal+".\n")
 	}
-	return out.print("%s", strings.Join(parts, "\n"))
+	return out.Print("%s", strings.Join(parts, "\n"))
 }
 
 // askMembers fills in s.views, for what only each member itself knows, and s.splitBrain. It also asks
@@ -167,7 +168,7 @@ func findSplitBrain(s *serverStatus, others []*serverStatus) []api.Finding {
 }
 
 // checkReady succeeds if any of the servers is ready.
-func checkReady(a *adminClient, out *output) error {
+func checkReady(a *adminClient, out *output.Streams) error {
 	server, err := a.firstReady(context.Background(), a.servers)
 	if err != nil {
 		return a.explain(err)
@@ -177,28 +178,28 @@ func checkReady(a *adminClient, out *output) error {
 }
 
 // verdict says in one line whether all is well.
-func (s *clusterView) verdict() (textStyle, string) {
+func (s *clusterView) verdict() (output.Style, string) {
 	cluster := api.Assess(&s.Status)
 	full := s.reachedLimit()
 	switch {
 	case !s.Ready:
-		return red, "NOT READY: " + s.NotReady
+		return output.Red, "NOT READY: " + s.NotReady
 	case s.splitBrain != nil:
-		return red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
+		return output.Red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
 	case s.GrantsInS > 0 && !cluster.Has(api.FaultDiskFull): // waiting does not mend a disk
-		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that any leases of an earlier cluster or store can end"
+		return output.Yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that any leases of an earlier cluster or store can end"
 	case checkup.AtRisk(&s.Status):
-		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s; %s", s.Cluster, cluster.Summary(), checkup.RestartRisk)
+		return output.Yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s; %s", s.Cluster, cluster.Summary(), checkup.RestartRisk)
 	case s.Cluster != "" && cluster.Summary() != "":
-		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
+		return output.Yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
 	case cluster.Has(api.FaultDiskFull): // of a standalone server
-		return red, "DEGRADED: " + checkup.FullDisk
+		return output.Red, "DEGRADED: " + checkup.FullDisk
 	case full != "" && s.Cluster != "": // raising the limit takes a rolling restart
-		return red, "DEGRADED: " + full + "; the members are healthy"
+		return output.Red, "DEGRADED: " + full + "; the members are healthy"
 	case full != "":
-		return red, "DEGRADED: " + full
+		return output.Red, "DEGRADED: " + full
 	case s.Cluster == "":
-		return green, "OK: the standalone server is ready"
+		return output.Green, "OK: the standalone server is ready"
 	}
 	voters := len(api.Voters(s.Members))
 	verdict := fmt.Sprintf("OK: cluster %s has a leader, and all %d voters are up", s.Cluster, voters)
@@ -207,15 +208,15 @@ func (s *clusterView) verdict() (textStyle, string) {
 	}
 	// This is not DEGRADED, because scripts wait for OK on machines to which the leader's HTTP port is always closed.
 	if leader := s.unreachedLeader(); leader != nil {
-		return yellow, fmt.Sprintf("%s, but this machine has not reached the leader, %s", verdict, s.NameNodes(leader.Node))
+		return output.Yellow, fmt.Sprintf("%s, but this machine has not reached the leader, %s", verdict, s.NameNodes(leader.Node))
 	}
 	if voters == 1 {
-		return green, verdict
+		return output.Green, verdict
 	}
 	if s.hasUncheckedDisk {
-		return green, verdict + "; members of an older release do not check their disks"
+		return output.Green, verdict + "; members of an older release do not check their disks"
 	}
-	return green, verdict + "; it would survive the loss of any one"
+	return output.Green, verdict + "; it would survive the loss of any one"
 }
 
 // reachedLimit says what the leader refuses because it is at a limit, or returns "".
@@ -230,27 +231,27 @@ func (s *clusterView) reachedLimit() string {
 }
 
 // memberState is the column STATE.
-func (s *clusterView) memberState(m *api.Member) (textStyle, string) {
+func (s *clusterView) memberState(m *api.Member) (output.Style, string) {
 	switch {
 	case m.Condition == api.ConditionDiskHung, m.Condition == api.ConditionStoreLost:
-		return red, m.Condition
+		return output.Red, m.Condition
 	case !m.Up && m.Node == s.Node:
-		return yellow, "unready"
+		return output.Yellow, "unready"
 	case m.Applicant:
-		return red, "waiting"
+		return output.Red, "waiting"
 	case !m.Up:
-		return red, "down"
+		return output.Red, "down"
 	case m.DiskFull:
-		return red, api.FaultDiskFull
+		return output.Red, api.FaultDiskFull
 	case m.Condition != "" && m.Condition != m.Role && m.Condition != m.Kind:
-		return yellow, m.Condition
+		return output.Yellow, m.Condition
 	}
-	return plain, "up"
+	return output.Plain, "up"
 }
 
-func (s *clusterView) memberTable() *table {
-	var t table
-	t.add(bold, "NODE", "ROLE", "STATE", "LAG", "ADDRESS", "HTTP")
+func (s *clusterView) memberTable() *output.Table {
+	var t output.Table
+	t.Add(output.Bold, "NODE", "ROLE", "STATE", "LAG", "ADDRESS", "HTTP")
 	for _, m := range s.Members {
 		seen, state := s.memberState(&m)
 		lag, link := "-", "-"
@@ -264,15 +265,15 @@ func (s *clusterView) memberTable() *table {
 		if !m.IsVoter() {
 			role = m.Kind
 		}
-		t.add(seen, strconv.Itoa(m.Node), role, state, lag, m.Client, link)
+		t.Add(seen, strconv.Itoa(m.Node), role, state, lag, m.Client, link)
 	}
 	return &t
 }
 
 // details uses the names in /status where it shows the same values.
-func (s *clusterView) details() *table {
-	var t table
-	add := func(name string, value any) { t.add(plain, name, fmt.Sprint(value)) }
+func (s *clusterView) details() *output.Table {
+	var t output.Table
+	add := func(name string, value any) { t.Add(output.Plain, name, fmt.Sprint(value)) }
 	add("server", showServer(s.server))
 	add("role", s.Role)
 	add("leader", s.Leader)

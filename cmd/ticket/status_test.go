@@ -22,7 +22,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 		}
 		s.server.Scheme = "http"
 		_, verdict := s.verdict()
-		if table := strings.Join(strings.Fields(s.memberTable().render(false)), " "); !strings.HasPrefix(verdict, want[0]) || !strings.Contains(table, want[1]) {
+		if table := strings.Join(strings.Fields(s.memberTable().Render(false)), " "); !strings.HasPrefix(verdict, want[0]) || !strings.Contains(table, want[1]) {
 			t.Errorf("%s gives\n%s\n%s", body, verdict, table)
 		}
 	}
@@ -31,7 +31,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 func TestStatusShowsKeptPositions(t *testing.T) {
 	s := clusterView{serverStatus: new(serverStatus)}
 	err := json.Unmarshal([]byte(`{"places": {"detached": 1, "kept_total": 9, "resumed_total": 6, "given_up_total": 2}}`), &s)
-	if got := s.details().render(false); err != nil || !strings.Contains(got, "1 detached now; 9 kept, 6 resumed, 2 given up") {
+	if got := s.details().Render(false); err != nil || !strings.Contains(got, "1 detached now; 9 kept, 6 resumed, 2 given up") {
 		t.Errorf("%s, %v", got, err)
 	}
 }
@@ -39,7 +39,7 @@ func TestStatusShowsKeptPositions(t *testing.T) {
 func TestStatusShowsAFallbackAddress(t *testing.T) {
 	s := clusterView{serverStatus: new(serverStatus)}
 	err := json.Unmarshal([]byte(`{"members": [{"node": 1}, {"node": 2, "fallback": "192.0.2.7:5226"}]}`), &s)
-	got := s.details().render(false)
+	got := s.details().Render(false)
 	if err != nil || strings.Count(got, "fallback") != 1 || !strings.Contains(got, "node 2 is dialled at 192.0.2.7:5226") {
 		t.Errorf("%s, %v", got, err)
 	}

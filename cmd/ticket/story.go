@@ -8,12 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
 // storyLine is a hold or a refusal.
 type storyLine struct {
-	style        textStyle
+	style        output.Style
 	id           uint64
 	began, ended time.Time // ended is zero for a lock that is still held
 	key          string
@@ -24,7 +25,7 @@ type storyLine struct {
 }
 
 // storyTable has the latest end first. It has spaces only in its last column, for the sake of scripts.
-func storyTable(s *api.Story, withKeys bool) *table {
+func storyTable(s *api.Story, withKeys bool) *output.Table {
 	var lines []storyLine
 	for _, e := range s.Holds {
 		lines = append(lines, holdLine(&e))
@@ -40,14 +41,14 @@ func storyTable(s *api.Story, withKeys bool) *table {
 		}
 	}
 
-	var t table
-	add := func(style textStyle, cells ...string) {
+	var t output.Table
+	add := func(style output.Style, cells ...string) {
 		if !withKeys {
 			cells = slices.Delete(cells, 2, 3)
 		}
-		t.add(style, cells...)
+		t.Add(style, cells...)
 	}
-	add(bold, "BEGAN", "ENDED", "KEY", "WHAT", "FOR", "HOW", "TOKEN", "WHO")
+	add(output.Bold, "BEGAN", "ENDED", "KEY", "WHAT", "FOR", "HOW", "TOKEN", "WHO")
 	for _, l := range append(holders, lines...) {
 		span, token := "-", "-"
 		if l.what != "asked" {
@@ -56,7 +57,7 @@ func storyTable(s *api.Story, withKeys bool) *table {
 		if l.token != 0 {
 			token = strconv.FormatUint(l.token, 10)
 		}
-		add(l.style, localTime(l.began), timeBeside(l.ended, l.began), printable(l.key), l.what, span, strings.ReplaceAll(l.how, " ", "-"), token, l.who)
+		add(l.style, localTime(l.began), timeBeside(l.ended, l.began), output.Printable(l.key), l.what, span, strings.ReplaceAll(l.how, " ", "-"), token, l.who)
 	}
 	return &t
 }
@@ -64,7 +65,7 @@ func storyTable(s *api.Story, withKeys bool) *table {
 func clientName(c api.Client) string { return heldLock{Client: c}.holder() }
 
 func holderLine(h *api.Holding) storyLine {
-	l := storyLine{style: plain, began: h.GrantedAt, key: h.Key, what: "holds", how: "-", seconds: h.HeldS, token: h.Token}
+	l := storyLine{style: output.Plain, began: h.GrantedAt, key: h.Key, what: "holds", how: "-", seconds: h.HeldS, token: h.Token}
 	l.who = listedClient(h.Client, h.HasHolderID)
 	if h.Done {
 		l.how = "done"
@@ -76,12 +77,12 @@ func holderLine(h *api.Holding) storyLine {
 }
 
 func holdLine(e *api.EndedLock) storyLine {
-	l := storyLine{plain, e.ID, e.GrantedAt, e.EndedAt, e.Key, "held", e.Reason, e.HeldS, e.Token, listedClient(e.Client, e.HasHolderID)}
+	l := storyLine{output.Plain, e.ID, e.GrantedAt, e.EndedAt, e.Key, "held", e.Reason, e.HeldS, e.Token, listedClient(e.Client, e.HasHolderID)}
 	if !e.GrantedAt.IsZero() { // HeldS leaves out the time without a leader
 		l.seconds = max(l.seconds, e.EndedAt.Sub(e.GrantedAt).Seconds())
 	}
 	if e.Reason == "expired" || e.Reason == "forced" {
-		l.style = yellow
+		l.style = output.Yellow
 	}
 	if e.InTheWay {
 		l.who += "; turned somebody away"
@@ -93,7 +94,7 @@ func holdLine(e *api.EndedLock) storyLine {
 }
 
 func refusalLine(r *api.Refusal) storyLine {
-	l := storyLine{yellow, r.ID, r.AskedAt, r.EndedAt, r.Key, "asked", r.Reason, r.WaitedS, 0, listedClient(r.Client, r.HasHolderID)}
+	l := storyLine{output.Yellow, r.ID, r.AskedAt, r.EndedAt, r.Key, "asked", r.Reason, r.WaitedS, 0, listedClient(r.Client, r.HasHolderID)}
 	if r.WaitedS > 0 {
 		l.what = "waited"
 	}
@@ -131,9 +132,9 @@ func describeObstacle(r *api.Refusal) string {
 		return "behind the waiter " + who
 	case api.ObstacleOtherKey:
 		if r.Take > 0 {
-			return strings.TrimSuffix("kept out by other keys of its pool, such as "+printable(o.Key), ", such as ")
+			return strings.TrimSuffix("kept out by other keys of its pool, such as "+output.Printable(o.Key), ", such as ")
 		}
-		return strings.TrimSuffix("kept out by another key of its set: "+printable(o.Key), ": ")
+		return strings.TrimSuffix("kept out by another key of its set: "+output.Printable(o.Key), ": ")
 	case api.ObstacleWaitingPeriod:
 		return "in the server's waiting period"
 	}

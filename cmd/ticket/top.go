@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -60,35 +61,35 @@ type clusterUsage struct {
 }
 
 // Run shows who uses the server or cluster.
-func (f *topFlags) Run(a *adminClient, out *output) error {
+func (f *topFlags) Run(a *adminClient, out *output.Streams) error {
 	u, err := f.collect(a)
 	if err != nil {
 		return err
 	}
-	if !out.json && isWatched(out.stdout) && os.Getenv("TERM") != "dumb" {
+	if !out.JSON && output.IsWatched(out.Stdout) && os.Getenv("TERM") != "dumb" {
 		return f.refresh(a, out, u)
 	}
 	a.announce(out, u.server)
 	for _, why := range u.Incomplete {
-		out.warnf("%s", why)
+		out.Warnf("%s", why)
 	}
-	return out.result(u, "%s", topTables(&u.Usage, f.Sort, math.MaxInt, math.MaxInt).text(out.paint))
+	return out.Result(u, "%s", topTables(&u.Usage, f.Sort, math.MaxInt, math.MaxInt).text(out.Paint))
 }
 
 // refresh draws on the main screen and changes no mode of the terminal. So any signal may end it,
 // and the last tables stay there to be copied.
-func (f *topFlags) refresh(a *adminClient, out *output, u *clusterUsage) error {
+func (f *topFlags) refresh(a *adminClient, out *output.Streams, u *clusterUsage) error {
 	resized := make(chan os.Signal, 1)
 	signal.Notify(resized, syscall.SIGWINCH, syscall.SIGCONT)
 	defer signal.Stop(resized)
 	taken, warnings := time.Now(), u.Incomplete
 	for due := time.After(topInterval); ; {
-		size, err := unix.IoctlGetWinsize(int(out.stdout.(*os.File).Fd()), unix.TIOCGWINSZ)
+		size, err := unix.IoctlGetWinsize(int(out.Stdout.(*os.File).Fd()), unix.TIOCGWINSZ)
 		if err != nil {
 			return err
 		}
 		title := fmt.Sprintf("%s  %s  by %s  Ctrl-C quits", taken.Format(time.TimeOnly), showHost(u.server), f.Sort)
-		if err := out.print("%s", topScreen(title, warnings, &u.Usage, f.Sort, int(size.Col), int(size.Row), out.paint)); err != nil {
+		if err := out.Print("%s", topScreen(title, warnings, &u.Usage, f.Sort, int(size.Col), int(size.Row), out.Paint)); err != nil {
 			return err
 		}
 		select {

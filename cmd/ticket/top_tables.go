@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -20,28 +21,28 @@ const topLabelMin = 15
 
 // topLine is a line of ticket top.
 type topLine struct {
-	style textStyle
+	style output.Style
 	text  string
 }
 
 type topLines []topLine
 
-func (lines topLines) text(paint painter) string {
+func (lines topLines) text(paint output.Painter) string {
 	var b strings.Builder
 	for _, l := range lines {
-		b.WriteString(paint.as(l.style, l.text) + "\n")
+		b.WriteString(paint.As(l.style, l.text) + "\n")
 	}
 	return b.String()
 }
 
 // topScreen draws over the previous screen, which does not flicker as clearing it would.
-func topScreen(title string, warnings []string, u *api.Usage, order string, width, height int, paint painter) string {
+func topScreen(title string, warnings []string, u *api.Usage, order string, width, height int, paint output.Painter) string {
 	const home, eraseLine, eraseBelow, wrapOff, wrapOn = "\x1b[H", "\x1b[K", "\x1b[J", "\x1b[?7l", "\x1b[?7h"
 	width, height = cmp.Or(width, 80)-1, cmp.Or(height, 24)-1 // a serial line has no size; the cursor needs room
-	lines := topLines{{dim, title}}
+	lines := topLines{{output.Dim, title}}
 	for _, warning := range warnings {
 		for part := range slices.Chunk([]rune(strings.Join(strings.Fields(warning), " ")), max(width, 1)) {
-			lines = append(lines, topLine{yellow, string(part)})
+			lines = append(lines, topLine{output.Yellow, string(part)})
 		}
 	}
 	lines = append(append(lines, topLine{}), topTables(u, order, width, height-len(lines)-1)...)
@@ -64,13 +65,13 @@ func clip(text string, width int) string {
 func topTables(u *api.Usage, order string, width, height int) topLines {
 	const headingsAndGaps = 5
 	shown := shareLines(height-headingsAndGaps, len(u.Names), len(u.Hosts), len(u.Prefixes))
-	rows := []topRow{{bold, "NAME", topHeadings, ""}}
+	rows := []topRow{{output.Bold, "NAME", topHeadings, ""}}
 	for _, r := range u.Names[:shown[0]] {
 		rows = append(rows, newTopRow(&r, r.Name, ""))
 	}
-	rows = append(rows, topRow{}, topRow{bold, "HOST", topHeadings, "NAME"})
+	rows = append(rows, topRow{}, topRow{output.Bold, "HOST", topHeadings, "NAME"})
 	for _, r := range u.Hosts[:shown[1]] {
-		rows = append(rows, newTopRow(&r, r.Host, cmp.Or(printable(r.Name), "-")))
+		rows = append(rows, newTopRow(&r, r.Host, cmp.Or(output.Printable(r.Name), "-")))
 	}
 	lines := alignTopRows(rows, slices.Index(api.UsageOrders, order), width)
 	if len(u.Prefixes) == 0 {
@@ -81,9 +82,9 @@ func topTables(u *api.Usage, order string, width, height int) topLines {
 		about = "~"
 	}
 	digits := max(len("KEYS"), len(about+strconv.Itoa(u.Prefixes[0].Keys)))
-	lines = append(lines, topLine{}, topLine{bold, fmt.Sprintf("%*s  PREFIX", digits, "KEYS")})
+	lines = append(lines, topLine{}, topLine{output.Bold, fmt.Sprintf("%*s  PREFIX", digits, "KEYS")})
 	for _, p := range u.Prefixes[:shown[2]] {
-		lines = append(lines, topLine{plain, fmt.Sprintf("%*s  %s", digits, about+strconv.Itoa(p.Keys), printable(p.Prefix))})
+		lines = append(lines, topLine{output.Plain, fmt.Sprintf("%*s  %s", digits, about+strconv.Itoa(p.Keys), output.Printable(p.Prefix))})
 	}
 	return lines
 }
@@ -104,20 +105,20 @@ func shareLines(lines int, wanted ...int) []int {
 
 // topRow is a row of the names or the hosts. The zero value is an empty line.
 type topRow struct {
-	style   textStyle
+	style   output.Style
 	label   string
 	figures []string
 	name    string // of a host's secret
 }
 
 func newTopRow(r *api.UsageRow, label, name string) topRow {
-	row := topRow{label: cmp.Or(printable(label), "-"), name: name}
+	row := topRow{label: cmp.Or(output.Printable(label), "-"), name: name}
 	count := func(n, used, quota int) string {
 		if quota == 0 {
 			return strconv.Itoa(n)
 		}
 		if used >= quota {
-			row.style = red
+			row.style = output.Red
 		}
 		return fmt.Sprintf("%d/%d", n, quota)
 	}

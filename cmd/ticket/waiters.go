@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -36,7 +37,7 @@ type queued struct {
 }
 
 // Run lists the queues.
-func (f *waitersFlags) Run(a *adminClient, out *output) error {
+func (f *waitersFlags) Run(a *adminClient, out *output.Streams) error {
 	server, stale, err := lister(a)
 	if err != nil {
 		return a.explain(err)
@@ -52,18 +53,18 @@ func (f *waitersFlags) Run(a *adminClient, out *output) error {
 			return a.explain(suggestUpgrade(err))
 		}
 		if len(queue) == api.WaitersMax {
-			out.warnf("only the first %d waiters of %s are listed", len(queue), printable(key))
+			out.Warnf("only the first %d waiters of %s are listed", len(queue), output.Printable(key))
 		}
 		for i, w := range queue {
 			all = append(all, queued{key, i + 1, w})
 		}
 	}
 	announceList(a, out, server, stale)
-	return out.result(all, "%s", waiterTable(all, isWatched(out.stdout)).render(out.paint))
+	return out.Result(all, "%s", waiterTable(all, output.IsWatched(out.Stdout)).Render(out.Paint))
 }
 
 // keys returns the key that was given, or else those that have waiters.
-func (f *waitersFlags) keys(a *adminClient, server url.URL, out *output) (keys []string, err error) {
+func (f *waitersFlags) keys(a *adminClient, server url.URL, out *output.Streams) (keys []string, err error) {
 	if f.Key != nil {
 		return []string{string(*f.Key)}, nil
 	}
@@ -77,11 +78,11 @@ func (f *waitersFlags) keys(a *adminClient, server url.URL, out *output) (keys [
 	reserved, err := fetchReservedKeys(a, server)
 	switch {
 	case notFound(err):
-		out.warnf("this ticketd cannot list reserved keys, so only the queues of held keys are shown")
+		out.Warnf("this ticketd cannot list reserved keys, so only the queues of held keys are shown")
 	case err != nil:
 		return nil, err
 	case len(reserved) == api.RowsMax:
-		out.warnf("only %d of the reserved keys are listed", len(reserved))
+		out.Warnf("only %d of the reserved keys are listed", len(reserved))
 	}
 	for _, r := range reserved {
 		keys = append(keys, r.Key)

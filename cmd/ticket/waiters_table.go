@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
@@ -16,17 +17,17 @@ const keysInCell = 3
 type waiterLine []queued
 
 // waiterTable gives people a line for each waiter. Scripts get one for each position, with spaces only in the last column.
-func waiterTable(positions []queued, forPeople bool) *table {
-	var t table
-	t.add(bold, "KEY", "POSITION", "WAITED", "LEFT", "LIMIT", "KEYS", "WAITER")
+func waiterTable(positions []queued, forPeople bool) *output.Table {
+	var t output.Table
+	t.Add(output.Bold, "KEY", "POSITION", "WAITED", "LEFT", "LIMIT", "KEYS", "WAITER")
 	if forPeople {
 		for _, line := range groupByWaiter(positions) {
-			line.addTo(&t, roughDuration)
+			line.addTo(&t, output.RoughDuration)
 		}
 		return &t
 	}
 	for _, p := range positions {
-		waiterLine{p}.addTo(&t, inSeconds)
+		waiterLine{p}.addTo(&t, output.InSeconds)
 	}
 	return &t
 }
@@ -52,9 +53,9 @@ func groupByWaiter(positions []queued) (lines []waiterLine) {
 	return lines
 }
 
-func (l waiterLine) addTo(t *table, showTime func(seconds float64) string) {
+func (l waiterLine) addTo(t *output.Table, showTime func(seconds float64) string) {
 	w := l[0]
-	style := plain
+	style := output.Plain
 	left := "forever"
 	limit := strconv.Itoa(w.Limit)
 	who := listedClient(w.Client, w.HasHolderID)
@@ -68,15 +69,15 @@ func (l waiterLine) addTo(t *table, showTime func(seconds float64) string) {
 		who += fmt.Sprintf(" (wants %d of %d keys)", w.Take, w.Keys)
 	}
 	if w.Detached {
-		style, who = dim, who+" (away)"
+		style, who = output.Dim, who+" (away)"
 	}
-	t.add(style, l.keys(), l.positions(), showTime(w.WaitedS), left, limit, strconv.Itoa(w.Keys), who+l.reservations())
+	t.Add(style, l.keys(), l.positions(), showTime(w.WaitedS), left, limit, strconv.Itoa(w.Keys), who+l.reservations())
 }
 
 func (l waiterLine) keys() string {
 	var words []string
 	for _, p := range l[:min(len(l), keysInCell)] {
-		words = append(words, printable(p.Key))
+		words = append(words, output.Printable(p.Key))
 	}
 	if more := len(l) - len(words); more > 0 {
 		words = append(words, fmt.Sprintf("+%d", more))

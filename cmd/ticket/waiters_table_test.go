@@ -22,7 +22,7 @@ func TestPeopleSeeEachWaiterOnOneLine(t *testing.T) {
 		"one owner twice at one":  {[]queued{at("a", 1, 0, 2), at("a", 2, 0, 2)}, "a 1; a 2;"},
 		"a key that is not plain": {[]queued{at("a", 1, 1, 2), at("b\x1b", 1, 1, 2)}, `a "b\x1b" 1;`},
 	} {
-		_, lines, _ := strings.Cut(waiterTable(c.positions, true).render(false), "\n")
+		_, lines, _ := strings.Cut(waiterTable(c.positions, true).Render(false), "\n")
 		keysAndPositions := regexp.MustCompile(` +0\.0s.*`).ReplaceAllString(lines, ";")
 		if got := strings.Join(strings.Fields(keysAndPositions), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

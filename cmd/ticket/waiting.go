@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/sleep"
 )
 
@@ -26,10 +27,10 @@ const (
 const notableLease = time.Minute
 
 // showQueueing says what the job waits for, and who is in its way, until stop is called. stop never waits.
-func (f *lockFlags) showQueueing(out *output, c *client.Client, keys keyList) (stop func()) {
-	what := "the lock " + printable(string(keys))
+func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys keyList) (stop func()) {
+	what := "the lock " + output.Printable(string(keys))
 	if f.Take != nil {
-		what = cmp.Or(f.wantedOfPool, fmt.Sprintf("%d of %s", *f.Take, printable(string(keys))))
+		what = cmp.Or(f.wantedOfPool, fmt.Sprintf("%d of %s", *f.Take, output.Printable(string(keys))))
 	}
 	stopShowing := showWaiting(out, what, f.wait())
 	ctx, cancel := context.WithCancel(context.Background())
@@ -43,10 +44,10 @@ func (f *lockFlags) showQueueing(out *output, c *client.Client, keys keyList) (s
 
 // reportWait prints what inspect finds, until ctx is done. Unless the job has a log, it does so only
 // on a terminal, because cron would send it as mail.
-func reportWait(ctx context.Context, o *output, what string, hasLog bool, inspect func() ([]*client.Inspection, error)) {
+func reportWait(ctx context.Context, o *output.Streams, what string, hasLog bool, inspect func() ([]*client.Inspection, error)) {
 	began := time.Now()
 	for pause := firstWaitReport; sleep.For(ctx, pause); pause = waitReportEvery {
-		if o.quiet || o.json || !hasLog && !isWatched(o.stderr) {
+		if o.Quiet || o.JSON || !hasLog && !output.IsWatched(o.Stderr) {
 			continue
 		}
 		found, err := inspect()
@@ -57,7 +58,7 @@ func reportWait(ctx context.Context, o *output, what string, hasLog bool, inspec
 		if err != nil {
 			lines = []string{"cannot tell who is in the way: " + err.Error()}
 		}
-		o.warnf("still waiting after %v for %s\n  %s", time.Since(began).Round(time.Second), what, strings.Join(lines, "\n  "))
+		o.Warnf("still waiting after %v for %s\n  %s", time.Since(began).Round(time.Second), what, strings.Join(lines, "\n  "))
 	}
 }
 
@@ -67,7 +68,7 @@ func describeObstacles(found []*client.Inspection) (lines []string) {
 	keys := make([][]string, len(found)) // at the index of the first key of each holder
 	for _, f := range found {
 		first := slices.IndexFunc(found, func(other *client.Inspection) bool { return looksAlike(f, other) })
-		keys[first] = append(keys[first], printable(f.Key))
+		keys[first] = append(keys[first], output.Printable(f.Key))
 		waiters = max(waiters, f.Waiters)
 	}
 	for i, f := range found {
@@ -102,21 +103,21 @@ func describeState(found *client.Inspection) string {
 	}
 	text := "held " + heldLockOf(found).byWhom(found.Key)
 	if found.Remaining >= notableLease && !found.Done {
-		text += ", with " + roughDuration(found.Remaining.Seconds()) + " of its lease left"
+		text += ", with " + output.RoughDuration(found.Remaining.Seconds()) + " of its lease left"
 	}
 	return text
 }
 
 // showWaiting tells a person at a terminal what takes so long, unless stop is called
 // first. stop never waits for the terminal.
-func showWaiting(o *output, what string, wait time.Duration) (stop func() bool) {
+func showWaiting(o *output.Streams, what string, wait time.Duration) (stop func() bool) {
 	return time.AfterFunc(noticeableWait, func() {
 		switch {
-		case !o.hasAudience():
+		case !o.HasAudience():
 		case wait == forever:
-			o.warnf("waiting for %s", what)
+			o.Warnf("waiting for %s", what)
 		default:
-			o.warnf("waiting up to %v for %s", wait.Round(100*time.Millisecond), what)
+			o.Warnf("waiting up to %v for %s", wait.Round(100*time.Millisecond), what)
 		}
 	}).Stop
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/terminal"
 )
 
@@ -14,10 +15,10 @@ func TestWaitingIsShownOnlyToAPersonWhoWaits(t *testing.T) {
 	master, slave := terminal.Open(t)
 	var piped strings.Builder
 	synctest.Test(t, func(*testing.T) {
-		for _, out := range []*output{{stderr: slave, quiet: true}, {stderr: slave, json: true}, {stderr: &piped}} {
+		for _, out := range []*output.Streams{{Stderr: slave, Quiet: true}, {Stderr: slave, JSON: true}, {Stderr: &piped}} {
 			showWaiting(out, "nothing", forever)
 		}
-		out := &output{stderr: slave}
+		out := &output.Streams{Stderr: slave}
 		showWaiting(out, "a moment", forever)()
 		<-time.After(time.Minute)
 		showWaiting(out, "this", forever)

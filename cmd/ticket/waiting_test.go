@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/output"
 )
 
 func TestAWaitIsReportedSoonAndThenRarely(t *testing.T) {
@@ -29,20 +30,20 @@ ticket: still waiting after 3m3s for it
 		{Key: "e", Waiters: 1},
 	}
 	for name, c := range map[string]struct {
-		out    output
+		out    output.Streams
 		hasLog bool
 		want   string
 	}{
-		"in a log":   {output{}, true, report},
-		"under cron": {output{}, false, ""},
-		"--quiet":    {output{quiet: true}, true, ""},
-		"--json":     {output{json: true}, true, ""},
+		"in a log":   {output.Streams{}, true, report},
+		"under cron": {output.Streams{}, false, ""},
+		"--quiet":    {output.Streams{Quiet: true}, true, ""},
+		"--json":     {output.Streams{JSON: true}, true, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
 			var printed strings.Builder
-			c.out.stderr = &printed
+			c.out.Stderr = &printed
 			reportWait(ctx, &c.out, "it", c.hasLog, func() ([]*client.Inspection, error) {
 				if printed.Len() == 0 {
 					return nil, errors.New("no leader")

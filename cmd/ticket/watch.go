@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
@@ -38,7 +39,7 @@ Examples:
 type watcher struct {
 	*watchFlags
 	admin *adminClient
-	out   *output
+	out   *output.Streams
 
 	printed  uint
 	stale    bool  // the last line said that the holders are unknown
@@ -46,7 +47,7 @@ type watcher struct {
 }
 
 // Run gives up only if no server answers at first, or all refuse.
-func (f *watchFlags) Run(a *adminClient, out *output) error {
+func (f *watchFlags) Run(a *adminClient, out *output.Streams) error {
 	a.http.Timeout = 0 // readStream notices a silent server
 	a.asksForReserve = true
 	w := &watcher{watchFlags: f, admin: a, out: out}
@@ -129,22 +130,22 @@ func (w *watcher) printStale(reason string) {
 func (w *watcher) print(e *api.Event, asJSON any) {
 	w.stale = e.Kind == api.EventStale
 	w.printed++
-	w.printErr = w.out.result(asJSON, "%s  %s\n", time.Now().Format(time.RFC3339), w.out.paint.as(describeEvent(e)))
+	w.printErr = w.out.Result(asJSON, "%s  %s\n", time.Now().Format(time.RFC3339), w.out.Paint.As(describeEvent(e)))
 }
 
-func describeEvent(e *api.Event) (textStyle, string) {
+func describeEvent(e *api.Event) (output.Style, string) {
 	name := func(l api.Lock) string { return fmt.Sprintf("%s, token %d", heldLock(l).listed(), l.Token) }
 	switch e.Kind {
 	case api.EventGranted:
-		return green, "granted to " + name(e.Holder)
+		return output.Green, "granted to " + name(e.Holder)
 	case api.EventEnded:
-		return plain, fmt.Sprintf("%s after %.1fs: %s", e.Reason, e.Holder.HeldS, name(e.Holder))
+		return output.Plain, fmt.Sprintf("%s after %.1fs: %s", e.Reason, e.Holder.HeldS, name(e.Holder))
 	case api.EventState:
 		var names []string
 		for _, l := range e.Holders {
 			names = append(names, name(l))
 		}
-		return bold, "held by " + cmp.Or(strings.Join(names, "; "), "nobody")
+		return output.Bold, "held by " + cmp.Or(strings.Join(names, "; "), "nobody")
 	}
-	return yellow, "unknown: " + e.Reason
+	return output.Yellow, "unknown: " + e.Reason
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/require"
 )
 
@@ -57,7 +58,7 @@ func TestWatchReconnects(t *testing.T) {
 			require.NoError(t, err)
 			a.http = http.Client{Transport: servers}
 			var printed strings.Builder
-			out := newOutput(&printed, &printed)
+			out := output.New(&printed, &printed)
 			report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))
 			require.Lines(t, printed.String(), tc.want...)
 			if len(servers.responses) > 0 {

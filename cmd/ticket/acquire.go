@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/clientenv"
 )
@@ -38,7 +39,7 @@ func (f *acquireFlags) Run(g *globals, out *output.Streams) error {
 		return f.acquireAs(g, out)
 	}
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getppid(), ""))) // the calling script is the holder
-	c, set, err := f.lock(context.Background(), g, out, f.Key, catchSignals())
+	c, set, err := f.lock(context.Background(), g, out, f.Key, exit.CatchSignals())
 	if err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func defaultNote(pid int, command string) string {
 
 // undelivered is the error of an acquire that could not print its token, which nobody then has.
 func undelivered(key string, err error) error {
-	return exitError{code: exitNotAcquired, err: fmt.Errorf("%s not acquired: %w", output.Printable(key), err)}
+	return exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("%s not acquired: %w", output.Printable(key), err)}
 }
 
 // acquirer gets a lock of one kind, and keeps the result.
@@ -126,7 +127,7 @@ func (f *lockFlags) await(
 		return c, nil
 	case s == nil:
 		// Nobody reads along in a job, but its refusal may come from a key that it never meant to lock.
-		if !watched && f.mayMeanOneName() && (diagnose(err) == reasonHeld || errors.Is(err, client.ErrDenied)) {
+		if !watched && f.mayMeanOneName() && (exit.Diagnose(err) == exit.ReasonHeld || errors.Is(err, client.ErrDenied)) {
 			showSplit(out, keys)
 		}
 		return nil, notDone(g, keys, "acquired", err)
@@ -172,7 +173,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	}
 	cancel()
 	c.Close()
-	if diagnose(err) == reasonHeld {
+	if exit.Diagnose(err) == exit.ReasonHeld {
 		// After a longer wait, the Go client has recognised a denial by itself.
 		r := refusal{err: err, keys: keys, quiet: out.Quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
 		err = r.explain(ctx, g, realNetwork)
@@ -236,7 +237,7 @@ func (f *lockFlags) acquireSet(ctx context.Context, c *client.Client, keys keyLi
 }
 
 func endedBy(s os.Signal) error {
-	return signalError{signal: s.(syscall.Signal), message: "not acquired: " + s.String()}
+	return exit.SignalError{Signal: s.(syscall.Signal), Message: "not acquired: " + s.String()}
 }
 
 // Run renews a lease.
@@ -276,22 +277,22 @@ func (f *releaseFlags) Run(g *globals, out *output.Streams) error {
 
 // notDone gives a failed request its message, reason and exit code.
 func notDone(g *globals, keys keyList, verb string, err error) error {
-	code := exitNotAcquired
+	code := exit.NotAcquired
 	switch {
-	case errors.As(err, new(exitError)):
+	case errors.As(err, new(exit.Error)):
 		return err
 	case errors.Is(err, client.ErrNotHeld):
-		code = exitNo
+		code = exit.No
 	case errors.Is(err, client.ErrDenied) && verb != "acquired": // by ID; with a token, the server says "not held"
-		code = exitNo
+		code = exit.No
 	case errors.Is(err, client.ErrSuperseded):
-		code = exitSuperseded
+		code = exit.Superseded
 	case errors.Is(err, client.ErrHolderConflict):
-		code = exitHolderConflict
+		code = exit.HolderConflict
 	case errors.Is(err, client.ErrLeaseTooLong) && verb != "acquired": // a server has answered, and the lock is unchanged
-		code = exitUsage
+		code = exit.Usage
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
-	return exitError{code: code, err: fmt.Errorf("%s not %s: %w", output.Printable(string(keys)), verb, g.folder.advise(err))}
+	return exit.Error{Code: code, Err: fmt.Errorf("%s not %s: %w", output.Printable(string(keys)), verb, g.folder.advise(err))}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
@@ -25,12 +26,12 @@ func TestAKeyIsAcquiredAndReleased(t *testing.T) {
 	if _, err := strconv.ParseUint(token, 10, 64); err != nil {
 		t.Fatalf("printed %q", token)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exitNotAcquired); !strings.Contains(stderr, "k not acquired: the key is held") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exit.NotAcquired); !strings.Contains(stderr, "k not acquired: the key is held") {
 		t.Errorf("printed %q", stderr)
 	}
-	wantCode(t, ticket(t, s, "release", "k", "1"), exitNo)
+	wantCode(t, ticket(t, s, "release", "k", "1"), exit.No)
 	wantCode(t, ticket(t, s, "release", "k", token), 0)
-	if _, stderr := wantCode(t, ticket(t, s, "release", "k", token), exitNo); !strings.Contains(stderr, "lock not held with this token") {
+	if _, stderr := wantCode(t, ticket(t, s, "release", "k", token), exit.No); !strings.Contains(stderr, "lock not held with this token") {
 		t.Errorf("printed %q", stderr)
 	}
 	stdout, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=7s", "--json"), 0)
@@ -55,7 +56,7 @@ func TestALockIsReleasedIfItsTokenCannotBePrinted(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, cmd, exitNotAcquired, cmd)
+	waitFor(t, cmd, exit.NotAcquired, cmd)
 	wantFree(t, ticket(t, s))
 }
 
@@ -78,13 +79,13 @@ func TestAnAcquireWaitsItsTurn(t *testing.T) {
 func TestAcquireFailsWithoutAServer(t *testing.T) {
 	t.Parallel()
 	s := &cluster.Server{Addr: refusingAddr(t), HTTP: refusingAddr(t)}
-	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exitNotAcquired)
+	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exit.NotAcquired)
 	if !strings.Contains(stderr, "refused") {
 		t.Errorf("printed %q, and not why", stderr)
 	}
-	wantCode(t, ticket(t, s, "release", "k", "1"), exitNotAcquired)
-	wantCode(t, ticket(t, s, "status"), exitNo)
-	wantCode(t, ticket(t, s, "status", "--ready"), exitNo)
+	wantCode(t, ticket(t, s, "release", "k", "1"), exit.NotAcquired)
+	wantCode(t, ticket(t, s, "status"), exit.No)
+	wantCode(t, ticket(t, s, "status", "--ready"), exit.No)
 }
 
 func TestTheSecretIsTheFirstLineOfItsFile(t *testing.T) {
@@ -98,11 +99,11 @@ func TestTheSecretIsTheFirstLineOfItsFile(t *testing.T) {
 		return path
 	}
 	s := serveProcess(t, "--auth-token-file="+file("server", "new\nold\n"), "--admin-token-file="+file("admin", "boss"))
-	for text, want := range map[string]int{"new\nother\n": 0, "old\r\n": 0, "old": 0, "neither\n": exitNotAcquired} {
+	for text, want := range map[string]int{"new\nother\n": 0, "old\r\n": 0, "old": 0, "neither\n": exit.NotAcquired} {
 		wantCode(t, ticket(t, s, "acquire", strconv.Itoa(len(text)), "--auth-token-file="+file("client", text)), want)
 	}
-	wantCode(t, ticket(t, s, "acquire", "k"), exitNotAcquired)
-	wantCode(t, ticket(t, s, "status"), exitNo)
+	wantCode(t, ticket(t, s, "acquire", "k"), exit.NotAcquired)
+	wantCode(t, ticket(t, s, "status"), exit.No)
 	wantCode(t, ticket(t, s, "status", "--ready"), 0)
 	wantCode(t, ticket(t, s, "status", "--admin-token-file="+file("mine", "boss\n")), 0)
 }
@@ -142,7 +143,7 @@ func TestStatusAndLocksAreShown(t *testing.T) {
 	if !json.Valid([]byte(stdout)) {
 		t.Errorf("got %s", stdout)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "locks", "--limit=0"), exitNo); !strings.Contains(stderr, "limit") {
+	if _, stderr := wantCode(t, ticket(t, s, "locks", "--limit=0"), exit.No); !strings.Contains(stderr, "limit") {
 		t.Errorf("printed %q", stderr)
 	}
 }
@@ -169,7 +170,7 @@ func signalEndsTheWait(t *testing.T, s *cluster.Server, cmd *exec.Cmd) {
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, cmd, exitSignal+int(syscall.SIGTERM), &printed)
+	waitFor(t, cmd, exit.Signal+int(syscall.SIGTERM), &printed)
 	require.Eventually(t, "nobody waits", func() bool { return !waiting() })
 }
 
@@ -181,13 +182,13 @@ func TestTicketOverTLS(t *testing.T) {
 	}
 	s := serveProcess(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
 	wantCode(t, ticket(t, s, "acquire", "k", "--addr="+s.TLS, "--tls", "--tls-ca="+ca), 0)
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s", "--addr="+s.TLS, "--tls"), exitNotAcquired); !strings.Contains(stderr, "certificate") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s", "--addr="+s.TLS, "--tls"), exit.NotAcquired); !strings.Contains(stderr, "certificate") {
 		t.Errorf("printed %q", stderr)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls"), exitNotAcquired); !strings.Contains(stderr, "does not use TLS") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls"), exit.NotAcquired); !strings.Contains(stderr, "does not use TLS") {
 		t.Errorf("printed %q", stderr)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls", "--tls-ca="+key), exitUsage); !strings.Contains(stderr, "CA file") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls", "--tls-ca="+key), exit.Usage); !strings.Contains(stderr, "CA file") {
 		t.Errorf("printed %q", stderr)
 	}
 }
@@ -200,7 +201,7 @@ func TestAKeyIsReleasedOnBehalfOfItsHolder(t *testing.T) {
 		t.Errorf("printed %q", stdout)
 	}
 	wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), 0)
-	if _, stderr := wantCode(t, ticket(t, s, "force-release", "nobodys"), exitNo); !strings.Contains(stderr, `"nobodys" is not held`) {
+	if _, stderr := wantCode(t, ticket(t, s, "force-release", "nobodys"), exit.No); !strings.Contains(stderr, `"nobodys" is not held`) {
 		t.Errorf("printed %q", stderr)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/clientenv"
 	"ticketing/internal/connection"
 )
@@ -20,7 +21,7 @@ const (
 func (g *globals) lockAddrs() ([]string, error) {
 	addrs, err := clientenv.Addrs("--addr", g.Addr)
 	if err = cmp.Or(g.folder.err, err); err != nil {
-		return nil, exitError{code: exitUsage, err: err}
+		return nil, exit.Error{Code: exit.Usage, Err: err}
 	}
 	return addrs, nil
 }
@@ -28,12 +29,12 @@ func (g *globals) lockAddrs() ([]string, error) {
 // httpServers returns the servers in --http, or else the hosts in --addr.
 func (g *globals) httpServers() (servers []url.URL, err error) {
 	if g.folder.err != nil {
-		return nil, exitError{code: exitUsage, err: g.folder.err}
+		return nil, exit.Error{Code: exit.Usage, Err: g.folder.err}
 	}
 	for _, text := range clientenv.SplitList(g.HTTP) {
 		server, err := connection.ParseServer(g.folder.Scheme(), text)
 		if err != nil {
-			return nil, exitError{code: exitUsage, err: fmt.Errorf("--http %q: %w", text, err)}
+			return nil, exit.Error{Code: exit.Usage, Err: fmt.Errorf("--http %q: %w", text, err)}
 		}
 		servers = appendNew(servers, server)
 	}

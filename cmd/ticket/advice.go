@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
 	"ticketing/proto"
@@ -24,7 +25,7 @@ func (f *secretsFolder) advise(err error) error {
 	if advice := f.adviceOn(err); advice != "" {
 		err = fmt.Errorf("%w; %s", err, advice)
 	}
-	return explain(err)
+	return exit.Explain(err)
 }
 
 func (f *secretsFolder) adviceOn(err error) string {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/lock"
 	"ticketing/server"
 	"ticketing/test/kit/need"
@@ -20,7 +21,7 @@ func TestBusyNamesTheLimitsThatCountThePoolsKeys(t *testing.T) {
 	wantBusy := func(s *stage, cause string) {
 		t.Helper()
 		code, _, stderr := s.ticket("acquire", strings.Join(keys, " "), "--take=1", "--addr", s.lockAddrs()[0])
-		if code != exitNotAcquired || !strings.Contains(stderr, cause) {
+		if code != exit.NotAcquired || !strings.Contains(stderr, cause) {
 			t.Errorf("exit code %d and %q, want %q", code, stderr, cause)
 		}
 	}
@@ -73,6 +74,6 @@ func TestEachInterfaceNamesTheReservationThatStopsAPool(t *testing.T) {
 		defer c.Close()
 		go c.AcquireSet(t.Context(), []string{"a", "b"})
 		require.Eventually(t, "the set to wait", func() bool { return require.Value(c.Inspect(t.Context(), "b")).Waiters == 1 })
-		user(acquiring("a b", "", 1), jobOutcome{client.ErrTimeout, exitNotAcquired, "for earlier waiters", http.StatusConflict, "for earlier waiters"})
+		user(acquiring("a b", "", 1), jobOutcome{client.ErrTimeout, exit.NotAcquired, "for earlier waiters", http.StatusConflict, "for earlier waiters"})
 	})
 }

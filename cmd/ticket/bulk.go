@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
@@ -69,7 +70,7 @@ func (f *forceFlags) releaseBulk(a *adminClient, out *output.Streams) error {
 		return err
 	}
 	if f.SecretName != nil && cluster.known.Rules.Active == 2 {
-		return withReason(errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"; `+upgradeIsFinal), reasonRefused)
+		return exit.WithReason(errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"; `+upgradeIsFinal), exit.ReasonRefused)
 	}
 	if preview.Grants == 0 {
 		return b.finish("found no lock " + strings.Join(selector, " ") + " to release")
@@ -105,8 +106,8 @@ func (b *bulkRelease) preview() (*api.BulkPreview, error) {
 
 func (b *bulkRelease) explain(err error) error {
 	if responseCode(err) == http.StatusNotFound {
-		return withReason(fmt.Errorf("%s is too old for --prefix and --secret-name, which need release 1.3.0; upgrade it, or release one key at a time",
-			showHost(b.cluster.answered)), reasonRefused)
+		return exit.WithReason(fmt.Errorf("%s is too old for --prefix and --secret-name, which need release 1.3.0; upgrade it, or release one key at a time",
+			showHost(b.cluster.answered)), exit.ReasonRefused)
 	}
 	return b.cluster.admin.explain(err)
 }
@@ -180,12 +181,12 @@ func (b *bulkRelease) confirm() error {
 func (b *bulkRelease) release() (err error) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
-	signals := catchSignals()
-	defer restoreSignals(signals)
+	signals := exit.CatchSignals()
+	defer exit.RestoreSignals(signals)
 	go func() {
 		select {
 		case s := <-signals:
-			cancel(signalError{signal: s.(syscall.Signal)})
+			cancel(exit.SignalError{Signal: s.(syscall.Signal)})
 		case <-ctx.Done():
 		}
 	}()
@@ -193,8 +194,8 @@ func (b *bulkRelease) release() (err error) {
 	for !b.done && err == nil {
 		err = b.cluster.repeat(ctx, func(_ context.Context, server url.URL) error { return b.releaseAt(ctx, server) })
 	}
-	if stop, interrupted := context.Cause(ctx).(signalError); interrupted && !b.done {
-		stop.message = fmt.Sprintf("interrupted after releasing %s; run the command again for the rest", b.count())
+	if stop, interrupted := context.Cause(ctx).(exit.SignalError); interrupted && !b.done {
+		stop.Message = fmt.Sprintf("interrupted after releasing %s; run the command again for the rest", b.count())
 		return stop
 	}
 	if err != nil {
@@ -253,5 +254,5 @@ func (b *bulkRelease) finish(text string) error {
 	if err := b.out.Result(b, "%s\n", text); err != nil || b.Denied == 0 {
 		return err
 	}
-	return withReason(fmt.Errorf("left %s for which your secret lacks the write right; a key set needs it for all of its keys", countLocks(b.Denied)), reasonRefused)
+	return exit.WithReason(fmt.Errorf("left %s for which your secret lacks the write right; a key set needs it for all of its keys", countLocks(b.Denied)), exit.ReasonRefused)
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/logqueue"
 	"ticketing/proto"
 	"ticketing/server"
@@ -53,7 +54,7 @@ func TestABulkReleaseAsksFirst(t *testing.T) {
 	for answer, want := range map[string]string{"": "pass --yes", "\n": "nothing was released", "no\n": "nothing was released", "yesterday\n": "nothing was released"} {
 		cmd := ticket(t, s, "force-release", "--prefix", "leak/")
 		cmd.Stdin, cmd.Env = strings.NewReader(answer), append(cmd.Env, "TICKET_YES=1")
-		stdout, stderr := wantCode(t, cmd, exitNo)
+		stdout, stderr := wantCode(t, cmd, exit.No)
 		if !hasPieces(stdout+stderr, `leak/0…leak/9…and 2 more…12 locks with the prefix "leak/"…go on working…Release 12 locks? [y/N]…`+want) {
 			t.Errorf("after %q:\n%s%s", answer, stdout, stderr)
 		}
@@ -86,7 +87,7 @@ func TestABulkReleaseNeedsASelector(t *testing.T) {
 	} {
 		cmd := ticket(t, s, append(append([]string{"force-release"}, args...), "--yes")...)
 		cmd.Env = append(cmd.Env, "TICKET_PREFIX=leak/")
-		wantCode(t, cmd, exitUsage)
+		wantCode(t, cmd, exit.Usage)
 	}
 	if len(heldLocks(t, s)) != 1 {
 		t.Error("the lock is gone")
@@ -100,7 +101,7 @@ func TestABulkReleaseByNameIsRefusedWhileLocksHaveNoNames(t *testing.T) {
 		fmt.Fprint(w, `{"role":"single","ready":true,"rules":{"active":2}}`)
 	}))
 	defer s.Close()
-	if _, stderr := wantCode(t, ticket(t, nil, "force-release", "--secret-name", "a", "--http", s.URL), exitNo); !strings.Contains(stderr, "ticket upgrade") {
+	if _, stderr := wantCode(t, ticket(t, nil, "force-release", "--secret-name", "a", "--http", s.URL), exit.No); !strings.Contains(stderr, "ticket upgrade") {
 		t.Error(stderr)
 	}
 	wantCode(t, ticket(t, nil, "force-release", "--prefix", "a", "--http", s.URL), 0)
@@ -126,11 +127,11 @@ func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
 		code         int
 		want         string
 	}{
-		{alpha, "--prefix x/seen/", exitNo, `team-a has no write right for any key with the prefix "x/seen/"`},
-		{gamma, "--secret-name team-a", exitNo, "reader has no write right for any key\n"},
+		{alpha, "--prefix x/seen/", exit.No, `team-a has no write right for any key with the prefix "x/seen/"`},
+		{gamma, "--secret-name team-a", exit.No, "reader has no write right for any key\n"},
 		{alpha, "--prefix x/ --secret-name team-a", 0, "released 2 locks"},
-		{alpha, "--prefix x/", exitNo, "team-b 2…leaves 3 locks…released 2 locks…left 3 locks"},
-		{alpha, "--secret-name team-b", exitNo, "found no lock…left 3 locks"},
+		{alpha, "--prefix x/", exit.No, "team-b 2…leaves 3 locks…released 2 locks…left 3 locks"},
+		{alpha, "--secret-name team-b", exit.No, "found no lock…left 3 locks"},
 		{root, "--secret-name team-a", 0, "found no lock acquired by team-a"},
 		{root, "--prefix x/a/", 0, "keys without the prefix: 2…released 2 locks"},
 		{root, "--secret-name team-b", 0, "x/seen/1…x/hidden/2…released 2 locks"},

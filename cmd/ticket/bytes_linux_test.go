@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/cluster"
 )
 
@@ -44,7 +45,7 @@ func TestAKeyThatIsNotUTF8NeverMatchesAnother(t *testing.T) {
 	for _, args := range [][]string{
 		{"run", latin1, "--wait=0s", "--", "true"}, {"acquire", latin1, "--wait=0s"}, {"release", latin1, "1"}, {"force-release", latin1},
 	} {
-		if _, stderr := wantCode(t, ticket(t, s, args...), exitUsage); !strings.Contains(stderr, `"caf\xe9"`) {
+		if _, stderr := wantCode(t, ticket(t, s, args...), exit.Usage); !strings.Contains(stderr, `"caf\xe9"`) {
 			t.Errorf("%q does not name the key: %q", args, stderr)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/cmd/ticket/internal/exit"
 )
 
 // completion writes a shell's completion script to a file.
@@ -43,7 +45,7 @@ func TestCompletionsAreWholeAndCanBeRead(t *testing.T) {
 			}
 		})
 	}
-	wantCode(t, ticket(t, nil, "completion", "tcsh"), exitUsage)
+	wantCode(t, ticket(t, nil, "completion", "tcsh"), exit.Usage)
 }
 
 func TestShellCompletions(t *testing.T) {

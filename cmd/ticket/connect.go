@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/caller"
 )
 
@@ -31,7 +32,7 @@ func (g *globals) dial(ctx context.Context, log clientLog) (*client.Client, erro
 	}
 	c, err := client.Dial(ctx, addrs, g.clientOptions(log)...)
 	if errors.Is(err, client.ErrArgument) {
-		return nil, exitError{code: exitUsage, err: err}
+		return nil, exit.Error{Code: exit.Usage, Err: err}
 	}
 	return c, err
 }

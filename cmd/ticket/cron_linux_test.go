@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
@@ -58,7 +59,7 @@ func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
 	s := newScene(t)
 	take(t, s.server, "k", patience, time.Hour)
 	for line, want := range map[string]int{
-		"k --wait=0s -- true":                        exitNotAcquired,
+		"k --wait=0s -- true":                        exit.NotAcquired,
 		"k --wait=0s -E 9 -- true":                   9,
 		"k --wait=1s --conflict-exit-code=0 -- true": 0,
 		"free -E 9 -- sh -c 'exit 75'":               75,
@@ -68,7 +69,7 @@ func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
 	ports, err := cluster.FreePorts(1)
 	s.must(err)
 	dead := s.command(fmt.Sprintf("ticket run k --addr=127.0.0.1:%d --wait=0s -E 0 --quiet -- true", ports[0]))
-	if _, stderr := wantCode(t, dead, exitNotAcquired); stderr == "" {
+	if _, stderr := wantCode(t, dead, exit.NotAcquired); stderr == "" {
 		t.Error("--quiet hides that no server answers")
 	}
 }
@@ -84,18 +85,18 @@ func TestAWaitingPeriodIsNoConflict(t *testing.T) {
 		"a semaphore":            "-n -E 0 -q --limit 2",
 	} {
 		line := append(strings.Fields("run k "+flags), "--", "true")
-		if _, stderr := wantCode(t, ticket(t, server, line...), exitNotAcquired); !strings.Contains(stderr, why) {
+		if _, stderr := wantCode(t, ticket(t, server, line...), exit.NotAcquired); !strings.Contains(stderr, why) {
 			t.Errorf("%s: ticket printed %q", name, stderr)
 		}
 	}
-	wantFailure(t, server, exitNotAcquired, reasonUnreachable, why, "acquire", "k", "-n")
-	wantFailure(t, server, exitNotAcquired, reasonUnreachable, why, "acquire", "a b", "-n")
+	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "k", "-n")
+	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "a b", "-n")
 }
 
 func TestRunRejectsImpossibleFlags(t *testing.T) {
 	s := newScene(t)
 	for _, flags := range []string{"-E 256", "--at-least=-1s", "--stop-before=-1s", "--stop-before=31m", "--no-keep --stop-before=1h", "--at-least=50d --no-linger"} {
-		wantCode(t, s.command("ticket run k "+flags+" -- true"), exitUsage)
+		wantCode(t, s.command("ticket run k "+flags+" -- true"), exit.Usage)
 	}
 	for _, flags := range []string{"--stop-before=0", "--stop-before=1800", "--no-keep --stop-before=50m"} {
 		wantCode(t, s.command("ticket run k "+flags+" -- true"), 0)

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
@@ -42,7 +43,7 @@ Asks every member, and checks for a second cluster of the same name, and for cli
 func (f *doctorFlags) Run(a *adminClient, g *globals, out *output.Streams) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
-		return exitError{code: exitUsage, err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
+		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
 	}
 	report, err := createReport(f.Report)
 	if err != nil {
@@ -68,7 +69,7 @@ func (f *doctorFlags) Run(a *adminClient, g *globals, out *output.Streams) error
 		out.Warnf("wrote %s; it has no secret, but it does have host names, paths, and the names and prefixes of the rights file", f.Report)
 	}
 	if len(e.Findings) > 0 {
-		return exitError{code: exitFound}
+		return exit.Error{Code: exit.Found}
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func (f *doctorFlags) settle(examine func() (*examination, error)) (*examination
 		e, err := examine()
 		patience, again := settleMin, false
 		if err != nil {
-			again = reasonOf(explain(err)) == reasonUnreachable
+			again = exit.ReasonOf(exit.Explain(err)) == exit.ReasonUnreachable
 		} else {
 			patience, again = max(patience, settleElections*e.electionTimeout), slices.ContainsFunc(e.Findings, checkup.MayPass)
 		}

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
@@ -482,7 +483,7 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		}
 	}
 
-	if code, _, stderr := s.ticket("doctor", "--report", path); code != exitNo || string(require.Value(os.ReadFile(path))) != report {
+	if code, _, stderr := s.ticket("doctor", "--report", path); code != exit.No || string(require.Value(os.ReadFile(path))) != report {
 		t.Errorf("onto an existing file: exit code %d, and %s", code, stderr)
 	}
 	for _, route := range []string{"/goroutines", "/settings", "/settings/secrets"} {
@@ -517,7 +518,7 @@ func TestDoctorFailsIfNobodyCanBeAsked(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "report")
 	fails := func(settle, want string) {
 		code, stdout, stderr := s.ticket("doctor", "--settle", settle, "--report", path)
-		if _, err := os.Stat(path); code != exitNo || stdout != "" || !strings.Contains(stderr, want) || err == nil {
+		if _, err := os.Stat(path); code != exit.No || stdout != "" || !strings.Contains(stderr, want) || err == nil {
 			t.Errorf("exit code %d, file: %v, and\n%s%s", code, err, stdout, stderr)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/cluster"
 )
 
@@ -110,7 +111,7 @@ func TestAKeyIsReleasedByForce(t *testing.T) {
 	if stdout, _ := wantCode(t, ticket(t, nil, "force-release", "k", "--json", "--http", front), 0); stdout != `{"key":"k","released":true}`+"\n" {
 		t.Errorf("printed %q", stdout)
 	}
-	if _, stderr := wantCode(t, ticket(t, nil, "force-release", "nobody's", "--http", front), exitNo); !strings.Contains(stderr, "nobody holds it") {
+	if _, stderr := wantCode(t, ticket(t, nil, "force-release", "nobody's", "--http", front), exit.No); !strings.Contains(stderr, "nobody holds it") {
 		t.Errorf("printed %q", stderr)
 	}
 }

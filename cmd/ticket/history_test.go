@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/require"
 )
 
@@ -35,15 +36,15 @@ func TestWatchAndHistoryShowAForcedRelease(t *testing.T) {
 	require.Lines(t, stdout, "HOW", "forced")
 	stdout, _ = wantCode(t, ticket(t, s, "history", "other", "--json"), 0)
 	require.Lines(t, stdout, "[]")
-	wantCode(t, ticket(t, s, "history", "a b"), exitUsage)
-	wantCode(t, ticket(t, s, "history", "k", "--limit=0"), exitUsage)
+	wantCode(t, ticket(t, s, "history", "a b"), exit.Usage)
+	wantCode(t, ticket(t, s, "history", "k", "--limit=0"), exit.Usage)
 }
 
 func TestHistoryInAPipeKeepsItsReleasedLinesAndColumns(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	token, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h", "--note=first holder"), 0)
-	wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h", "--wait=0"), exitNotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h", "--wait=0"), exit.NotAcquired)
 	wantCode(t, ticket(t, s, "force-release", "k"), 0)
 	wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h"), 0)
 	stdout, stderr := wantCode(t, ticket(t, s, "history", "k"), 0)

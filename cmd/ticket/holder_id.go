@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/caller"
 	"ticketing/internal/typos"
@@ -62,7 +63,7 @@ func (f *acquireFlags) acquireAs(g *globals, out *output.Streams) error {
 	f.Note = cmp.Or(f.Note, new(typos.NoteFor(id)))
 	ctx, withdraw := caller.Withdrawable(context.Background())
 	var receipt client.Receipt
-	c, err := f.await(ctx, g, out, f.Key, catchSignals(), acquirer{
+	c, err := f.await(ctx, g, out, f.Key, exit.CatchSignals(), acquirer{
 		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
 			receipt, err = c.AcquireAs(ctx, id, f.Key.sorted(), time.Duration(f.Lease), f.options(wait)...)
 			if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/server/servertest"
 	"ticketing/test/kit/cluster"
 )
@@ -14,7 +15,7 @@ func TestALockByIDOutlastsItsProcessAndItsLeader(t *testing.T) {
 	s := &cluster.Server{Addr: strings.Join(members.Addrs(), ",")}
 	token, _ := wantCode(t, ticket(t, s, "acquire", "staging", "--holder-id=pr-12", "--lease=1h"), 0)
 	members.StopLeader(t)
-	wantCode(t, ticket(t, s, "acquire", "staging", "-n"), exitNotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "staging", "-n"), exit.NotAcquired)
 	if renewed, _ := wantCode(t, ticket(t, s, "renew", "staging", "--holder-id=pr-12", "--lease=1h"), 0); renewed != strings.TrimSpace(token)+" staging\n" {
 		t.Errorf("acquire printed %q, and renew %q", token, renewed)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/require"
 )
 
@@ -21,17 +22,17 @@ func TestAJobEntersAgainAndIsReleasedByItsID(t *testing.T) {
 		}
 	}
 	step("acquire 'db app' --holder-id 'pr 12' --lease 2h", 0, `^\d+\n$`)
-	step("acquire db --holder-id other --lease 2h -n", exitNotAcquired, "held by pr 12 for")
+	step("acquire db --holder-id other --lease 2h -n", exit.NotAcquired, "held by pr 12 for")
 	step("acquire 'app db' --holder-id 'pr 12' --lease 1m --json", 0, `^{"key":"app db","keys":\["app","db"\],"token":"\d+","lease_s":7\d\d\d[.\d]*,"entered_again":true}\n$`)
-	step("acquire db --holder-id 'pr 12' --lease 2h --json", exitHolderConflict, `"reason":"holder_conflict"`)
+	step("acquire db --holder-id 'pr 12' --lease 2h --json", exit.HolderConflict, `"reason":"holder_conflict"`)
 	step("renew db --holder-id 'pr 12' --lease 2h", 0, `^\d+ app db\n$`)
-	step("renew db --holder-id other --lease 2h", exitNo, "nothing is held there")
+	step("renew db --holder-id other --lease 2h", exit.No, "nothing is held there")
 	step("release db --holder-id other", 0, "^ticket: nothing to release.*another secret's name.*force-release")
-	step("renew 'app db' --holder-id other --lease 2h", exitNo, `another secret's name.*force-release"\n$`)
+	step("renew 'app db' --holder-id other --lease 2h", exit.No, `another secret's name.*force-release"\n$`)
 
 	step("acquire cache --holder-id 'pr 12' --lease 2h --limit 1 --json", 0, `"place":0,"entered_again":false`)
-	step("renew 'cache db' --holder-id 'pr 12' --lease 2h", exitHolderConflict, "several locks")
-	step("release 'cache db' --holder-id 'pr 12'", exitHolderConflict, "several locks")
+	step("renew 'cache db' --holder-id 'pr 12' --lease 2h", exit.HolderConflict, "several locks")
+	step("release 'cache db' --holder-id 'pr 12'", exit.HolderConflict, "several locks")
 	step("release cache --holder-id 'pr 12'", 0, `^$`)
 	step("release db --holder-id 'pr 12' --json", 0, `^{"key":"db","released":true}\n$`)
 	step("release db --holder-id 'pr 12' --json", 0, `^{"key":"db","released":false}\n$`)
@@ -68,7 +69,7 @@ func TestASupersededAcquireDoesNotLookLikeAHeldKey(t *testing.T) {
 	require.NoError(t, waiter.Start())
 	require.Eventually(t, "the job waits", func() bool { return hasWaiter(t, s) })
 	wantCode(t, ticket(t, s, "release", "staging", "--holder-id=pr-12"), 0)
-	if waitFor(t, waiter, exitSuperseded, &stderr); !strings.Contains(stderr.String(), `"reason":"superseded"`) {
+	if waitFor(t, waiter, exit.Superseded, &stderr); !strings.Contains(stderr.String(), `"reason":"superseded"`) {
 		t.Errorf("it printed %s", &stderr)
 	}
 }
@@ -82,7 +83,7 @@ func TestAnAcquireThatCannotPrintEndsNoLockOfAnotherProcess(t *testing.T) {
 	for i, step := range []struct {
 		stdout     io.Writer
 		code, held int
-	}{{closed, exitNotAcquired, 0}, {io.Discard, 0, 2}, {closed, exitNotAcquired, 2}} {
+	}{{closed, exit.NotAcquired, 0}, {io.Discard, 0, 2}, {closed, exit.NotAcquired, 2}} {
 		if code := run(args, step.stdout, io.Discard); code != step.code {
 			t.Errorf("step %d: exit code %d, want %d", i, code, step.code)
 		}
@@ -122,7 +123,7 @@ func TestBadInputForJobsIsExplainedAndTakesNothing(t *testing.T) {
 		"acquire " + keys(17) + " --holder-id job --lease 1h": "at most 16",
 		"release " + keys(17) + " 7":                          "at most 16",
 	} {
-		if _, stderr := wantCode(t, shell(t, s, s.HTTP, "ticket "+line), exitUsage); !strings.Contains(stderr, message) {
+		if _, stderr := wantCode(t, shell(t, s, s.HTTP, "ticket "+line), exit.Usage); !strings.Contains(stderr, message) {
 			t.Errorf("%s printed %q, want %q", line, stderr, message)
 		}
 	}
@@ -134,10 +135,10 @@ func TestBadInputForJobsIsExplainedAndTakesNothing(t *testing.T) {
 func TestNoVariableStandsForAHolderIDOrATake(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	for _, code := range []int{0, exitNotAcquired} {
+	for _, code := range []int{0, exit.NotAcquired} {
 		wantCode(t, inEnv(ticket(t, s, "acquire", "a b", "-n", "--lease=1h"), "TICKET_HOLDER_ID=job", "TICKET_TAKE=1"), code)
 	}
 	wantCode(t, inEnv(ticket(t, s, "run", "c", "true"), "TICKET_HOLDER_ID=job"), 0)
-	wantCode(t, inEnv(ticket(t, s, "acquire", "c", "--holder-id=job"), "TICKET_LEASE= "), exitUsage)
+	wantCode(t, inEnv(ticket(t, s, "acquire", "c", "--holder-id=job"), "TICKET_LEASE= "), exit.Usage)
 	wantCode(t, inEnv(ticket(t, s, "acquire", "c", "--holder-id=job"), "TICKET_LEASE=1h"), 0)
 }

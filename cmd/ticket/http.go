@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
@@ -62,7 +63,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	}
 	for _, server := range servers { // send would refuse too, but as if that server were down
 		if err := g.folder.CheckAdminSecret(server); err != nil {
-			return nil, exitError{code: exitUsage, err: err}
+			return nil, exit.Error{Code: exit.Usage, Err: err}
 		}
 	}
 	adminSecret, err := g.readSecret(connection.SourceOf("--admin-token-file", g.folder.GivesAdminSecret), g.AdminTokenFile)
@@ -189,7 +190,7 @@ func (a *adminClient) announce(out *output.Streams, server url.URL) {
 func (g *globals) tlsConfig() (*tls.Config, error) {
 	config, err := g.folder.TLSConfig(g.TLSCA)
 	if err != nil {
-		return nil, exitError{code: exitUsage, err: err}
+		return nil, exit.Error{Code: exit.Usage, Err: err}
 	}
 	return config, nil
 }
@@ -198,7 +199,7 @@ func (g *globals) tlsConfig() (*tls.Config, error) {
 func (g *globals) readSecret(flag, path string) ([][]byte, error) {
 	spellings, err := credentials.ClientSecret(path, func(warning string) { g.out.Warnf("%s: %s", flag, warning) })
 	if err != nil {
-		return nil, exitError{code: exitUsage, err: fmt.Errorf("%s: %w", flag, err)}
+		return nil, exit.Error{Code: exit.Usage, Err: fmt.Errorf("%s: %w", flag, err)}
 	}
 	return spellings, nil
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/cmd/ticket/internal/exit"
 )
 
 func TestUntidyVariablesAreForgivenAndPassedOn(t *testing.T) {
@@ -31,9 +33,9 @@ func TestFamiliarWordsAndFlags(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	}
-	wantCode(t, ticket(t, s, "help", "fly"), exitUsage)
+	wantCode(t, ticket(t, s, "help", "fly"), exit.Usage)
 	wantCode(t, ticket(t, s, "acquire", "-w", "100000", "--lease", "3600", "k"), 0)
-	wantCode(t, inEnv(ticket(t, s, "run", "-n", "k", "true"), "TICKET_WAIT=forever"), exitNotAcquired)
+	wantCode(t, inEnv(ticket(t, s, "run", "-n", "k", "true"), "TICKET_WAIT=forever"), exit.NotAcquired)
 }
 
 func TestAnOctalNumberKeepsItsValueAndIsWarnedAbout(t *testing.T) {
@@ -48,7 +50,7 @@ func TestAnOctalNumberKeepsItsValueAndIsWarnedAbout(t *testing.T) {
 		{"", "run held -nqE010 -- true", 8, "--conflict-exit-code: 010 is read as octal, so it means 8;"},
 		{"", "run free --limit 0100 -- true", 0, "--limit: 0100 is read as octal, so it means 64;"},
 		{"TICKET_LIMIT=011", "locks", 0, "TICKET_LIMIT: 011 is read as octal, so it means 9;"},
-		{"", "release held 020", exitNo, "<token>: 020 is read as octal, so it means 16;"},
+		{"", "release held 020", exit.No, "<token>: 020 is read as octal, so it means 16;"},
 		{"TICKET_LIMIT=011", "locks --limit=11", 0, ""},
 		{"TICKET_LIMIT=011", "run 010 --limit=07 --wait=010 -- true -E 010", 0, ""},
 	} {
@@ -63,7 +65,7 @@ func TestMemberCommandsRejectBadNumbers(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"", "remove", "remove 0", "remove 2 45", "remove 4,5", "set 2", "set 8 --address a", "lead", "lead 1 2"} {
 		var printed strings.Builder
-		if code := run(strings.Fields("member "+line), &printed, &printed); code != exitUsage {
+		if code := run(strings.Fields("member "+line), &printed, &printed); code != exit.Usage {
 			t.Errorf("%q: exit code %d: %s", line, code, &printed)
 		}
 	}

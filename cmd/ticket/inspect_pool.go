@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
 )
@@ -42,7 +43,7 @@ type inspectedDevice struct {
 func (f *inspectFlags) inspectPool(g *globals, out *output.Streams) error {
 	file := pool.File{Path: f.Pool}
 	if err := file.Read(); err != nil {
-		return exitError{code: exitUsage, err: fmt.Errorf("--pool: %w", err)}
+		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("--pool: %w", err)}
 	}
 	for _, warning := range file.Warnings() {
 		out.Warnf("%s", warning)

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"ticketing/cmd/ticket/internal/exit"
 )
 
 func TestInspectSaysWhoHoldsAKey(t *testing.T) {
@@ -35,7 +37,7 @@ func TestInspectSaysWhoHoldsAKey(t *testing.T) {
 func TestInspectFailsInAWaitingPeriod(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "--grant-after=1h")
-	stdout, stderr := wantCode(t, ticket(t, s, "inspect", "role", "--json"), exitNo)
+	stdout, stderr := wantCode(t, ticket(t, s, "inspect", "role", "--json"), exit.No)
 	if stdout != "" || !strings.Contains(stderr, `"reason":"unreachable"`) {
 		t.Errorf("printed %q and %q", stdout, stderr)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/credentials"
 	"ticketing/lock"
 	"ticketing/server"
@@ -51,15 +52,15 @@ type jobOutcome struct {
 
 var (
 	succeeds        = jobOutcome{nil, 0, "", http.StatusOK, `"key"`}
-	findsItHeld     = jobOutcome{client.ErrTimeout, exitNotAcquired, "is held", http.StatusConflict, `"held"`}
-	findsNothing    = jobOutcome{client.ErrNotHeld, exitNo, "nothing is held", http.StatusConflict, `"not_held"`}
-	isDenied        = jobOutcome{client.ErrDenied, exitNotAcquired, "permission denied", http.StatusForbidden, `"forbidden"`}
-	mayNotChangeIt  = jobOutcome{client.ErrDenied, exitNo, "permission denied", http.StatusForbidden, `"forbidden"`}
-	isBusy          = jobOutcome{client.ErrBusy, exitNotAcquired, "quota", http.StatusTooManyRequests, `"busy"`}
-	acquiresTooLong = jobOutcome{client.ErrLeaseTooLong, exitNotAcquired, "--max-lease", http.StatusBadRequest, `"lease_too_long"`}
-	renewsTooLong   = jobOutcome{client.ErrLeaseTooLong, exitUsage, "--max-lease", http.StatusBadRequest, `"lease_too_long"`}
-	mustWait        = jobOutcome{client.ErrTimeout, exitNotAcquired, "waiting period", http.StatusConflict, `"waiting_period_s"`}
-	needsRules5     = jobOutcome{client.ErrUnsupported, exitNotAcquired, "rules 5", http.StatusServiceUnavailable, `"upgrade_required"`}
+	findsItHeld     = jobOutcome{client.ErrTimeout, exit.NotAcquired, "is held", http.StatusConflict, `"held"`}
+	findsNothing    = jobOutcome{client.ErrNotHeld, exit.No, "nothing is held", http.StatusConflict, `"not_held"`}
+	isDenied        = jobOutcome{client.ErrDenied, exit.NotAcquired, "permission denied", http.StatusForbidden, `"forbidden"`}
+	mayNotChangeIt  = jobOutcome{client.ErrDenied, exit.No, "permission denied", http.StatusForbidden, `"forbidden"`}
+	isBusy          = jobOutcome{client.ErrBusy, exit.NotAcquired, "quota", http.StatusTooManyRequests, `"busy"`}
+	acquiresTooLong = jobOutcome{client.ErrLeaseTooLong, exit.NotAcquired, "--max-lease", http.StatusBadRequest, `"lease_too_long"`}
+	renewsTooLong   = jobOutcome{client.ErrLeaseTooLong, exit.Usage, "--max-lease", http.StatusBadRequest, `"lease_too_long"`}
+	mustWait        = jobOutcome{client.ErrTimeout, exit.NotAcquired, "waiting period", http.StatusConflict, `"waiting_period_s"`}
+	needsRules5     = jobOutcome{client.ErrUnsupported, exit.NotAcquired, "rules 5", http.StatusServiceUnavailable, `"upgrade_required"`}
 )
 
 // jobUser makes a call, and fails the test unless it has that outcome.

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/proto"
 )
@@ -117,7 +118,7 @@ Examples:
 func (f *keyFlags) Run(out *output.Streams) error {
 	key, err := proto.KeyFor(f.Name)
 	if err != nil {
-		return exitError{code: exitUsage, err: err}
+		return exit.Error{Code: exit.Usage, Err: err}
 	}
 	return out.Result(map[string]string{"key": key}, "%s\n", key)
 }

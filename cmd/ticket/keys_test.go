@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/proto/prototest"
 )
 
@@ -13,7 +14,7 @@ func TestKeyPrintsTheKeyOfAName(t *testing.T) {
 	for _, v := range append(prototest.Names(t), prototest.Name{About: "not UTF-8", Name: "caf\xe9"}) {
 		var stdout, stderr bytes.Buffer
 		code := run([]string{"key", "--", v.Name}, &stdout, &stderr)
-		if v.Key == "" && (code != exitUsage || stdout.Len() > 0 || !strings.Contains(stderr.String(), "the name")) ||
+		if v.Key == "" && (code != exit.Usage || stdout.Len() > 0 || !strings.Contains(stderr.String(), "the name")) ||
 			v.Key != "" && (code != 0 || stdout.String() != v.Key+"\n") {
 			t.Errorf("%s: exit code %d, output %q, errors %.200q", v.About, code, &stdout, &stderr)
 		}
@@ -33,10 +34,10 @@ func TestARefusedJobLearnsThatItsArgumentWasSplit(t *testing.T) {
 		code, notices int
 	}{
 		{[]string{"run", "-n", "-E", "0", "nightly report", "true"}, 0, 1},
-		{[]string{"acquire", "-n", "nightly report"}, exitNotAcquired, 1},
-		{[]string{"run", "-n", "--quiet", "nightly report", "true"}, exitNotAcquired, 0},
-		{[]string{"run", "-n", "--json", "nightly report", "true"}, exitNotAcquired, 0},
-		{[]string{"run", "-n", "nightly", "true"}, exitNotAcquired, 0},
+		{[]string{"acquire", "-n", "nightly report"}, exit.NotAcquired, 1},
+		{[]string{"run", "-n", "--quiet", "nightly report", "true"}, exit.NotAcquired, 0},
+		{[]string{"run", "-n", "--json", "nightly report", "true"}, exit.NotAcquired, 0},
+		{[]string{"run", "-n", "nightly", "true"}, exit.NotAcquired, 0},
 	} {
 		if _, got := wantCode(t, ticket(t, s, c.args...), c.code); strings.Count(got, notice) != c.notices || strings.Count(got, "separates") != c.notices {
 			t.Errorf("%q prints %q", c.args, got)
@@ -62,7 +63,7 @@ func TestAJobLearnsThatItRunsBesideTheHolderOfItsName(t *testing.T) {
 		}
 	}
 	for _, word := range strings.Fields(name) {
-		wantCode(t, ticket(t, s, "acquire", "-n", word), exitNotAcquired)
+		wantCode(t, ticket(t, s, "acquire", "-n", word), exit.NotAcquired)
 	}
 }
 
@@ -77,18 +78,18 @@ func TestTheErrorForANameLeadsToTicketKey(t *testing.T) {
 	}
 	long := strings.Repeat("x", 129)
 	for _, command := range []string{"force-release", "inspect", "locks", "waiters", "history", "watch"} {
-		check(exitUsage, true, command, "monthly report")
+		check(exit.Usage, true, command, "monthly report")
 	}
 	for _, name := range []string{long, "two\nlines", "two  spaces", "bye bye", "a b c d e f g h i j k l m n o p q"} {
-		check(exitUsage, true, "run", name, "true")
+		check(exit.Usage, true, "run", name, "true")
 	}
-	check(exitUsage, true, "acquire", long)
+	check(exit.Usage, true, "acquire", long)
 	for _, command := range []string{"renew", "release"} {
-		check(exitUsage, true, command, long, "1")
-		check(exitNo, true, command, "monthly report", "1")
-		check(exitNo, false, command, "report", "1")
+		check(exit.Usage, true, command, long, "1")
+		check(exit.No, true, command, "monthly report", "1")
+		check(exit.No, false, command, "report", "1")
 	}
 	for _, noName := range []string{"", "caf\xe9"} {
-		check(exitUsage, false, "acquire", noName)
+		check(exit.Usage, false, "acquire", noName)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 )
 
@@ -71,14 +72,14 @@ func TestReleaseAfter(t *testing.T) {
 		stdout, _ := wantCode(t, s.command("ticket release k "+rest), code)
 		return stdout
 	}
-	release("1 --after=10m", exitNo)
-	release(token+" --after=50d", exitUsage)
-	release(token+" --after=-1", exitUsage)
+	release("1 --after=10m", exit.No)
+	release(token+" --after=50d", exit.Usage)
+	release(token+" --after=-1", exit.Usage)
 	if got := release(token+" --after=10m --json", 0); got != `{"key":"k","token":"`+token+`","released":true,"after_s":600}`+"\n" {
 		t.Errorf("printed %s", got)
 	}
 	release(token+" --after=2h", 0) // a repeat does not move the end
-	wantCode(t, s.command("ticket renew k "+token), exitNo)
+	wantCode(t, s.command("ticket renew k "+token), exit.No)
 	s.wantDone(600)
 	release(token, 0)
 

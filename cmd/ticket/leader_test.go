@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/need"
 )
@@ -84,7 +85,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		a, changes := fakeMembers(t, globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
 		var printed strings.Builder
 		out := output.New(&printed, &printed)
-		report(out, c.run(a, out))
+		exit.Report(out, c.run(a, out))
 		if !strings.Contains(printed.String(), c.wantText) || changes.Load() != c.changes {
 			t.Errorf("case %d: %d changes and %q, want %d and %q", i, changes.Load(), &printed, c.changes, c.wantText)
 		}

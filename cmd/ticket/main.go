@@ -15,6 +15,7 @@ import (
 	"ticketing/cmd/internal/build"
 	"ticketing/cmd/internal/octal"
 	"ticketing/cmd/internal/rawargs"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/output"
 )
@@ -51,11 +52,11 @@ func run(args []string, stdout, stderr io.Writer) int {
 	out.JSON, flags.out = flags.JSON, out
 	if err != nil {
 		out.JSON = out.JSON || slices.Contains(args, "--json") // flags are set only if all can be read
-		return report(out, exitError{code: exitUsage, err: fmt.Errorf("%w (see ticket --help)", err)})
+		return exit.Report(out, exit.Error{Code: exit.Usage, Err: fmt.Errorf("%w (see ticket --help)", err)})
 	}
 	for _, n := range octal.Numbers(command) {
 		out.Warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
 	flags.useSecretsDir(command)
-	return report(out, command.Run())
+	return exit.Report(out, command.Run())
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/need"
@@ -202,13 +203,13 @@ func TestBadUsage(t *testing.T) {
 		"acquire k --auth-token-file=" + empty, "status --admin-token-file=" + empty, "locks --limit=x",
 		"acquire k --limit=0", "acquire k --limit=65536", "run k --limit=2 --shared -- true", "run k --lease=100ms -- true", "force-release k x",
 	} {
-		_, stderr := wantCode(t, ticket(t, nil, strings.Fields(args)...), exitUsage)
+		_, stderr := wantCode(t, ticket(t, nil, strings.Fields(args)...), exit.Usage)
 		if !strings.HasPrefix(stderr, "ticket: ") {
 			t.Errorf("%q printed %q", args, stderr)
 		}
 	}
 	for _, key := range []string{"", "a ", "a  b", "a b a", "a b c d e f g h i j k l m n o p q", "a\nb", strings.Repeat("k", 129)} {
-		wantCode(t, ticket(t, nil, "acquire", key), exitUsage)
+		wantCode(t, ticket(t, nil, "acquire", key), exit.Usage)
 	}
 }
 

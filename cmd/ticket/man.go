@@ -6,6 +6,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 )
 
@@ -27,8 +28,8 @@ func (*manFlags) Run(k *kong.Context, out *output.Streams) error {
 		Environment: "Every option but --address, --after, --check, --dry-run, --force, --holder-id, --nonblock, --pool, --take, the --limit of top, the --count of watch and the own options of force-release and history can also be set by an environment variable, such as TICKET_ADDR for --addr; the option wins, and an empty variable counts as unset. Output is coloured only on a terminal, and never if NO_COLOR is set.",
 		SeeAlso:     "ticketd(8)",
 	}
-	for _, e := range exits {
-		manual.Exits = append(manual.Exits, help.Item{Term: fmt.Sprint(e.code), Text: e.means + "."})
+	for _, e := range exit.Codes {
+		manual.Exits = append(manual.Exits, help.Item{Term: fmt.Sprint(e.Code), Text: e.Means + "."})
 	}
 	return out.Print("%s", manual.Page(k.Model))
 }

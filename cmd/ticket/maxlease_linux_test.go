@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/server"
 	"ticketing/server/servertest"
 	"ticketing/test/kit/cluster"
@@ -23,13 +24,13 @@ func TestCommandsNameTheLimitOnLeases(t *testing.T) {
 	token, _ := wantCode(t, s.command("ticket acquire held --lease 1h"), 0)
 	held := "held " + strings.TrimSpace(token)
 	for line, code := range map[string]int{
-		"acquire k --lease 61m":                            exitNotAcquired,
-		"acquire 'a b' --lease 61m -n":                     exitNotAcquired,
-		"run held --lease 61m -E 0 -q -- true":             exitNotAcquired,
-		"run k --at-least 61m --no-linger -- true":         exitNotAcquired,
-		"run held --at-least 61m --no-linger -E 0 -- true": exitNotAcquired,
-		"renew " + held + " --lease 61m":                   exitUsage,
-		"release " + held + " --after 61m":                 exitUsage,
+		"acquire k --lease 61m":                            exit.NotAcquired,
+		"acquire 'a b' --lease 61m -n":                     exit.NotAcquired,
+		"run held --lease 61m -E 0 -q -- true":             exit.NotAcquired,
+		"run k --at-least 61m --no-linger -- true":         exit.NotAcquired,
+		"run held --at-least 61m --no-linger -E 0 -- true": exit.NotAcquired,
+		"renew " + held + " --lease 61m":                   exit.Usage,
+		"release " + held + " --after 61m":                 exit.Usage,
 	} {
 		if _, stderr := wantCode(t, s.command("ticket "+line), code); !strings.Contains(stderr, "limit of 1h0m0s (--max-lease)") {
 			t.Errorf("%s printed %q", line, stderr)
@@ -77,7 +78,7 @@ func TestRunShortensNoLeaseThatWasChosenOrWouldBeTooShort(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := sceneAround(t, &cluster.Server{Addr: servertest.StartWithMaxLease(t, c.limit).Addrs()[0]})
 			want := fmt.Sprintf("lease of 30s is longer than the server's limit of %v", c.limit)
-			if _, stderr := wantCode(t, s.command(c.line), exitNotAcquired); !strings.Contains(stderr, want) {
+			if _, stderr := wantCode(t, s.command(c.line), exit.NotAcquired); !strings.Contains(stderr, want) {
 				t.Errorf("ticket printed %q", stderr)
 			}
 		})
@@ -142,7 +143,7 @@ func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
 
 	s.limitLeases(time.Hour, 2, 3)
 	s.limitLeases(3*time.Hour, 1)
-	acquire("new", exitNotAcquired, http.StatusBadRequest, `"max_lease_s":3600`)
+	acquire("new", exit.NotAcquired, http.StatusBadRequest, `"max_lease_s":3600`)
 	s.awaitFindings("settings_differ: …--max-lease: 3h0m0s on node 1; 1h0m0s on nodes 2 and 3", tooLong+"1h0m0s")
 
 	s.limitLeases(time.Hour, 1)

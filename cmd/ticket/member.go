@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/memberaddr"
@@ -55,7 +56,7 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output.Streams) error {
 	for _, member := range f.Members {
 		node, err := member.Find(members)
 		if err != nil {
-			return exitError{code: exitUsage, err: err}
+			return exit.Error{Code: exit.Usage, Err: err}
 		}
 		if _, listed := members[node]; !listed {
 			out.Warnf("%v is not a member", member) // no error, since the command may be run again
@@ -149,9 +150,9 @@ func findMember(list []api.ListedMember, member memberaddr.Selector) (int, error
 	node, err := member.Find(addressesByNode(list))
 	switch {
 	case err != nil:
-		return 0, exitError{code: exitUsage, err: err}
+		return 0, exit.Error{Code: exit.Usage, Err: err}
 	case node == 0:
-		return 0, withReason(fmt.Errorf("%v is %w", member, errNotAMember), reasonRefused)
+		return 0, exit.WithReason(fmt.Errorf("%v is %w", member, errNotAMember), exit.ReasonRefused)
 	}
 	return node, nil
 }
@@ -185,7 +186,7 @@ func meetMembers(a *adminClient, out *output.Streams) (*clusterClient, error) {
 		return nil, a.explain(err)
 	}
 	if c.known.Role == "single" {
-		return nil, withReason(fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, showServer(c.known.server)), reasonRefused)
+		return nil, exit.WithReason(fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, showServer(c.known.server)), exit.ReasonRefused)
 	}
 	return c, nil
 }
@@ -194,11 +195,11 @@ func meetMembers(a *adminClient, out *output.Streams) (*clusterClient, error) {
 func explainMembers(a *adminClient, err error) error {
 	switch responseCode(err) {
 	case http.StatusNotFound:
-		return explain(fmt.Errorf("%w; this command needs servers of release 1.2.0 or later", err))
+		return exit.Explain(fmt.Errorf("%w; this command needs servers of release 1.2.0 or later", err))
 	case http.StatusBadRequest:
-		return exitError{code: exitUsage, err: errors.New(briefly(err))}
+		return exit.Error{Code: exit.Usage, Err: errors.New(briefly(err))}
 	case http.StatusConflict:
-		return withReason(errors.New("refused: "+briefly(err)), reasonRefused)
+		return exit.WithReason(errors.New("refused: "+briefly(err)), exit.ReasonRefused)
 	}
 	return a.folder.advise(err)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 )
 
@@ -28,16 +29,16 @@ func TestJSONEverywhere(t *testing.T) {
 		stdout, stderr string // must be in there
 	}{
 		{"acquire k --lease=1h", 0, `"token":"`, ""},
-		{"acquire k --wait=x", exitUsage, "", `"exit_code":2`},
-		{"acquire held --wait=0s", exitNotAcquired, "", `","exit_code":75,"reason":"held"}`},
-		{"run held --wait=0s -- true", exitNotAcquired, "", `"exit_code":75`},
+		{"acquire k --wait=x", exit.Usage, "", `"exit_code":2`},
+		{"acquire held --wait=0s", exit.NotAcquired, "", `","exit_code":75,"reason":"held"}`},
+		{"run held --wait=0s -- true", exit.NotAcquired, "", `"exit_code":75`},
 		{"run r -- false", 1, "", ""},
-		{"run r -- no-such-command", exitNoCommand, "", `"exit_code":127`},
-		{"release held 1", exitNo, "", `"exit_code":1`},
+		{"run r -- no-such-command", exit.NoCommand, "", `"exit_code":127`},
+		{"release held 1", exit.No, "", `"exit_code":1`},
 		{"release held " + strconv.FormatUint(lock.Token(), 10), 0, `"released":true`, ""},
 		{"status", 0, `"role"`, ""},
 		{"locks", 0, `"key"`, ""},
-		{"locks --limit=0", exitNo, "", `"error"`},
+		{"locks --limit=0", exit.No, "", `"error"`},
 		{"force-release k", 0, `"released":true`, ""},
 		{"upgrade", 0, `"upgraded":true`, ""},
 		{"replace-store 2 abc", 0, `"store":"abc"`, ""},
@@ -57,7 +58,7 @@ func TestJSONOfALostLock(t *testing.T) {
 	s := serve(t)
 	var stderr string
 	for lease := time.Second; ; lease *= 2 { // on a busy machine it may end before the command starts
-		_, stderr = wantCode(t, ticket(t, s, "--json", "run", "k", "--lease="+lease.String(), "--no-keep", "--", "sleep", "100"), exitLost)
+		_, stderr = wantCode(t, ticket(t, s, "--json", "run", "k", "--lease="+lease.String(), "--no-keep", "--", "sleep", "100"), exit.Lost)
 		if !strings.Contains(stderr, guard.ErrTooLate.Error()) {
 			break
 		}

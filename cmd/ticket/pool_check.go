@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/pool"
 	"ticketing/internal/caller"
@@ -19,7 +20,7 @@ import (
 
 const checkTimeLimit = time.Minute
 
-var errLostInCheck = exitError{code: exitNotAcquired, err: fmt.Errorf("%w during --check", client.ErrLost)}
+var errLostInCheck = exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("%w during --check", client.ErrLost)}
 
 // deviceCheck runs --check for the devices of one grant.
 type deviceCheck struct {
@@ -66,7 +67,7 @@ func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure string, er
 	variables["TICKET_TOKEN"] = strconv.FormatUint(c.lock.Token(), 10)
 	defer export(variables)()
 	// The job subscribes its channel to signals such as SIGWINCH, which must not end a later wait.
-	forwarded := catchSignals()
+	forwarded := exit.CatchSignals()
 	defer signal.Stop(forwarded)
 	if err := c.interruption(); err != nil {
 		return "", err
@@ -81,7 +82,7 @@ func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure string, er
 	result, err := job.Run()
 	switch {
 	case errors.Is(err, guard.ErrGuardDied):
-		return "", exitError{code: exitNotAcquired, err: fmt.Errorf("--check: %w", err)}
+		return "", exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("--check: %w", err)}
 	case result.Lost, errors.Is(err, guard.ErrTooLate):
 		err = errLostInCheck
 	case err != nil:

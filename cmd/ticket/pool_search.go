@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/sleep"
@@ -61,7 +62,7 @@ func (s *deviceSearch) lock(ctx context.Context) (*client.Client, *client.Set, e
 			export(variablesFor(s.devices.find(set.Keys())))
 			s.showGrant(set)
 			return c, set, nil
-		case reasonOf(err) == reasonHeld:
+		case exit.ReasonOf(err) == exit.ReasonHeld:
 			return nil, nil, s.explainRefusal(err)
 		case errors.Is(err, errPoolChanged):
 		case !errors.Is(err, errAskAgain):
@@ -122,7 +123,7 @@ func (s *deviceSearch) report(text string) {
 
 func (s *deviceSearch) noGoodDevices() error {
 	text := s.devices.withFaults(s.devices.wanted() + " not acquired: too few good ones were found")
-	return exitError{code: exitNotAcquired, err: withReason(errors.New(text), reasonNoDevices)}
+	return exit.Error{Code: exit.NotAcquired, Err: exit.WithReason(errors.New(text), exit.ReasonNoDevices)}
 }
 
 // explainRefusal blames the holders only if the job could have run without them.

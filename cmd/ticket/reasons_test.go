@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/kit/cluster"
@@ -40,27 +41,27 @@ func TestWhatCanNeverWorkFailsAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := serveProcess(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
-		wantFailure(t, s, exitNotAcquired, reasonRefused, advice, "acquire", "k", "--wait=forever", "--tls", "--addr", s.TLS)
-		wantFailure(t, s, exitNotAcquired, reasonRefused, "--auth-token-file", "acquire", "k", "--wait=forever", "--auth-token-file", cert)
+		wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, advice, "acquire", "k", "--wait=forever", "--tls", "--addr", s.TLS)
+		wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, "--auth-token-file", "acquire", "k", "--wait=forever", "--auth-token-file", cert)
 	}
-	wantFailure(t, nil, exitUsage, "", "1 to 65535", "acquire", "k", "--wait=forever", "--addr=127.0.0.1:99999")
+	wantFailure(t, nil, exit.Usage, "", "1 to 65535", "acquire", "k", "--wait=forever", "--addr=127.0.0.1:99999")
 }
 
 func TestReasons(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "--max-keys=1")
 	take(t, s, "k", time.Second, time.Hour)
-	wantFailure(t, s, exitNotAcquired, reasonHeld, "held", "acquire", "k", "-n")
-	wantFailure(t, s, exitNotAcquired, reasonRefused, "limit", "acquire", "other", "-n")
-	wantFailure(t, s, exitNo, reasonRefused, "not held", "force-release", "other")
-	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
-	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--secrets-dir", "acquire", "k", "-n", "--addr", refusingAddr(t))
-	wantFailure(t, s, exitNo, reasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonHeld, "held", "acquire", "k", "-n")
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, "limit", "acquire", "other", "-n")
+	wantFailure(t, s, exit.No, exit.ReasonRefused, "not held", "force-release", "other")
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--secrets-dir", "acquire", "k", "-n", "--addr", refusingAddr(t))
+	wantFailure(t, s, exit.No, exit.ReasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
 	expired := new(secretsFolder).advise(x509.CertificateInvalidError{Reason: x509.Expired})
-	if reasonOf(expired) != reasonRefused || !strings.Contains(expired.Error(), "clock") {
-		t.Errorf("an expired certificate: %s, %v", reasonOf(expired), expired)
+	if exit.ReasonOf(expired) != exit.ReasonRefused || !strings.Contains(expired.Error(), "clock") {
+		t.Errorf("an expired certificate: %s, %v", exit.ReasonOf(expired), expired)
 	}
-	if reasonOf(explain(errors.Join(client.ErrTimeout, client.ErrUnknownOutcome))) == reasonHeld {
+	if exit.ReasonOf(exit.Explain(errors.Join(client.ErrTimeout, client.ErrUnknownOutcome))) == exit.ReasonHeld {
 		t.Error("our own unanswered attempt counts as somebody else")
 	}
 }
@@ -79,9 +80,9 @@ func TestRenew(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &locks); err != nil || len(locks) != 1 || locks[0].RemainingS < 3600 {
 		t.Errorf("the lease was not extended, or shortened again: %s", stdout)
 	}
-	wantFailure(t, s, exitNo, reasonRefused, "not renewed", "renew", "k", "1")
+	wantFailure(t, s, exit.No, exit.ReasonRefused, "not renewed", "renew", "k", "1")
 	wantCode(t, ticket(t, s, "release", "k", token), 0)
-	wantCode(t, ticket(t, s, "renew", "k", token), exitNo)
+	wantCode(t, ticket(t, s, "renew", "k", token), exit.No)
 }
 
 // refusingAddr is the client end of a connection: nothing listens there, and no other
@@ -109,7 +110,7 @@ func TestUnquotedKeysGetAHint(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	for args, want := range map[string]bool{"run a no-such-command -- true": true, "run a -- no-such-command -- true": false} {
-		_, stderr := wantCode(t, ticket(t, s, strings.Fields(args)...), exitNoCommand)
+		_, stderr := wantCode(t, ticket(t, s, strings.Fields(args)...), exit.NoCommand)
 		if strings.Contains(stderr, "several keys") != want {
 			t.Errorf("%s: got %q, want a hint: %v", args, stderr, want)
 		}

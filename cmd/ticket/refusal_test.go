@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/tempdir"
@@ -27,7 +28,7 @@ func TestARefusalThatNamesTheHolderNeedsNoHTTP(t *testing.T) {
 	} {
 		// This network would panic if it were used.
 		err := refusal{err: &held, keys: "a b", maybeDenied: true}.explain(t.Context(), &globals{Addr: []string{"127.0.0.1:5225"}}, network{})
-		if err.Error() != "the key is held "+want || reasonOf(explain(err)) != reasonHeld {
+		if err.Error() != "the key is held "+want || exit.ReasonOf(exit.Explain(err)) != exit.ReasonHeld {
 			t.Errorf("got %q, want %q", err, want)
 		}
 	}

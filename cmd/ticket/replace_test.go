@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"ticketing/cmd/ticket/internal/exit"
 )
 
 // replace-store sends a valid request and reports the server's refusal, including the leader's
@@ -36,13 +38,13 @@ func TestAStoreIsReplacedThroughHTTP(t *testing.T) {
 	if stdout, _ := wantCode(t, ticket(t, nil, args...), 0); !strings.Contains(stdout, "node 2 now uses store abcd") {
 		t.Errorf("printed %q", stdout)
 	}
-	if _, stderr := wantCode(t, ticket(t, nil, append(args, "--force")...), exitNo); !strings.Contains(stderr, "asked: POST /members/replace?force=true&") {
+	if _, stderr := wantCode(t, ticket(t, nil, append(args, "--force")...), exit.No); !strings.Contains(stderr, "asked: POST /members/replace?force=true&") {
 		t.Errorf("printed %q", stderr)
 	}
 	follows.Store(true)
-	if _, stderr := wantCode(t, ticket(t, nil, args...), exitNo); !strings.Contains(stderr, refusal) {
+	if _, stderr := wantCode(t, ticket(t, nil, args...), exit.No); !strings.Contains(stderr, refusal) {
 		t.Errorf("printed %q", stderr)
 	}
-	wantCode(t, ticket(t, nil, "replace-store", "two", "abcd"), exitUsage)
-	wantCode(t, ticket(t, nil, "replace-store", "2"), exitUsage)
+	wantCode(t, ticket(t, nil, "replace-store", "two", "abcd"), exit.Usage)
+	wantCode(t, ticket(t, nil, "replace-store", "2"), exit.Usage)
 }

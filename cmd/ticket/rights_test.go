@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/tempdir"
 )
 
@@ -17,18 +18,18 @@ func TestCommandsWithANamedSecret(t *testing.T) {
 		want string
 	}{
 		{"acquire a/x --note job --lease 1h", 0, ""},
-		{"acquire a/x -n", exitNotAcquired, "held by job for "},
+		{"acquire a/x -n", exit.NotAcquired, "held by job for "},
 		{"locks", 0, "team-a: job"},
 		{"watch a/x --count 1", 0, "held by team-a: job"},
 		{"force-release a/x", 0, "released"},
 		{"history", 0, "team-a: job"},
-		{"run b/x --wait forever -E 0 -q -- true", exitNotAcquired, "permission denied"},
-		{"run b/x -n -E 0 -q -- true", exitNotAcquired, "permission denied"},
-		{"watch b/x", exitNo, "no read right"},
+		{"run b/x --wait forever -E 0 -q -- true", exit.NotAcquired, "permission denied"},
+		{"run b/x -n -E 0 -q -- true", exit.NotAcquired, "permission denied"},
+		{"watch b/x", exit.No, "no read right"},
 		// A script would repeat these after 75, which says that no server has answered.
-		{"renew b/x 7", exitNo, "not renewed"},
-		{"renew b/x --holder-id job --lease 1h", exitNo, "permission denied"},
-		{"release b/x --holder-id job", exitNo, "permission denied"},
+		{"renew b/x 7", exit.No, "not renewed"},
+		{"renew b/x --holder-id job --lease 1h", exit.No, "permission denied"},
+		{"release b/x --holder-id job", exit.No, "permission denied"},
 	} {
 		stdout, stderr := wantCode(t, ticket(t, s, append([]string{secret}, strings.Fields(step.args)...)...), step.code)
 		if !strings.Contains(stdout+stderr, step.want) {

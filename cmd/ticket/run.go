@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/caller"
@@ -33,9 +34,9 @@ func (f *runFlags) Run(g *globals, out *output.Streams) error {
 	notices := newNotices(out, f.Quiet)
 	devices, err := f.openPool(notices.warn) // while Ctrl-C can still end the reading of a pipe
 	if err != nil {
-		return exitError{code: exitUsage, err: err}
+		return exit.Error{Code: exit.Usage, Err: err}
 	}
-	signals := catchSignals()
+	signals := exit.CatchSignals()
 	var c *client.Client
 	var set *client.Set
 	if devices == nil {
@@ -45,33 +46,33 @@ func (f *runFlags) Run(g *globals, out *output.Streams) error {
 		c, set, err = search.lock(ctx)
 	}
 	if err != nil {
-		restoreSignals(signals)
+		exit.RestoreSignals(signals)
 		notices.flush()
 		return f.onConflict(err)
 	}
 	h := &holder{flags: f, lock: set.Lock, keys: set.Keys(), signals: signals, notices: notices}
 	err = h.run()
 	c.Close()
-	interrupted := restoreSignals(signals) || h.result.MissedSIGINT
+	interrupted := exit.RestoreSignals(signals) || h.result.MissedSIGINT
 	h.notices.flush()
 	if h.warning != nil {
 		out.Warnf("%v", h.warning)
 	}
 	if interrupted && !h.result.Lost {
-		return signalError{signal: syscall.SIGINT, message: exitError{err: err}.Error()}
+		return exit.SignalError{Signal: syscall.SIGINT, Message: exit.Error{Err: err}.Error()}
 	}
 	return err
 }
 
 // onConflict applies --conflict-exit-code and --quiet if another client holds the key.
 func (f *runFlags) onConflict(err error) error {
-	if reasonOf(err) != reasonHeld {
+	if exit.ReasonOf(err) != exit.ReasonHeld {
 		return err
 	}
 	if f.Quiet {
 		err = nil
 	}
-	return exitError{code: int(f.ConflictExitCode), err: err}
+	return exit.Error{Code: int(f.ConflictExitCode), Err: err}
 }
 
 // holder is ticket run from the grant to the release. It never waits for output.
@@ -91,11 +92,11 @@ func (h *holder) run() error {
 	granted := guard.Now()
 	switch err := h.supervise(); {
 	case errors.Is(err, guard.ErrGuardDied): // survivors get the rest of the lease
-		return exitError{code: exitLost, err: err}
+		return exit.Error{Code: exit.Lost, Err: err}
 	case err != nil:
 		return errors.Join(notStarted(err), release(h.lock))
 	case h.result.Prevented != 0:
-		return errors.Join(signalError{signal: h.result.Prevented}, release(h.lock))
+		return errors.Join(exit.SignalError{Signal: h.result.Prevented}, release(h.lock))
 	}
 	until := granted + time.Duration(h.flags.AtLeast)
 	switch {
@@ -257,12 +258,12 @@ func changesUser(path string, uid int) bool {
 // exit is how ticket ends after its command.
 func (h *holder) exit() error {
 	r := h.result
-	var end error = exitError{code: r.Status.ExitStatus()}
+	var end error = exit.Error{Code: r.Status.ExitStatus()}
 	if r.Status.Signaled() {
-		end = signalError{signal: r.Status.Signal()}
+		end = exit.SignalError{Signal: r.Status.Signal()}
 	}
 	if r.Lost {
-		return exitError{code: exitLost, err: fmt.Errorf("%w; the command ended with: %s", h.whyLost(), describeStatus(r.Status))}
+		return exit.Error{Code: exit.Lost, Err: fmt.Errorf("%w; the command ended with: %s", h.whyLost(), describeStatus(r.Status))}
 	}
 	return end
 }
@@ -293,9 +294,9 @@ func (h *holder) whyLost() error {
 func notStarted(err error) error {
 	switch {
 	case errors.Is(err, guard.ErrTooLate):
-		return exitError{code: exitLost, err: err}
+		return exit.Error{Code: exit.Lost, Err: err}
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
-		return exitError{code: exitNoCommand, err: err}
+		return exit.Error{Code: exit.NoCommand, Err: err}
 	}
-	return exitError{code: exitCannotRun, err: err}
+	return exit.Error{Code: exit.CannotRun, Err: err}
 }

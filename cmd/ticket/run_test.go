@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
@@ -41,16 +42,16 @@ func TestACommandThatCannotRun(t *testing.T) {
 	if err := os.WriteFile(plain, []byte("text"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantCode(t, ticket(t, s, "run", "k", "--", "no-such-command-anywhere"), exitNoCommand)
-	wantCode(t, ticket(t, s, "run", "k", "--", "/no/such/file"), exitNoCommand)
-	wantCode(t, ticket(t, s, "run", "k", "--", plain), exitCannotRun)
+	wantCode(t, ticket(t, s, "run", "k", "--", "no-such-command-anywhere"), exit.NoCommand)
+	wantCode(t, ticket(t, s, "run", "k", "--", "/no/such/file"), exit.NoCommand)
+	wantCode(t, ticket(t, s, "run", "k", "--", plain), exit.CannotRun)
 	wantFree(t, ticket(t, s))
 }
 
 func TestACommandThatASignalEnds(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	wantCode(t, ticket(t, s, "run", "k", "--", "sh", "-c", "kill -9 $$"), exitSignal+9)
+	wantCode(t, ticket(t, s, "run", "k", "--", "sh", "-c", "kill -9 $$"), exit.Signal+9)
 	wantFree(t, ticket(t, s))
 }
 
@@ -108,7 +109,7 @@ func TestALockOutlivesTheServerThatGaveIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start()
-	wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exitNotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exit.NotAcquired)
 	in.Close()
 	waitFor(t, cmd, 0, stderr)
 	wantFree(t, ticket(t, s))
@@ -131,7 +132,7 @@ func TestALostLockOverridesTheExitCode(t *testing.T) {
 	// On a busy machine, the time to stop may come before the command has started.
 	for lease := 2 * time.Second; lease < time.Minute && (stderr == "" || strings.Contains(stderr, "too little of the lease")); lease *= 4 {
 		_, stderr = wantCode(t, ticket(t, serve(t), "run", "k", "--lease="+lease.String(), "--no-keep", "--stop-before=1s", "--",
-			"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exitLost)
+			"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exit.Lost)
 	}
 	for _, want := range []string{"sent SIGTERM to the command", "which --no-keep does not renew; the command ended with: "} {
 		if !strings.Contains(stderr, want) {
@@ -151,7 +152,7 @@ func TestALostLockEndsAChildThatHoldsOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, cmd, exitLost, stderr)
+	waitFor(t, cmd, exit.Lost, stderr)
 	require.Eventually(t, "the child has ended", func() bool { return reaped(child) || zombie(child) })
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/need"
 )
@@ -62,19 +63,19 @@ func TestOneFolderServesLocksAndAdministration(t *testing.T) {
 		want         string
 	}{
 		{"clients", "acquire k", 0, ""},
-		{"localhost", "acquire k --wait 0 --addr " + s.TLS, exitNotAcquired, "held"},
+		{"localhost", "acquire k --wait 0 --addr " + s.TLS, exit.NotAcquired, "held"},
 		{"localhost", "locks", 0, "\nk "},
-		{"clients", "locks", exitNo, "@operators"},
-		{"clients", "locks k", exitNo, "ticket inspect"},
+		{"clients", "locks", exit.No, "@operators"},
+		{"clients", "locks k", exit.No, "ticket inspect"},
 		{"clients", "inspect k", 0, "k is held by"},
-		{"missing", "inspect k", exitUsage, "does not exist"},
+		{"missing", "inspect k", exit.Usage, "does not exist"},
 		{"@operators", "locks", 0, "\nk "},
 		{"@operators", "status", 0, "OK"},
 		{"@operators", "inspect k --addr " + s.TLS, 0, "k is held by"},
 		{"@operators", "force-release k", 0, "released"},
-		{"localhost", "locks --admin-token-file " + dir + "/missing", exitUsage, "/missing"},
-		{"missing", "acquire k", exitUsage, "does not exist"},
-		{"missing", "status", exitUsage, "does not exist"},
+		{"localhost", "locks --admin-token-file " + dir + "/missing", exit.Usage, "/missing"},
+		{"missing", "acquire k", exit.Usage, "does not exist"},
+		{"missing", "status", exit.Usage, "does not exist"},
 		{"missing", "version", 0, ""},
 	} {
 		args := append(strings.Fields(step.args), "--secrets-dir", filepath.Join(dir, step.folder), "--http", s.HTTP)
@@ -82,7 +83,7 @@ func TestOneFolderServesLocksAndAdministration(t *testing.T) {
 			t.Errorf("%+v:\n%s%s", step, stdout, stderr)
 		}
 	}
-	if _, stderr := wantCode(t, ticket(t, nil, "status", "--http", s.HTTP), exitNo); !strings.Contains(stderr, "--secrets-dir") {
+	if _, stderr := wantCode(t, ticket(t, nil, "status", "--http", s.HTTP), exit.No); !strings.Contains(stderr, "--secrets-dir") {
 		t.Errorf("without the folder: %s", stderr)
 	}
 }
@@ -116,7 +117,7 @@ func TestWithAFolderCommandsFollowTheLeaderOverTLS(t *testing.T) {
 		{"127.0.0.1", "locks", 0, "\nk "},
 		{"127.0.0.1", "force-release k", 0, "answered by https://" + c.http[1]},
 		{"clients", "run k --addr " + strings.Join(c.client[:], ",") + " -- true", 0, ""},
-		{"clients", "acquire k --wait 0", exitNotAcquired, c.client[1]}, // the redirect names the port for TLS
+		{"clients", "acquire k --wait 0", exit.NotAcquired, c.client[1]}, // the redirect names the port for TLS
 	} {
 		if stdout, stderr := wantCode(t, with(step.folder, step.args), step.code); !strings.Contains(stdout+stderr, step.want) {
 			t.Errorf("%+v:\n%s%s", step, stdout, stderr)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/require"
 )
 
@@ -48,13 +49,13 @@ func TestReadersAreNamedAndForcedOutByToken(t *testing.T) {
 	refusedFor := func(want string) {
 		// TICKET_LIMIT is for ticket locks, and must not let a writer in.
 		writer := inEnv(ticket(t, s, "acquire", "k", "-w", "10ms"), "TICKET_LIMIT=100")
-		if _, stderr := wantCode(t, writer, exitNotAcquired); !strings.Contains(stderr, " held by "+want+" for ") {
+		if _, stderr := wantCode(t, writer, exit.NotAcquired); !strings.Contains(stderr, " held by "+want+" for ") {
 			t.Errorf("printed %q, want %s", stderr, want)
 		}
 	}
 	token, _ := wantCode(t, ticket(t, s, "acquire", "k", "--shared", "--lease=1h", "--note=backup"), 0)
 	wantCode(t, ticket(t, s, "acquire", "k", "--shared", "--lease=1h", "--note=report"), 0)
-	wantCode(t, ticket(t, s, "force-release", "k"), exitNo)
+	wantCode(t, ticket(t, s, "force-release", "k"), exit.No)
 	refusedFor("backup and 1 more")
 	wantCode(t, ticket(t, s, "force-release", "k", strings.TrimSpace(token)), 0)
 	refusedFor("report")
@@ -64,7 +65,7 @@ func TestSeveralKeysAreRenewedAndReleasedTogether(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	token, _ := wantCode(t, ticket(t, s, "acquire", "b a", "--lease=1h"), 0)
-	wantCode(t, ticket(t, s, "acquire", "b c", "-n"), exitNotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "b c", "-n"), exit.NotAcquired)
 	wantCode(t, ticket(t, s, "acquire", "a,b", "-n"), 0)
 	wantCode(t, ticket(t, s, "renew", "b a", strings.TrimSpace(token)), 0)
 	wantCode(t, ticket(t, s, "release", "b a", strings.TrimSpace(token)), 0)

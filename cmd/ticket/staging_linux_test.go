@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
@@ -186,7 +187,7 @@ func (s *stage) awaitFindings(wants ...string) (e doctorResult) {
 		unwanted := func(text string) bool {
 			return !slices.ContainsFunc(wants, func(want string) bool { return hasPieces(text, want) })
 		}
-		if code == exitFound && !slices.ContainsFunc(wants, missing) && !slices.ContainsFunc(got, unwanted) {
+		if code == exit.Found && !slices.ContainsFunc(wants, missing) && !slices.ContainsFunc(got, unwanted) {
 			return e
 		}
 		if time.Now().After(end) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/require"
 )
 
@@ -26,5 +27,5 @@ func TestHistorySaysWhyAJobDidNotGetItsLock(t *testing.T) {
 	if stdout, _ = wantCode(t, ticket(t, s, "history", "--json", "--story"), 0); !strings.Contains(stdout, `"nightly"`) {
 		t.Errorf("the refusal is not in %s", stdout)
 	}
-	wantCode(t, ticket(t, s, "history", "--since=1h", "--until=2h"), exitUsage)
+	wantCode(t, ticket(t, s, "history", "--since=1h", "--until=2h"), exit.Usage)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/cmd/ticket/internal/exit"
 )
 
 func devices(n int) (keys []string) {
@@ -43,7 +45,7 @@ func TestAcquirePrintsTheKeysThatItTook(t *testing.T) {
 	if keys != "b c" {
 		t.Errorf("it printed %q", stdout)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "-n"), exitNotAcquired); strings.Contains(stderr, "separates") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "-n"), exit.NotAcquired); strings.Contains(stderr, "separates") {
 		t.Errorf("the user of a pool means several keys, but ticket printed %q", stderr)
 	}
 	wantCode(t, ticket(t, s, "renew", keys, token, "--lease=1h"), 0)
@@ -71,7 +73,7 @@ func TestAPoolMayHaveLineEndsAndSurplusSpaces(t *testing.T) {
 				t.Errorf("%q printed %q and %q, want %q", step.args, stdout, stderr, step.want)
 			}
 		}
-		wantCode(t, ticket(t, s, "acquire", list), exitUsage)
+		wantCode(t, ticket(t, s, "acquire", list), exit.Usage)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/server"
@@ -161,7 +162,7 @@ func TestTopSaysThatAServerIsTooOld(t *testing.T) {
 		t.Errorf("it says %q", stderr)
 	}
 	for _, bad := range []string{"--sort=age", "--limit=0", "--limit=10001"} {
-		wantCode(t, ticket(t, nil, "top", bad), exitUsage)
+		wantCode(t, ticket(t, nil, "top", bad), exit.Usage)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ticketing/cmd/ticket/internal/exit"
 )
 
 // A script's "$token" may be empty or hold anything, and must not mean "whoever holds the key".
@@ -13,7 +15,7 @@ func TestForceReleaseWithAnUnreadableTokenEndsNoLock(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	held, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease", "1h"), 0)
-	for token, code := range map[string]int{"": exitUsage, " ": exitUsage, "null": exitUsage, "7;": exitUsage, "-": exitUsage, "0": exitNo} {
+	for token, code := range map[string]int{"": exit.Usage, " ": exit.Usage, "null": exit.Usage, "7;": exit.Usage, "-": exit.Usage, "0": exit.No} {
 		wantCode(t, ticket(t, s, "force-release", "k", token), code)
 	}
 	wantCode(t, ticket(t, s, "release", "k", strings.TrimSpace(held)), 0)
@@ -37,7 +39,7 @@ func TestJSONOutputCannotControlATerminal(t *testing.T) {
 	}))
 	defer old.Close()
 	for command, code := range map[string]int{
-		"locks": 0, "history": 0, "status": 0, "watch k --count 1": 0, "force-release " + key: 0, "upgrade": exitNo,
+		"locks": 0, "history": 0, "status": 0, "watch k --count 1": 0, "force-release " + key: 0, "upgrade": exit.No,
 	} {
 		stdout, stderr := wantCode(t, ticket(t, nil, append(strings.Split(command, " "), "--json", "--http", old.URL)...), code)
 		if printed := stdout + stderr; !strings.Contains(printed, escaped) || strings.ContainsAny(printed, "\u009b\u202e") {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/test/kit/require"
 )
@@ -61,7 +62,7 @@ func TestOneKeysHoldersAndWaitersAreListed(t *testing.T) {
 		}
 	}
 	for _, command := range []string{"locks", "waiters"} {
-		wantCode(t, ticket(t, s, command, ""), exitUsage) // an unset variable must not list all keys
+		wantCode(t, ticket(t, s, command, ""), exit.Usage) // an unset variable must not list all keys
 	}
 }
 

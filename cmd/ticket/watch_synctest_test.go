@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/require"
 )
@@ -59,7 +60,7 @@ func TestWatchReconnects(t *testing.T) {
 			a.http = http.Client{Transport: servers}
 			var printed strings.Builder
 			out := output.New(&printed, &printed)
-			report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))
+			exit.Report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))
 			require.Lines(t, printed.String(), tc.want...)
 			if len(servers.responses) > 0 {
 				t.Errorf("%s: never asked for %q", name, servers.responses)

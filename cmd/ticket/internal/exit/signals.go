@@ -1,4 +1,4 @@
-package main
+package exit
 
 import (
 	"os"
@@ -9,10 +9,10 @@ import (
 	"ticketing/cmd/ticket/internal/guard"
 )
 
-// catchSignals subscribes to the signals that end the wait for a lock. Ignored ones
+// CatchSignals subscribes to the signals that end the wait for a lock. Ignored ones
 // (nohup) stay ignored. SIGPIPE is discarded, so that a closed pipe cannot kill
 // ticket while it holds a lock.
-func catchSignals() chan os.Signal {
+func CatchSignals() chan os.Signal {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	c := make(chan os.Signal, guard.SignalBuffer)
 	for _, s := range []os.Signal{
@@ -25,9 +25,9 @@ func catchSignals() chan os.Signal {
 	return c
 }
 
-// restoreSignals lets signals kill ticket again, for example while it writes to a
+// RestoreSignals lets signals kill ticket again, for example while it writes to a
 // stuck pipe. It reports whether a SIGINT was left unread in c.
-func restoreSignals(c <-chan os.Signal) (interrupted bool) {
+func RestoreSignals(c <-chan os.Signal) (interrupted bool) {
 	unread := guard.Pending(c)
 	signal.Reset(syscall.SIGINT, syscall.SIGHUP, syscall.SIGTERM)
 	return slices.Contains(append(unread, guard.Pending(c)...), syscall.SIGINT)

@@ -1,4 +1,4 @@
-package main
+package exit
 
 import (
 	"crypto/tls"
@@ -12,13 +12,13 @@ import (
 
 // The values of "reason" in an error printed with --json.
 const (
-	reasonHeld        = "held"        // another client has the lock
-	reasonUnreachable = "unreachable" // no server decided the request, or the servers grant nothing yet
-	reasonRefused     = "refused"     // a server rejected the client, or cannot be trusted
+	ReasonHeld        = "held"        // another client has the lock
+	ReasonUnreachable = "unreachable" // no server decided the request, or the servers grant nothing yet
+	ReasonRefused     = "refused"     // a server rejected the client, or cannot be trusted
 
 	reasonSuperseded     = "superseded"      // another call with the holder ID has ended the wait
 	reasonHolderConflict = "holder_conflict" // the holder ID has the keys in another way
-	reasonNoDevices      = "no_devices"      // too few devices of a pool are in and pass their check
+	ReasonNoDevices      = "no_devices"      // too few devices of a pool are in and pass their check
 )
 
 // requestError is a failed request to a server.
@@ -29,25 +29,26 @@ type requestError struct {
 
 func (e requestError) Unwrap() error { return e.error }
 
-// withReason makes err a failed request, for one of the reasons above.
-func withReason(err error, reason string) error { return requestError{err, reason} }
+// WithReason makes err a failed request, for one of the reasons above.
+func WithReason(err error, reason string) error { return requestError{err, reason} }
 
-// reasonOf returns "" unless err is a failed request.
-func reasonOf(err error) string {
+// ReasonOf returns "" unless err is a failed request.
+func ReasonOf(err error) string {
 	failed, _ := errors.AsType[requestError](err)
 	return failed.reason
 }
 
-// explain adds the reason for a failed request.
-func explain(err error) error { return withReason(err, diagnose(err)) }
+// Explain adds the reason for a failed request.
+func Explain(err error) error { return WithReason(err, Diagnose(err)) }
 
-func diagnose(err error) (reason string) {
+// Diagnose returns the reason for the error of a request.
+func Diagnose(err error) (reason string) {
 	response, _ := errors.AsType[api.ResponseError](err)
 	switch {
 	case errors.As(err, new(*client.WaitingPeriodError)): // it matches ErrTimeout, although nobody is known to hold the key
-		return reasonUnreachable
+		return ReasonUnreachable
 	case errors.Is(err, client.ErrTimeout) && !errors.Is(err, client.ErrUnknownOutcome):
-		return reasonHeld // otherwise the holder may be our own unanswered attempt
+		return ReasonHeld // otherwise the holder may be our own unanswered attempt
 	case errors.Is(err, client.ErrSuperseded):
 		return reasonSuperseded
 	case errors.Is(err, client.ErrHolderConflict):
@@ -56,7 +57,7 @@ func diagnose(err error) (reason string) {
 		errors.Is(err, client.ErrAuth), errors.Is(err, client.ErrDenied), errors.Is(err, client.ErrLeaseTooLong), errors.Is(err, client.ErrProtocol),
 		errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported),
 		response.Code/100 == 4 && response.Code != http.StatusMisdirectedRequest:
-		return reasonRefused
+		return ReasonRefused
 	}
-	return reasonUnreachable
+	return ReasonUnreachable
 }

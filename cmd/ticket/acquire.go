@@ -14,6 +14,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/clientenv"
 )
@@ -148,7 +149,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	waiting, cancel := context.WithTimeout(ctx, f.wait()+leaderAllowance)
 	defer cancel()
 	// A script that reads JSON expects one object, and a limited wait ends with an error that says it all.
-	if f.wait() > 0 && !out.Quiet && (!out.JSON || f.wait() == forever) {
+	if f.wait() > 0 && !out.Quiet && (!out.JSON || f.wait() == input.Forever) {
 		log.waiting = waiting
 	}
 	c, err := f.connect(waiting, g, log)
@@ -159,7 +160,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 		warnIfHeldAsName(waiting, out, c, keys)
 	}
 	rest := f.wait()
-	if rest != forever {
+	if rest != input.Forever {
 		rest -= time.Since(log.began)
 	}
 	stopShowing := func() {}

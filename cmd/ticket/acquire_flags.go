@@ -10,14 +10,15 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/proto"
 )
 
 // lockFlags are shared by run and acquire.
 type lockFlags struct {
-	Wait     waitTime  `short:"w" default:"30s" placeholder:"DURATION" help:"Maximum time to wait for the lock: a duration such as 90 (seconds), 500ms or 5m, or forever; 0 tries once (default ${default})."`
-	Nonblock bool      `short:"n" env:"-" help:"Try once, whatever --wait says."`
-	Lease    leaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration; the lock expires unless renewed (default ${default}, 50ms to 49 days or the server's --max-lease)."`
+	Wait     input.WaitTime  `short:"w" default:"30s" placeholder:"DURATION" help:"Maximum time to wait for the lock: a duration such as 90 (seconds), 500ms or 5m, or forever; 0 tries once (default ${default})."`
+	Nonblock bool            `short:"n" env:"-" help:"Try once, whatever --wait says."`
+	Lease    input.LeaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration; the lock expires unless renewed (default ${default}, 50ms to 49 days or the server's --max-lease)."`
 	// TICKET_LIMIT belongs to ticket locks, and must not turn locks into semaphores.
 	Limit  *int `env:"TICKET_HOLDER_LIMIT" placeholder:"N" help:"Let up to N hold the key at once, as a semaphore (default 1, at most 65535)."`
 	Shared bool `help:"Take a read lock, which any number can hold together. Without this flag it is the write lock."`
@@ -65,7 +66,7 @@ func (f *lockFlags) checkLimit() error {
 
 // hasChosenLease reports whether the lease is not the default. Call it during parse, while blank variables are unset.
 func hasChosenLease(parsed *kong.Context) bool {
-	return timesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
+	return input.TimesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
 }
 
 type acquireFlags struct {
@@ -97,10 +98,10 @@ Examples:
 }
 
 type renewFlags struct {
-	Key      keyList   `arg:"" help:"Key or keys that were acquired. With --holder-id, it may be their whole pool."`
-	Token    *uint64   `arg:"" optional:"" help:"Token printed by acquire. Required without --holder-id."`
-	HolderID *holderID `name:"holder-id" env:"-" placeholder:"ID" help:"Renew the lock of the job with this ID, and print its token and keys. Needs --lease (default: none)."`
-	Lease    leaseTime `default:"30s" placeholder:"DURATION" help:"New lease, counted from now (default ${default}, 50ms to 49 days or the server's --max-lease)."`
+	Key      keyList         `arg:"" help:"Key or keys that were acquired. With --holder-id, it may be their whole pool."`
+	Token    *uint64         `arg:"" optional:"" help:"Token printed by acquire. Required without --holder-id."`
+	HolderID *holderID       `name:"holder-id" env:"-" placeholder:"ID" help:"Renew the lock of the job with this ID, and print its token and keys. Needs --lease (default: none)."`
+	Lease    input.LeaseTime `default:"30s" placeholder:"DURATION" help:"New lease, counted from now (default ${default}, 50ms to 49 days or the server's --max-lease)."`
 }
 
 // Validate is called by the parser.
@@ -119,10 +120,10 @@ Examples:
 }
 
 type releaseFlags struct {
-	Key      keyList   `arg:"" help:"Key or keys that were acquired. With --holder-id, it may be their whole pool."`
-	Token    *uint64   `arg:"" optional:"" help:"Token printed by acquire. Required without --holder-id."`
-	HolderID *holderID `name:"holder-id" env:"-" placeholder:"ID" help:"Release the lock of the job with this ID, and end its waits for these keys (default: none)."`
-	After    duration  `default:"0s" env:"-" placeholder:"DURATION" help:"Keep the key taken for this long, whatever is left of the lease. ticket does not wait (default ${default}, at most 49 days or the server's --max-lease)."`
+	Key      keyList        `arg:"" help:"Key or keys that were acquired. With --holder-id, it may be their whole pool."`
+	Token    *uint64        `arg:"" optional:"" help:"Token printed by acquire. Required without --holder-id."`
+	HolderID *holderID      `name:"holder-id" env:"-" placeholder:"ID" help:"Release the lock of the job with this ID, and end its waits for these keys (default: none)."`
+	After    input.Duration `default:"0s" env:"-" placeholder:"DURATION" help:"Keep the key taken for this long, whatever is left of the lease. ticket does not wait (default ${default}, at most 49 days or the server's --max-lease)."`
 }
 
 // Validate is called by the parser.

@@ -6,23 +6,24 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/internal/credentials"
 	"ticketing/proto"
 )
 
 // forceFlags read no environment variable: TICKET_PREFIX belongs to ticket locks, and must select nothing here.
 type forceFlags struct {
-	Key        *lockKey `arg:"" optional:"" help:"Key to release."`
-	Token      *uint64  `arg:"" optional:"" help:"Release only the holder with this token, as listed by ticket locks. Required if several hold the key."`
-	Prefix     *string  `env:"-" placeholder:"TEXT" help:"Instead of one key, release all keys with this prefix (default: none)."`
-	SecretName *string  `env:"-" placeholder:"NAME" help:"Instead of one key, release all locks acquired under this name from the rights file (default: none)."`
-	Yes        bool     `short:"y" env:"-" help:"Do not ask before releasing by --prefix or --secret-name."`
+	Key        *input.Key `arg:"" optional:"" help:"Key to release."`
+	Token      *uint64    `arg:"" optional:"" help:"Release only the holder with this token, as listed by ticket locks. Required if several hold the key."`
+	Prefix     *string    `env:"-" placeholder:"TEXT" help:"Instead of one key, release all keys with this prefix (default: none)."`
+	SecretName *string    `env:"-" placeholder:"NAME" help:"Instead of one key, release all locks acquired under this name from the rights file (default: none)."`
+	Yes        bool       `short:"y" env:"-" help:"Do not ask before releasing by --prefix or --secret-name."`
 }
 
 // Validate is called by the parser.
 func (f *forceFlags) Validate(parsed *kong.Context) error {
 	for _, name := range []string{"prefix", "secret-name"} {
-		if timesGiven(parsed, name) > 1 { // the parser would keep the last, which may be the wider one
+		if input.TimesGiven(parsed, name) > 1 { // the parser would keep the last, which may be the wider one
 			return fmt.Errorf("--%s is given more than once; run the command once for each", name)
 		}
 	}

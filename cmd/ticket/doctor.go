@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
@@ -24,8 +25,8 @@ const (
 )
 
 type doctorFlags struct {
-	Report string    `type:"path" placeholder:"FILE" help:"Also write a new file for a bug report, with the status, settings, metrics and goroutines of all members. It has no secret (default: none)."`
-	Settle *duration `placeholder:"DURATION" help:"How long a problem that also comes with a start or an election may take to pass; 0 looks only once (default 5s, or six election timeouts if that is longer)."`
+	Report string          `type:"path" placeholder:"FILE" help:"Also write a new file for a bug report, with the status, settings, metrics and goroutines of all members. It has no secret (default: none)."`
+	Settle *input.Duration `placeholder:"DURATION" help:"How long a problem that also comes with a start or an election may take to pass; 0 looks only once (default 5s, or six election timeouts if that is longer)."`
 }
 
 // Help is printed below the flags.

@@ -11,17 +11,18 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
 type historyFlags struct {
-	Key    *lockKey `arg:"" optional:"" help:"Key to show (default: all keys)."`
-	Prefix string   `env:"-" placeholder:"TEXT" help:"Show only keys that begin with this."`
-	Since  moment   `env:"-" placeholder:"TIME" help:"Show only what ended after this time: 8h (ago), 03:00, or 2026-01-31T03:00."`
-	Until  moment   `env:"-" placeholder:"TIME" help:"Show only what began before this time."`
-	Limit  int      `default:"100" env:"-" placeholder:"N" help:"Maximum number of holds, and of refusals (default ${default}, at most 10000)."`
-	Story  bool     `env:"-" help:"Print holders, holds, refusals and how far back they reach, also with --json or into a pipe."`
+	Key    *input.Key `arg:"" optional:"" help:"Key to show (default: all keys)."`
+	Prefix string     `env:"-" placeholder:"TEXT" help:"Show only keys that begin with this."`
+	Since  moment     `env:"-" placeholder:"TIME" help:"Show only what ended after this time: 8h (ago), 03:00, or 2026-01-31T03:00."`
+	Until  moment     `env:"-" placeholder:"TIME" help:"Show only what began before this time."`
+	Limit  int        `default:"100" env:"-" placeholder:"N" help:"Maximum number of holds, and of refusals (default ${default}, at most 10000)."`
+	Story  bool       `env:"-" help:"Print holders, holds, refusals and how far back they reach, also with --json or into a pipe."`
 }
 
 // Help is printed below the flags.

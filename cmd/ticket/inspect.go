@@ -6,13 +6,14 @@ import (
 	"sync"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
 type inspectFlags struct {
-	Key  lockKey `arg:"" help:"Key to ask about. Leave it out with --pool."`
-	Pool string  `type:"path" default:"" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of one key, show each device in this file, which is that of ticket run --pool (default: none)."`
+	Key  input.Key `arg:"" help:"Key to ask about. Leave it out with --pool."`
+	Pool string    `type:"path" default:"" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of one key, show each device in this file, which is that of ticket run --pool (default: none)."`
 }
 
 // Help is printed below the flags.

@@ -12,6 +12,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/proto"
 )
@@ -25,7 +26,7 @@ type keyList string
 // Validate is called by the parser. It tidies a pool, which often comes from a file, into keys with single spaces.
 func (l *keyList) Validate(parsed *kong.Context) error {
 	if !mayNameAPool(parsed) {
-		return withAdviceForNames(l.check(proto.SetMaxKeys, "can be locked together"), string(*l))
+		return input.WithAdviceForNames(l.check(proto.SetMaxKeys, "can be locked together"), string(*l))
 	}
 	*l = keyList(strings.Join(l.split(), " "))
 	return l.check(proto.PoolMaxKeys, "can be in a pool")
@@ -34,8 +35,8 @@ func (l *keyList) Validate(parsed *kong.Context) error {
 // mayNameAPool reports whether the command is about only some of its keys.
 func mayNameAPool(parsed *kong.Context) bool {
 	command := parsed.Selected().Name
-	findsByID := timesGiven(parsed, "holder-id") > 0 && (command == "renew" || command == "release")
-	return findsByID || timesGiven(parsed, "take") > 0
+	findsByID := input.TimesGiven(parsed, "holder-id") > 0 && (command == "renew" || command == "release")
+	return findsByID || input.TimesGiven(parsed, "take") > 0
 }
 
 // check refuses surplus spaces, so that "$a $b" with an empty variable does not silently lock less.
@@ -51,7 +52,7 @@ func (l keyList) check(most int, whatFor string) error {
 		if i > 0 && key == keys[i-1] {
 			return fmt.Errorf("key %q is listed twice", key)
 		}
-		if err := lockKey(key).check(); err != nil {
+		if err := input.Key(key).Check(); err != nil {
 			return err
 		}
 	}
@@ -74,7 +75,7 @@ func (l keyList) first() string { return l.sorted()[0] }
 func showSplit(o *output.Streams, l keyList) {
 	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.Quiet && !o.JSON {
 		o.Warnf("locking %d keys, because a space separates keys: %s; %s",
-			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"), adviceForNames)
+			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"), input.AdviceForNames)
 	}
 }
 
@@ -88,14 +89,14 @@ func warnIfHeldAsName(ctx context.Context, o *output.Streams, c *client.Client, 
 	defer cancel()
 	// The acquire goes ahead without an answer, as from a server that is too old for the question.
 	if found, err := c.Inspect(ctx, string(l)); err == nil && found.Holders > 0 {
-		o.Warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, adviceForNames)
+		o.Warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, input.AdviceForNames)
 	}
 }
 
 // explainNotHeld completes the error of a renewal or release, whose token may belong to the whole of l as one name.
 func (l keyList) explainNotHeld(err error) error {
 	if l.hasSeveral() && errors.Is(err, client.ErrNotHeld) {
-		return fmt.Errorf("%w; a space separates keys, so %s", err, adviceForNames)
+		return fmt.Errorf("%w; a space separates keys, so %s", err, input.AdviceForNames)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/need"
 )
@@ -60,7 +61,7 @@ func fakeMembers(t *testing.T, g globals) (*adminClient, *atomic.Int32) {
 func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	force := (&forceFlags{Key: new(lockKey("k"))}).Run
+	force := (&forceFlags{Key: new(input.Key("k"))}).Run
 	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
 	for i, c := range []struct {
 		run                  func(*adminClient, *output.Streams) error

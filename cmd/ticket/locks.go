@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/safejson"
@@ -20,10 +21,10 @@ import (
 const locksPerPage = api.RowsMax
 
 type locksFlags struct {
-	Key     *lockKey `arg:"" optional:"" help:"Key whose holders to list (default: all keys)."`
-	Prefix  string   `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
-	HeldFor duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
-	Limit   *int     `placeholder:"N" help:"Maximum number of locks to list (default all)."`
+	Key     *input.Key     `arg:"" optional:"" help:"Key whose holders to list (default: all keys)."`
+	Prefix  string         `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
+	HeldFor input.Duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
+	Limit   *int           `placeholder:"N" help:"Maximum number of locks to list (default all)."`
 }
 
 // Help is printed below the flags.

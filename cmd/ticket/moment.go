@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"ticketing/cmd/ticket/internal/input"
 )
 
 // moment is a flag that names a time in the past.
@@ -22,7 +24,7 @@ func (m *moment) UnmarshalText(text []byte) (err error) {
 // parseMoment reads how long ago something was, a date, or the latest time at which the clock showed
 // a time of day. Without a zone, it takes that of now.
 func parseMoment(text string, now time.Time) (moment, error) {
-	if ago, err := parseDuration(text); err == nil {
+	if ago, err := input.ParseDuration(text); err == nil {
 		return moment{Time: now.Add(-ago)}, nil
 	}
 	for _, layout := range []string{time.RFC3339, localLayout, "2006-01-02T15:04", time.DateOnly} {

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberaddr"
@@ -116,7 +117,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"waiters":       {new(waitersFlags).Run, "KEY", 0},
 		"history":       {(&historyFlags{Limit: 1}).Run, "KEY", 0},
 		"watch":         {(&watchFlags{Key: "k", Count: 1}).Run, "held by nobody", 0},
-		"force-release": {(&forceFlags{Key: new(lockKey("k"))}).Run, "released", 1},
+		"force-release": {(&forceFlags{Key: new(input.Key("k"))}).Run, "released", 1},
 		"upgrade":       {new(upgradeFlags).Run, "active", 1},
 		"replace-store": {new(replaceFlags).Run, "now uses", 1},
 		"member list":   {new(memberListFlags).Run, "", 0},

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/clientenv"
 )
@@ -42,10 +43,10 @@ func isPoolFlag(f *kong.Flag) bool { return f != nil && f.Name == "pool" }
 // do, because the parser would fill it with the first word of the command to run.
 func dropKeyForPool(parser *kong.Kong, args []string) error {
 	traced, err := kong.Trace(parser, args)
-	if err != nil || timesGiven(traced, "pool") == 0 {
+	if err != nil || input.TimesGiven(traced, "pool") == 0 {
 		return err
 	}
-	if timesGiven(traced, "pool") > 1 {
+	if input.TimesGiven(traced, "pool") > 1 {
 		return errors.New("--pool is given more than once: use one ticket command for each pool")
 	}
 	flag := slices.IndexFunc(traced.Path, func(p *kong.Path) bool { return isPoolFlag(p.Flag) })

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/ticket/internal/input"
 )
 
 // poolWait is the default of --wait with --pool.
@@ -24,7 +26,7 @@ func (f *runFlags) checkWithPool(parsed *kong.Context) error {
 		return fmt.Errorf("unknown flag %s", f.Command[0])
 	case slices.Index(f.Command, "--") > 0:
 		return fmt.Errorf("unexpected %q before --: %w, and quote a --check of several words", f.Command[0], errKeyAndPool)
-	case timesGiven(parsed, "check") > 1:
+	case input.TimesGiven(parsed, "check") > 1:
 		return errors.New("--check is given more than once: join the commands with &&")
 	case f.Check != nil && strings.TrimSpace(*f.Check) == "":
 		return errors.New("--check is empty: is the variable that you gave it set?")
@@ -39,8 +41,8 @@ func (f *runFlags) applyPoolDefaults(parsed *kong.Context) {
 	if f.Take == nil {
 		f.Take = new(1)
 	}
-	if timesGiven(parsed, "wait") == 0 && os.Getenv("TICKET_WAIT") == "" {
-		f.Wait = waitTime(poolWait)
+	if input.TimesGiven(parsed, "wait") == 0 && os.Getenv("TICKET_WAIT") == "" {
+		f.Wait = input.WaitTime(poolWait)
 	}
 	if f.EndLeftovers == nil {
 		f.EndLeftovers = new(true)

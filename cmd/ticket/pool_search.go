@@ -14,6 +14,7 @@ import (
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/sleep"
 )
@@ -81,8 +82,8 @@ func (s *deviceSearch) showGrant(set *client.Set) {
 }
 
 func (s *deviceSearch) waitLeft() time.Duration {
-	if s.flags.wait() == forever {
-		return forever
+	if s.flags.wait() == input.Forever {
+		return input.Forever
 	}
 	return max(s.flags.wait()-time.Since(s.began), 0)
 }
@@ -168,7 +169,7 @@ func (s *deviceSearch) queue(ctx context.Context) (*client.Client, *client.Set, 
 	asked := s.candidates()
 	keys := keyList(strings.Join(asked, " "))
 	flags := s.flags.lockFlags
-	flags.Wait = waitTime(s.waitLeft())
+	flags.Wait = input.WaitTime(s.waitLeft())
 	flags.wantedOfPool = s.devices.withFaults(s.devices.wanted())
 	var set *client.Set
 	c, err := flags.await(ctx, s.globals, s.globals.out, keys, s.signals, acquirer{

@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/cmd/ticket/internal/input"
 )
 
 // runLeaseMin leaves time for a renewal before the guard has to stop the command.
@@ -25,13 +26,13 @@ type runFlags struct {
 	Pool  string  `type:"path" default:"" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of keys, lock devices from this file, and set their variables. It changes the defaults to --take 1, --wait 1h and --end-leftovers (default: none)."`
 	Check *string `env:"-" placeholder:"COMMAND" help:"With --pool, test each granted device with this shell command, and ask again without one that fails (default: none)."`
 
-	NoKeep           bool      `help:"Do not renew the lease while the command runs."`
-	StopBefore       *duration `placeholder:"DURATION" help:"Send SIGTERM this long before the lease expires (default: a quarter of the lease, at most 10s; 0s with --no-keep)."`
-	AtLeast          duration  `default:"0s" placeholder:"DURATION" help:"Hold the lock for at least this long after the grant; ticket waits if the command exits earlier, but see --no-linger (default ${default})."`
-	NoLinger         bool      `help:"Do not wait for the rest of --at-least: tell the server to keep the key for that long, and exit. --at-least must then be within the server's --max-lease. With a server before release 1.2.0, ticket waits anyway."`
-	EndLeftovers     *bool     `env:"-" help:"When the command exits, end the processes that it has left running, and release the lock only when they are gone. That is the default with --pool, where --end-leftovers=false turns it off."`
-	ConflictExitCode uint8     `short:"E" default:"75" placeholder:"N" help:"Exit code if another client holds the lock; other failures to acquire it still give 75 (default ${default})."`
-	Quiet            bool      `short:"q" help:"Print only errors. A lock that another client holds is not an error."`
+	NoKeep           bool            `help:"Do not renew the lease while the command runs."`
+	StopBefore       *input.Duration `placeholder:"DURATION" help:"Send SIGTERM this long before the lease expires (default: a quarter of the lease, at most 10s; 0s with --no-keep)."`
+	AtLeast          input.Duration  `default:"0s" placeholder:"DURATION" help:"Hold the lock for at least this long after the grant; ticket waits if the command exits earlier, but see --no-linger (default ${default})."`
+	NoLinger         bool            `help:"Do not wait for the rest of --at-least: tell the server to keep the key for that long, and exit. --at-least must then be within the server's --max-lease. With a server before release 1.2.0, ticket waits anyway."`
+	EndLeftovers     *bool           `env:"-" help:"When the command exits, end the processes that it has left running, and release the lock only when they are gone. That is the default with --pool, where --end-leftovers=false turns it off."`
+	ConflictExitCode uint8           `short:"E" default:"75" placeholder:"N" help:"Exit code if another client holds the lock; other failures to acquire it still give 75 (default ${default})."`
+	Quiet            bool            `short:"q" help:"Print only errors. A lock that another client holds is not an error."`
 
 	HolderID *holderID `name:"holder-id" hidden:"" env:"-" help:"Not for this command."` // so that Validate can say why
 }

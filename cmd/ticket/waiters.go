@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strconv"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 )
 
 type waitersFlags struct {
-	Key *lockKey `arg:"" optional:"" help:"Key whose queue to list (default: each key that has waiters)."`
+	Key *input.Key `arg:"" optional:"" help:"Key whose queue to list (default: each key that has waiters)."`
 }
 
 // Help is printed below the flags.

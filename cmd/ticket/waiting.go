@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/sleep"
 )
@@ -114,7 +115,7 @@ func showWaiting(o *output.Streams, what string, wait time.Duration) (stop func(
 	return time.AfterFunc(noticeableWait, func() {
 		switch {
 		case !o.HasAudience():
-		case wait == forever:
+		case wait == input.Forever:
 			o.Warnf("waiting for %s", what)
 		default:
 			o.Warnf("waiting up to %v for %s", wait.Round(100*time.Millisecond), what)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/test/kit/terminal"
 )
@@ -16,12 +17,12 @@ func TestWaitingIsShownOnlyToAPersonWhoWaits(t *testing.T) {
 	var piped strings.Builder
 	synctest.Test(t, func(*testing.T) {
 		for _, out := range []*output.Streams{{Stderr: slave, Quiet: true}, {Stderr: slave, JSON: true}, {Stderr: &piped}} {
-			showWaiting(out, "nothing", forever)
+			showWaiting(out, "nothing", input.Forever)
 		}
 		out := &output.Streams{Stderr: slave}
-		showWaiting(out, "a moment", forever)()
+		showWaiting(out, "a moment", input.Forever)()
 		<-time.After(time.Minute)
-		showWaiting(out, "this", forever)
+		showWaiting(out, "this", input.Forever)
 		<-time.After(time.Minute)
 	})
 	slave.Close()

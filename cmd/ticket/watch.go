@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/internal/dial"
@@ -21,8 +22,8 @@ import (
 const watchRetry = time.Second
 
 type watchFlags struct {
-	Key   lockKey `arg:"" help:"Key to watch."`
-	Count uint    `env:"-" placeholder:"N" help:"Exit after this many lines (default: never)."`
+	Key   input.Key `arg:"" help:"Key to watch."`
+	Count uint      `env:"-" placeholder:"N" help:"Exit after this many lines (default: never)."`
 }
 
 // Help is printed below the flags.

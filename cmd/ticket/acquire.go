@@ -16,6 +16,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/clientenv"
 )
 
@@ -35,7 +36,7 @@ func (g grant) printWithKeys(out *output.Streams) error {
 }
 
 // Run prints the token of a lock that outlives this program.
-func (f *acquireFlags) Run(g *globals, out *output.Streams) error {
+func (f *acquireFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.acquireAs(g, out)
 	}
@@ -87,7 +88,7 @@ type acquirer struct {
 
 // lock is await for a lock that belongs to this process.
 func (f *lockFlags) lock(
-	ctx context.Context, g *globals, out *output.Streams, keys keyList, signals <-chan os.Signal,
+	ctx context.Context, g *remote.Globals, out *output.Streams, keys keyList, signals <-chan os.Signal,
 ) (*client.Client, *client.Set, error) {
 	var set *client.Set
 	c, err := f.await(ctx, g, out, keys, signals, acquirer{
@@ -103,7 +104,7 @@ func (f *lockFlags) lock(
 // await connects and waits for the keys, or for a signal. Without an error the
 // caller closes the Client.
 func (f *lockFlags) await(
-	ctx context.Context, g *globals, out *output.Streams, keys keyList, signals <-chan os.Signal, a acquirer,
+	ctx context.Context, g *remote.Globals, out *output.Streams, keys keyList, signals <-chan os.Signal, a acquirer,
 ) (*client.Client, error) {
 	watched := out.HasAudience()
 	if watched && f.mayMeanOneName() {
@@ -144,13 +145,13 @@ func (f *lockFlags) await(
 func (f *lockFlags) mayMeanOneName() bool { return f.Take == nil }
 
 // connectAndAcquire gives both steps one deadline.
-func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *output.Streams, keys keyList, a acquirer) (*client.Client, error) {
-	log := clientLog{out: out, began: time.Now()}
-	waiting, cancel := context.WithTimeout(ctx, f.wait()+leaderAllowance)
+func (f *lockFlags) connectAndAcquire(ctx context.Context, g *remote.Globals, out *output.Streams, keys keyList, a acquirer) (*client.Client, error) {
+	log := remote.ClientLog{Out: out, Began: time.Now()}
+	waiting, cancel := context.WithTimeout(ctx, f.wait()+remote.LeaderAllowance)
 	defer cancel()
 	// A script that reads JSON expects one object, and a limited wait ends with an error that says it all.
 	if f.wait() > 0 && !out.Quiet && (!out.JSON || f.wait() == input.Forever) {
-		log.waiting = waiting
+		log.Waiting = waiting
 	}
 	c, err := f.connect(waiting, g, log)
 	if err != nil {
@@ -161,7 +162,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	}
 	rest := f.wait()
 	if rest != input.Forever {
-		rest -= time.Since(log.began)
+		rest -= time.Since(log.Began)
 	}
 	stopShowing := func() {}
 	if rest > 0 {
@@ -177,7 +178,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	if exit.Diagnose(err) == exit.ReasonHeld {
 		// After a longer wait, the Go client has recognised a denial by itself.
 		r := refusal{err: err, keys: keys, quiet: out.Quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
-		err = r.explain(ctx, g, realNetwork)
+		err = r.explain(ctx, g, remote.RealNetwork)
 	}
 	return nil, err
 }
@@ -198,12 +199,12 @@ func (f *lockFlags) wait() time.Duration {
 	return time.Duration(f.Wait)
 }
 
-func (f *lockFlags) connect(ctx context.Context, g *globals, log clientLog) (*client.Client, error) {
+func (f *lockFlags) connect(ctx context.Context, g *remote.Globals, log remote.ClientLog) (*client.Client, error) {
 	if f.wait() == 0 {
-		return g.dialOnce(ctx, log)
+		return g.DialOnce(ctx, log)
 	}
-	defer showWaiting(log.out, "a server at "+strings.Join(clientenv.SplitList(g.Addr), ", "), f.wait())()
-	return g.dial(ctx, log)
+	defer showWaiting(log.Out, "a server at "+strings.Join(clientenv.SplitList(g.Addr), ", "), f.wait())()
+	return g.Dial(ctx, log)
 }
 
 // options are those that all kinds of lock share. They try once unless wait is positive.
@@ -242,12 +243,12 @@ func endedBy(s os.Signal) error {
 }
 
 // Run renews a lease.
-func (f *renewFlags) Run(g *globals, out *output.Streams) error {
+func (f *renewFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.renewAs(g, out)
 	}
 	lease := time.Duration(f.Lease)
-	err := g.request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), *f.Token, lease) })
+	err := g.Request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), *f.Token, lease) })
 	if err != nil {
 		return notDone(g, f.Key, "renewed", f.Key.explainNotHeld(err))
 	}
@@ -255,11 +256,11 @@ func (f *renewFlags) Run(g *globals, out *output.Streams) error {
 }
 
 // Run releases a lock.
-func (f *releaseFlags) Run(g *globals, out *output.Streams) error {
+func (f *releaseFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.releaseAs(g, out)
 	}
-	err := g.request(func(ctx context.Context, c *client.Client) error {
+	err := g.Request(func(ctx context.Context, c *client.Client) error {
 		if f.After == 0 {
 			return c.Release(ctx, f.Key.first(), *f.Token)
 		}
@@ -277,7 +278,7 @@ func (f *releaseFlags) Run(g *globals, out *output.Streams) error {
 }
 
 // notDone gives a failed request its message, reason and exit code.
-func notDone(g *globals, keys keyList, verb string, err error) error {
+func notDone(g *remote.Globals, keys keyList, verb string, err error) error {
 	code := exit.NotAcquired
 	switch {
 	case errors.As(err, new(exit.Error)):
@@ -295,5 +296,5 @@ func notDone(g *globals, keys keyList, verb string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
-	return exit.Error{Code: code, Err: fmt.Errorf("%s not %s: %w", output.Printable(string(keys)), verb, g.folder.advise(err))}
+	return exit.Error{Code: code, Err: fmt.Errorf("%s not %s: %w", output.Printable(string(keys)), verb, g.Folder.Advise(err))}
 }

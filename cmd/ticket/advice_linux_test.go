@@ -8,6 +8,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/lock"
 	"ticketing/server"
 	"ticketing/test/kit/need"
@@ -53,14 +54,14 @@ func TestTheAdviceToUpgradeSaysThatItIsFinal(t *testing.T) {
 	t.Parallel()
 	s := stageStandalone(t, func(c *server.Config) { c.StayOnVersion = true })
 	for _, args := range []string{"acquire k --holder-id j --lease 1m", "renew k --holder-id j --lease 1m", "release k --holder-id j"} {
-		if _, _, stderr := s.ticket(append(strings.Fields(args), "--addr", s.lockAddrs()[0])...); !strings.Contains(stderr, "`ticket upgrade`; "+upgradeIsFinal) {
+		if _, _, stderr := s.ticket(append(strings.Fields(args), "--addr", s.lockAddrs()[0])...); !strings.Contains(stderr, "`ticket upgrade`; "+remote.UpgradeIsFinal) {
 			t.Errorf("%s: %q", args, stderr)
 		}
 	}
-	if got := onTerminal(t, ticket(t, nil, "status", "--http", s.servers[0].Addresses().HTTP)); !strings.Contains(got, upgradeIsFinal) {
+	if got := onTerminal(t, ticket(t, nil, "status", "--http", s.servers[0].Addresses().HTTP)); !strings.Contains(got, remote.UpgradeIsFinal) {
 		t.Errorf("status on a terminal:\n%s", got)
 	}
-	if _, stdout, stderr := s.ticket("status"); !strings.Contains(stdout, "ticket upgrade") || strings.Contains(stdout+stderr, upgradeIsFinal) {
+	if _, stdout, stderr := s.ticket("status"); !strings.Contains(stdout, "ticket upgrade") || strings.Contains(stdout+stderr, remote.UpgradeIsFinal) {
 		t.Errorf("status in a pipe:\n%s%s", stdout, stderr)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -47,14 +48,14 @@ type bulkRelease struct {
 	logged time.Time // when progress was last written as a line
 }
 
-func (f *forceFlags) releaseBulk(a *adminClient, out *output.Streams) error {
+func (f *forceFlags) releaseBulk(a *remote.AdminClient, out *output.Streams) error {
 	cluster, err := meetCluster(a, out)
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	// Both requests take longer the more locks there are. convergePatience bounds the preview, and
-	// readStream notices a silent server.
-	a.http.Timeout = 0
+	// ReadStream notices a silent server.
+	a.HTTP.Timeout = 0
 	b := &bulkRelease{cluster: cluster, out: out, query: url.Values{}}
 	var selector []string
 	if f.Prefix != nil {
@@ -70,7 +71,7 @@ func (f *forceFlags) releaseBulk(a *adminClient, out *output.Streams) error {
 		return err
 	}
 	if f.SecretName != nil && cluster.known.Rules.Active == 2 {
-		return exit.WithReason(errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"; `+upgradeIsFinal), exit.ReasonRefused)
+		return exit.WithReason(errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"; `+remote.UpgradeIsFinal), exit.ReasonRefused)
 	}
 	if preview.Grants == 0 {
 		return b.finish("found no lock " + strings.Join(selector, " ") + " to release")
@@ -95,21 +96,21 @@ func (b *bulkRelease) preview() (*api.BulkPreview, error) {
 		return nil, b.explain(err)
 	}
 	var p api.BulkPreview
-	if err := decode(b.cluster.answered, body, &p); err != nil {
+	if err := remote.Decode(b.cluster.answered, body, &p); err != nil {
 		return nil, err
 	}
-	b.cluster.admin.announce(b.out, b.cluster.answered)
+	b.cluster.admin.Announce(b.out, b.cluster.answered)
 	b.UpTo, b.Selected, b.Denied = p.UpTo, p.Grants, p.Denied
 	b.query.Set("up_to", strconv.FormatUint(p.UpTo, 10))
 	return &p, nil
 }
 
 func (b *bulkRelease) explain(err error) error {
-	if responseCode(err) == http.StatusNotFound {
+	if remote.ResponseCode(err) == http.StatusNotFound {
 		return exit.WithReason(fmt.Errorf("%s is too old for --prefix and --secret-name, which need release 1.3.0; upgrade it, or release one key at a time",
-			showHost(b.cluster.answered)), exit.ReasonRefused)
+			remote.ShowHost(b.cluster.answered)), exit.ReasonRefused)
 	}
-	return b.cluster.admin.explain(err)
+	return b.cluster.admin.Explain(err)
 }
 
 func countLocks(n int) string {
@@ -208,9 +209,9 @@ func (b *bulkRelease) release() (err error) {
 // is not done, so that only a lack of progress uses up the patience of clusterClient.repeat.
 func (b *bulkRelease) releaseAt(ctx context.Context, server url.URL) error {
 	before, shown := b.Released, false
-	err := b.cluster.admin.readStream(ctx, server, http.MethodPost, bulkPath, b.query, func(line []byte) (bool, error) {
+	err := b.cluster.admin.ReadStream(ctx, server, http.MethodPost, bulkPath, b.query, func(line []byte) (bool, error) {
 		var p api.BulkProgress
-		if err := decode(server, line, &p); err != nil {
+		if err := remote.Decode(server, line, &p); err != nil {
 			return false, err
 		}
 		b.Released, b.Denied, b.done, shown = before+p.Released, p.Denied, p.Done, true

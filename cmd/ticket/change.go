@@ -6,10 +6,11 @@ import (
 	"strconv"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 )
 
 // Run releases a lock regardless of its holder.
-func (f *forceFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *forceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if f.Key == nil {
 		return f.releaseBulk(a, out)
 	}
@@ -18,7 +19,7 @@ func (f *forceFlags) Run(a *adminClient, out *output.Streams) error {
 	if f.Token != nil {
 		query.Set("token", strconv.FormatUint(*f.Token, 10))
 	}
-	if err := a.change(out, "/locks/release", query); err != nil {
+	if err := a.Change(out, "/locks/release", query); err != nil {
 		return err
 	}
 	return out.Result(struct {
@@ -28,29 +29,29 @@ func (f *forceFlags) Run(a *adminClient, out *output.Streams) error {
 }
 
 // Run replaces a store.
-func (f *replaceFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *replaceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	// Scripts run this command on a member, whatever their --addr.
-	switch local := (url.URL{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}); {
-	case a.guessed && a.folder.givesAddresses:
-		a.servers = appendNew(a.servers, local)
-	case a.guessed:
-		a.servers, a.doubtful = []url.URL{local}, a.doubtful || a.servers[0] != local
+	switch local := (url.URL{Scheme: a.Servers[0].Scheme, Host: "127.0.0.1:" + remote.DefaultHTTPPort}); {
+	case a.Guessed && a.Folder.GivesAddresses:
+		a.Servers = remote.AppendNew(a.Servers, local)
+	case a.Guessed:
+		a.Servers, a.Doubtful = []url.URL{local}, a.Doubtful || a.Servers[0] != local
 	}
 	query := url.Values{"node": {strconv.Itoa(f.Node)}, "store": {f.Store}}
 	if f.Force {
 		query.Set("force", "true")
 	}
-	server, err := a.post("/members/replace", query)
-	if responseCode(err) == http.StatusServiceUnavailable { // begun, perhaps, and safe to repeat
+	server, err := a.Post("/members/replace", query)
+	if remote.ResponseCode(err) == http.StatusServiceUnavailable { // begun, perhaps, and safe to repeat
 		if c, unreachable := meetCluster(a, out); unreachable == nil {
 			_, err = c.converge(http.MethodPost, "/members/replace", query)
 			server = c.answered
 		}
 	}
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
-	a.announce(out, server)
+	a.Announce(out, server)
 	return out.Result(struct {
 		Node  int    `json:"node"`
 		Store string `json:"store"`
@@ -58,8 +59,8 @@ func (f *replaceFlags) Run(a *adminClient, out *output.Streams) error {
 }
 
 // Run activates the newest rules.
-func (*upgradeFlags) Run(a *adminClient, out *output.Streams) error {
-	if err := a.change(out, "/upgrade", nil); err != nil {
+func (*upgradeFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+	if err := a.Change(out, "/upgrade", nil); err != nil {
 		return err
 	}
 	return out.Result(struct {

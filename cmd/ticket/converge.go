@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 	"ticketing/internal/dial"
@@ -30,17 +31,17 @@ var errNoLeader = errors.New("no leader can be reached")
 // clusterClient sends requests that are safe to repeat to whichever member leads. It remembers
 // the members' HTTP addresses, because a change may remove the only one that the user named.
 type clusterClient struct {
-	admin *adminClient
+	admin *remote.AdminClient
 	out   *output.Streams
 	// known is the latest status from this cluster.
-	known *serverStatus
+	known *remote.ServerStatus
 	// answered is the server that gave the last response.
 	answered url.URL
 }
 
 // meetCluster fails at once if none of the given servers answers.
-func meetCluster(a *adminClient, out *output.Streams) (*clusterClient, error) {
-	s, err := a.findLeader()
+func meetCluster(a *remote.AdminClient, out *output.Streams) (*clusterClient, error) {
+	s, err := a.FindLeader()
 	if err != nil {
 		return nil, err
 	}
@@ -50,20 +51,20 @@ func meetCluster(a *adminClient, out *output.Streams) (*clusterClient, error) {
 // converge is repeat for a request with one response, which it returns.
 func (c *clusterClient) converge(method, path string, query url.Values) (body []byte, err error) {
 	err = c.repeat(context.Background(), func(ctx context.Context, server url.URL) (err error) {
-		body, err = c.admin.ask(ctx, server, method, path, query)
+		body, err = c.admin.Ask(ctx, server, method, path, query)
 		return err
 	})
 	return body, err
 }
 
 // repeat sends a request until the leader has carried it out or refused it.
-func (c *clusterClient) repeat(ctx context.Context, send request) error {
+func (c *clusterClient) repeat(ctx context.Context, send remote.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, convergePatience)
 	defer cancel()
 	began, told := time.Now(), ""
 	for reason := errNoLeader.Error(); ; {
 		err := c.try(ctx, send)
-		if code := responseCode(err); err == nil || code != 0 && code != http.StatusMisdirectedRequest && code < http.StatusInternalServerError {
+		if code := remote.ResponseCode(err); err == nil || code != 0 && code != http.StatusMisdirectedRequest && code < http.StatusInternalServerError {
 			return err
 		}
 		if ctx.Err() == nil {
@@ -79,13 +80,13 @@ func (c *clusterClient) repeat(ctx context.Context, send request) error {
 	}
 }
 
-func (c *clusterClient) try(ctx context.Context, send request) error {
+func (c *clusterClient) try(ctx context.Context, send remote.Request) error {
 	leader, _, err := dial.First(ctx, c.candidates(), c.leaderAt, nil)
 	if err != nil {
 		return errNoLeader
 	}
 	c.known = leader
-	c.answered, err = c.admin.askLeader(ctx, leader, send)
+	c.answered, err = c.admin.AskLeader(ctx, leader, send)
 	return err
 }
 
@@ -98,12 +99,12 @@ type candidate struct {
 // candidates begins with the server that led last. A standalone server has no successor: any other
 // that the user has named holds other locks.
 func (c *clusterClient) candidates() []candidate {
-	list := []candidate{{given: c.known.server}}
+	list := []candidate{{given: c.known.Server}}
 	if len(c.known.Members) == 0 {
 		return list
 	}
-	for _, server := range c.admin.servers {
-		list = appendNew(list, candidate{given: server})
+	for _, server := range c.admin.Servers {
+		list = remote.AppendNew(list, candidate{given: server})
 	}
 	for _, m := range c.known.Members {
 		list = append(list, candidate{listed: m.HTTP})
@@ -112,21 +113,21 @@ func (c *clusterClient) candidates() []candidate {
 }
 
 // leaderAt accepts only a leader of the same cluster.
-func (c *clusterClient) leaderAt(ctx context.Context, way candidate) (*serverStatus, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialPatience) // a member that hangs must not hold up the next try
+func (c *clusterClient) leaderAt(ctx context.Context, way candidate) (*remote.ServerStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, remote.DialPatience) // a member that hangs must not hold up the next try
 	defer cancel()
 	if way.given.Host == "" {
-		return c.ifOurLeader(c.admin.statusOfMember(ctx, c.known, way.listed))
+		return c.ifOurLeader(c.admin.StatusOfMember(ctx, c.known, way.listed))
 	}
-	s, _, err := firstAnswer(ctx, c.admin, []url.URL{way.given}, func(ctx context.Context, server url.URL) (*serverStatus, error) {
-		s, _ := c.admin.leaderVia(ctx, server) // without a leader, the error says no more than nil does
+	s, _, err := remote.FirstAnswer(ctx, c.admin, []url.URL{way.given}, func(ctx context.Context, server url.URL) (*remote.ServerStatus, error) {
+		s, _ := c.admin.LeaderVia(ctx, server) // without a leader, the error says no more than nil does
 		return c.ifOurLeader(s)
 	})
 	return s, err
 }
 
-func (c *clusterClient) ifOurLeader(s *serverStatus) (*serverStatus, error) {
-	if s == nil || !s.leads() || checkup.DifferentClusters(&s.Status, &c.known.Status) {
+func (c *clusterClient) ifOurLeader(s *remote.ServerStatus) (*remote.ServerStatus, error) {
+	if s == nil || !s.Leads() || checkup.DifferentClusters(&s.Status, &c.known.Status) {
 		return nil, errNoLeader
 	}
 	return s, nil

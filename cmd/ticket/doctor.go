@@ -10,6 +10,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 	"ticketing/internal/connection"
@@ -41,19 +42,19 @@ Asks every member, and checks for a second cluster of the same name, and for cli
 }
 
 // Run examines the server or cluster.
-func (f *doctorFlags) Run(a *adminClient, g *globals, out *output.Streams) error {
+func (f *doctorFlags) Run(a *remote.AdminClient, g *remote.Globals, out *output.Streams) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
-		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.folder.GivesCA), err)}
+		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.Folder.GivesCA), err)}
 	}
 	report, err := createReport(f.Report)
 	if err != nil {
 		return err
 	}
-	e, err := f.settle(func() (*examination, error) { return examine(a, realNetwork, trusted) })
+	e, err := f.settle(func() (*examination, error) { return examine(a, remote.RealNetwork, trusted) })
 	if err != nil {
 		discardReport(report)
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	if err := e.print(out); err != nil {
 		discardReport(report)

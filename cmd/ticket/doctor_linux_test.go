@@ -22,6 +22,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
@@ -489,14 +490,14 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 	for _, route := range []string{"/goroutines", "/settings", "/settings/secrets"} {
 		for secret, want := range map[string]int{"": http.StatusUnauthorized, secrets[3]: http.StatusForbidden, secrets[4]: http.StatusForbidden} {
 			web.Secret = secret
-			if _, err := web.Ask(t.Context(), http.MethodGet, s.flags[1]+route); responseCode(err) != want {
+			if _, err := web.Ask(t.Context(), http.MethodGet, s.flags[1]+route); remote.ResponseCode(err) != want {
 				t.Errorf("%s with %q: %v", route, secret, err)
 			}
 		}
 	}
 	web.Secret = secrets[0]
 	for _, query := range []string{"value=", "value=00", "other=1", strings.Repeat("value=00&", 33)} {
-		if _, err := web.Ask(t.Context(), http.MethodGet, s.flags[1]+"/settings/secrets?"+query); responseCode(err) != http.StatusBadRequest {
+		if _, err := web.Ask(t.Context(), http.MethodGet, s.flags[1]+"/settings/secrets?"+query); remote.ResponseCode(err) != http.StatusBadRequest {
 			t.Errorf("%s: %v", query, err)
 		}
 	}
@@ -507,7 +508,7 @@ func TestAStandaloneServerBlindsNoSecrets(t *testing.T) {
 	t.Parallel()
 	s := stageStandalone(t, func(cfg *server.Config) { cfg.Memory = true })
 	web := api.HTTPClient{Do: http.DefaultClient.Do}
-	if _, err := web.Ask(t.Context(), http.MethodGet, "http://"+s.flags[1]+"/settings/secrets"); responseCode(err) != http.StatusNotFound {
+	if _, err := web.Ask(t.Context(), http.MethodGet, "http://"+s.flags[1]+"/settings/secrets"); remote.ResponseCode(err) != http.StatusNotFound {
 		t.Error(err)
 	}
 }

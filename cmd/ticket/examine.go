@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 	"ticketing/internal/connection"
@@ -32,14 +33,14 @@ type examination struct {
 	// Notes are about dangers that the operator may have accepted. They do not change the exit code.
 	Notes []api.Finding `json:"notes,omitempty"`
 
-	a *adminClient
+	a *remote.AdminClient
 	// cluster is the status whose members are examined. It is nil if no server gave one.
 	cluster *api.Status
 	// patients are the members by rising number, or the servers of --http if none gave its status.
 	patients        []*patient
 	electionTimeout time.Duration // 0: not known
 	// answers are all statuses that servers have given, also those of other clusters.
-	answers   []*serverStatus
+	answers   []*remote.ServerStatus
 	answersMu *sync.Mutex
 }
 
@@ -47,21 +48,21 @@ type examination struct {
 type patient struct {
 	node   int     // 0: not known
 	server url.URL // no Host: there is no address at which to ask it
-	status *serverStatus
+	status *remote.ServerStatus
 	err    error // why status is nil
 }
 
 func (e *examination) name(p *patient) string {
 	if p.node == 0 {
-		return "the server at " + showHost(p.server)
+		return "the server at " + remote.ShowHost(p.server)
 	}
 	return e.cluster.NameNodes(p.node)
 }
 
 // examine fails only if no server can be asked. trusted are the CAs in --tls-ca.
-func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examination, error) {
+func examine(a *remote.AdminClient, n remote.Network, trusted []*x509.Certificate) (*examination, error) {
 	e := &examination{Findings: []api.Finding{}, Unchecked: []string{}, a: a, answersMu: new(sync.Mutex)}
-	given := inParallel(a.everyAddress(), e.askStatus)
+	given := remote.InParallel(a.EveryAddress(), e.askStatus)
 	first := mostInformed(given)
 	if first == nil {
 		return e, e.withoutStatus(given)
@@ -69,7 +70,7 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 	e.cluster = &first.Status
 	e.leaveOutStrangers(given, first)
 	if first.Cluster == "" {
-		e.patients = []*patient{{server: first.server, status: first}}
+		e.patients = []*patient{{server: first.Server, status: first}}
 	} else {
 		e.visitMembers(n, given, first)
 	}
@@ -91,9 +92,9 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 }
 
 func (e *examination) askStatus(server url.URL) *patient {
-	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), remote.QuestionPatience)
 	defer cancel()
-	s, err := e.a.status(ctx, server)
+	s, err := e.a.Status(ctx, server)
 	if err == nil && s.Node == 0 {
 		err = fmt.Errorf("unexpected response from %s (is it ticketd?)", server.Host)
 	}
@@ -109,13 +110,13 @@ func (e *examination) askStatus(server url.URL) *patient {
 
 // get decodes a server's JSON into v.
 func (e *examination) get(server url.URL, path string, query url.Values, v any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), remote.QuestionPatience)
 	defer cancel()
-	body, err := e.a.ask(ctx, server, http.MethodGet, path, query)
+	body, err := e.a.Ask(ctx, server, http.MethodGet, path, query)
 	if err != nil {
 		return err
 	}
-	return decode(server, body, v)
+	return remote.Decode(server, body, v)
 }
 
 func (e *examination) skip(format string, args ...any) {
@@ -123,9 +124,9 @@ func (e *examination) skip(format string, args ...any) {
 }
 
 // mostInformed returns the status of the leader, or else of one that is ready, or else any, or nil.
-func mostInformed(patients []*patient) *serverStatus {
-	for _, fits := range []func(*serverStatus) bool{
-		(*serverStatus).leads, func(s *serverStatus) bool { return s.Ready }, func(*serverStatus) bool { return true },
+func mostInformed(patients []*patient) *remote.ServerStatus {
+	for _, fits := range []func(*remote.ServerStatus) bool{
+		(*remote.ServerStatus).Leads, func(s *remote.ServerStatus) bool { return s.Ready }, func(*remote.ServerStatus) bool { return true },
 	} {
 		for _, p := range patients {
 			if p.status != nil && fits(p.status) {
@@ -159,10 +160,10 @@ func (e *examination) withoutStatus(given []*patient) error {
 }
 
 // leaveOutStrangers forgets the statuses that are not from the cluster of first.
-func (e *examination) leaveOutStrangers(given []*patient, first *serverStatus) {
+func (e *examination) leaveOutStrangers(given []*patient, first *remote.ServerStatus) {
 	for _, p := range given {
 		if s := p.status; s != nil && s != first && (checkup.DifferentClusters(&s.Status, &first.Status) || s.Leader != first.Leader && s.Cluster == "") {
-			e.skip("%s was not examined: it is not in one cluster with %s", showHost(p.server), showHost(first.server))
+			e.skip("%s was not examined: it is not in one cluster with %s", remote.ShowHost(p.server), remote.ShowHost(first.Server))
 			p.status, p.err = nil, errStranger
 		}
 	}
@@ -173,21 +174,23 @@ func (e *examination) leaveOutStrangers(given []*patient, first *serverStatus) {
 func (e *examination) noteSilentServers(given []*patient) {
 	for _, g := range given {
 		named := slices.ContainsFunc(e.patients, func(p *patient) bool { return p.server == g.server })
-		nameAnswers := slices.ContainsFunc(given, func(p *patient) bool { return p.status != nil && unpinned(p.server) == unpinned(g.server) })
-		if g.err != nil && !errors.Is(g.err, errStranger) && !named && !nameAnswers && !e.a.guessed {
-			e.skip("%s was not examined: %v", showHost(g.server), g.err)
+		nameAnswers := slices.ContainsFunc(given, func(p *patient) bool {
+			return p.status != nil && remote.Unpinned(p.server) == remote.Unpinned(g.server)
+		})
+		if g.err != nil && !errors.Is(g.err, errStranger) && !named && !nameAnswers && !e.a.Guessed {
+			e.skip("%s was not examined: %v", remote.ShowHost(g.server), g.err)
 		}
 	}
 }
 
 // visitMembers tries the listed addresses of all members from here, and fills in e.patients.
-func (e *examination) visitMembers(n network, given []*patient, first *serverStatus) {
+func (e *examination) visitMembers(n remote.Network, given []*patient, first *remote.ServerStatus) {
 	type visit struct {
 		listed    *patient // nil: it has no HTTP address that this machine could use
 		clientErr error
 	}
-	visits := inParallel(first.Members, func(m api.Member) (v visit) {
-		if server, ok := first.memberServer(m.HTTP); ok {
+	visits := remote.InParallel(first.Members, func(m api.Member) (v visit) {
+		if server, ok := first.MemberServer(m.HTTP); ok {
 			v.listed = e.askListed(given, first, server, m.Node)
 		}
 		if m.Up {
@@ -217,12 +220,12 @@ func (e *examination) visitMembers(n network, given []*patient, first *serverSta
 		}
 	}
 	if !slices.ContainsFunc(e.patients, func(p *patient) bool { return p.node == first.Node }) { // it has just been removed
-		e.patients = append(e.patients, &patient{node: first.Node, server: first.server, status: first})
+		e.patients = append(e.patients, &patient{node: first.Node, server: first.Server, status: first})
 	}
 }
 
 // askListed asks a member at its listed HTTP address, unless that has been done already.
-func (e *examination) askListed(given []*patient, first *serverStatus, server url.URL, node int) *patient {
+func (e *examination) askListed(given []*patient, first *remote.ServerStatus, server url.URL, node int) *patient {
 	var p patient
 	if i := slices.IndexFunc(given, func(g *patient) bool { return g.server == server }); i >= 0 {
 		p = *given[i]
@@ -242,9 +245,9 @@ func (e *examination) askListed(given []*patient, first *serverStatus, server ur
 
 // whyNotForHere returns why a healthy member may fail to answer this machine at its listed HTTP
 // address, or "". It was still worth a try, because a tunnel or a proxy may be there.
-func whyNotForHere(first *serverStatus, m *api.Member, p *patient) string {
+func whyNotForHere(first *remote.ServerStatus, m *api.Member, p *patient) string {
 	switch {
-	case responseCode(p.err) != 0:
+	case remote.ResponseCode(p.err) != 0:
 		return "" // it has answered
 	case connection.IsLocal(p.server) && m.Peer != "" && !connection.IsLocal(url.URL{Host: m.Peer}):
 		return "it serves HTTP only on the loopback address of its machine"
@@ -255,10 +258,10 @@ func whyNotForHere(first *serverStatus, m *api.Member, p *patient) string {
 }
 
 // judgeFailure says nothing about a member that the others know to be down or sick.
-func (e *examination) judgeFailure(first *serverStatus, m *api.Member, p *patient) {
+func (e *examination) judgeFailure(first *remote.ServerStatus, m *api.Member, p *patient) {
 	why, unready := whyUnready(p.err)
 	switch {
-	case responseCode(p.err) == http.StatusUnauthorized:
+	case remote.ResponseCode(p.err) == http.StatusUnauthorized:
 		e.Findings = append(e.Findings, checkup.SecretRefused(&first.Status, m.Node))
 	case unready && m.Condition == "":
 		e.Findings = append(e.Findings, checkup.Unready(m.Node, e.name(p), why))
@@ -273,18 +276,18 @@ func (e *examination) judgeFailure(first *serverStatus, m *api.Member, p *patien
 
 // takesClients connects to a member's ports for clients, and hangs up. One is enough, because a
 // member that has a port for TLS may keep the other closed.
-func takesClients(n network, first *serverStatus, m *api.Member) error {
-	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
+func takesClients(n remote.Network, first *remote.ServerStatus, m *api.Member) error {
+	ctx, cancel := context.WithTimeout(context.Background(), remote.QuestionPatience)
 	defer cancel()
 	addresses := slices.DeleteFunc([]string{m.TLS, m.Client}, func(address string) bool { return address == "" })
 	if len(addresses) == 0 {
 		return nil
 	}
-	return anySucceeds(addresses, func(address string) error {
-		if _, usable := first.memberServer(address); !usable {
+	return remote.AnySucceeds(addresses, func(address string) error {
+		if _, usable := first.MemberServer(address); !usable {
 			return fmt.Errorf("%s is a loopback address of another machine", address)
 		}
-		conn, err := n.dial(ctx, "tcp", address)
+		conn, err := n.Dial(ctx, "tcp", address)
 		if err != nil {
 			return err
 		}
@@ -302,13 +305,13 @@ func takesClients(n network, first *serverStatus, m *api.Member) error {
 
 // views returns the statuses for checkup.Examine.
 func (e *examination) views() []*api.Status {
-	main := &clusterView{serverStatus: mostInformed(e.patients)}
-	main.views = make([]*serverStatus, len(main.Members))
+	main := &clusterView{ServerStatus: mostInformed(e.patients)}
+	main.views = make([]*remote.ServerStatus, len(main.Members))
 	for _, p := range e.patients {
 		if p.status == nil {
 			continue
 		}
-		if i := slices.IndexFunc(main.Members, func(m api.Member) bool { return m.Node == p.node }); i >= 0 && p.status != main.serverStatus {
+		if i := slices.IndexFunc(main.Members, func(m api.Member) bool { return m.Node == p.node }); i >= 0 && p.status != main.ServerStatus {
 			main.views[i] = p.status
 		}
 		if p.status.Vitals == nil {
@@ -323,14 +326,14 @@ func (e *examination) views() []*api.Status {
 }
 
 // checkLongestQueue has the leader look through its keys only if that can find something.
-func (e *examination) checkLongestQueue(s *serverStatus) {
+func (e *examination) checkLongestQueue(s *remote.ServerStatus) {
 	most, _ := strconv.ParseUint(s.Settings[api.LimitWaitersPerKey], 10, 64) // 0 from an older release
 	limit := api.Limit{Name: api.LimitWaitersPerKey, Used: uint64(s.Waiters), Max: most}
-	if !s.leads() || !checkup.IsNear(limit) {
+	if !s.Leads() || !checkup.IsNear(limit) {
 		return
 	}
 	var longest []api.Lock
-	if err := e.get(s.server, "/locks", url.Values{"sort": {"-waiters"}, "limit": {"1"}}, &longest); err != nil {
+	if err := e.get(s.Server, "/locks", url.Values{"sort": {"-waiters"}, "limit": {"1"}}, &longest); err != nil {
 		e.skip("the longest queue was not checked: %v", err)
 	}
 	for _, lock := range longest {
@@ -340,12 +343,12 @@ func (e *examination) checkLongestQueue(s *serverStatus) {
 }
 
 // checkLongestLease looks for a lease that began before the limit did, or under a leader without it.
-func (e *examination) checkLongestLease(s *serverStatus, maxLeaseS float64) {
+func (e *examination) checkLongestLease(s *remote.ServerStatus, maxLeaseS float64) {
 	if maxLeaseS == 0 {
 		return
 	}
 	var longest []api.Lock
-	if err := e.get(s.server, "/locks", url.Values{"sort": {"-remaining"}, "limit": {"1"}}, &longest); err != nil {
+	if err := e.get(s.Server, "/locks", url.Values{"sort": {"-remaining"}, "limit": {"1"}}, &longest); err != nil {
 		e.skip("the leases were not compared with --max-lease: %v", err)
 	}
 	for _, lock := range longest {

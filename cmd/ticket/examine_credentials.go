@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -25,7 +26,7 @@ func (e *examination) compareCredentials() {
 	if len(able) < 2 {
 		return
 	}
-	members := e.answered(inParallel(able, func(p *patient) *memberCredentials {
+	members := e.answered(remote.InParallel(able, func(p *patient) *memberCredentials {
 		m := &memberCredentials{patient: p}
 		if m.failure = e.get(p.server, "/settings", nil, &m.settings); m.failure == nil {
 			m.failure = e.get(p.server, "/settings/secrets", nil, &m.secrets)
@@ -40,7 +41,7 @@ func (e *examination) compareCredentials() {
 	}
 	different := checkup.Rights(e.cluster, rights)
 	e.Findings = append(e.Findings, different...)
-	members = e.answered(inParallel(members, func(m *memberCredentials) *memberCredentials { return e.blindAgain(m, members) }))
+	members = e.answered(remote.InParallel(members, func(m *memberCredentials) *memberCredentials { return e.blindAgain(m, members) }))
 	byFlag := map[string]map[int]*api.BlindedSecrets{}
 	for _, m := range members {
 		for flag := range m.secrets.Own {
@@ -84,7 +85,7 @@ func (e *examination) answered(members []*memberCredentials) (answered []*member
 		switch {
 		case m.failure == nil:
 			answered = append(answered, m)
-		case responseCode(m.failure) == http.StatusForbidden:
+		case remote.ResponseCode(m.failure) == http.StatusForbidden:
 			forbidden = append(forbidden, m.node)
 		default:
 			e.skip("the rights and secrets of %s were not compared: %v", e.name(m.patient), m.failure)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/test/kit/need"
 )
@@ -29,9 +30,9 @@ func examineHealthy(t *testing.T, given string, listed [3]string, open map[strin
 	plain, proxy := httptest.NewServer(handler), httptest.NewTLSServer(handler)
 	t.Cleanup(plain.Close)
 	t.Cleanup(proxy.Close)
-	n := network{
-		lookup: func(_ context.Context, host string) ([]string, error) { return []string{host}, nil },
-		connect: func(_ context.Context, _, address string) (net.Conn, error) {
+	n := remote.Network{
+		Lookup: func(_ context.Context, host string) ([]string, error) { return []string{host}, nil },
+		Connect: func(_ context.Context, _, address string) (net.Conn, error) {
 			switch {
 			case address == "example.com:443":
 				return net.Dial("tcp", proxy.Listener.Addr().String())
@@ -41,11 +42,11 @@ func examineHealthy(t *testing.T, given string, listed [3]string, open map[strin
 			return nil, syscall.ECONNREFUSED
 		},
 	}
-	a, err := (&globals{HTTP: []string{given}}).adminClient(n)
+	a, err := (&remote.Globals{HTTP: []string{given}}).AdminClient(n)
 	if err != nil {
 		t.Fatal(err)
 	}
-	transport := a.http.Transport.(*http.Transport)
+	transport := a.HTTP.Transport.(*http.Transport)
 	transport.Proxy, transport.TLSClientConfig = nil, proxy.Client().Transport.(*http.Transport).TLSClientConfig
 	e, err := examine(a, n, nil)
 	if err != nil {

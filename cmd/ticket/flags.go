@@ -1,12 +1,15 @@
 package main
 
-import "ticketing/cmd/internal/help"
+import (
+	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/remote"
+)
 
 // cli is the command line, and the source of --help, the man page and the
 // completion scripts. A flag without env:"-" has an environment variable (TICKET_ADDR for
 // --addr); the flag wins.
 type cli struct {
-	globals
+	remote.Globals
 
 	Run     runFlags     `cmd:"" help:"Run a command while holding a lock."`
 	Acquire acquireFlags `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`

@@ -13,6 +13,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -53,16 +54,16 @@ func (f *historyFlags) Validate() error {
 }
 
 // Run tells what has happened to some keys.
-func (f *historyFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *historyFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	server, stale, err := lister(a)
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	var story api.Story
 	var body []byte
 	get := func(path string, into any) (err error) {
-		body, err = a.ask(context.Background(), server, http.MethodGet, path, f.query())
-		return cmp.Or(err, decode(server, body, into))
+		body, err = a.Ask(context.Background(), server, http.MethodGet, path, f.query())
+		return cmp.Or(err, remote.Decode(server, body, into))
 	}
 	onlyHolds := out.JSON && !f.Story
 	if !onlyHolds {
@@ -73,7 +74,7 @@ func (f *historyFlags) Run(a *adminClient, out *output.Streams) error {
 		story.MoreHolds = len(story.Holds) == f.Limit
 	}
 	if err != nil {
-		return a.explain(suggestUpgrade(err))
+		return a.Explain(suggestUpgrade(err))
 	}
 	announceList(a, out, server, stale)
 	if out.JSON {
@@ -100,7 +101,7 @@ func (f *historyFlags) asksForStory() bool {
 }
 
 // printHolds prints the table of release 1.1.0, whose lines and columns scripts count.
-func printHolds(a *adminClient, out *output.Streams, server url.URL, story *api.Story) error {
+func printHolds(a *remote.AdminClient, out *output.Streams, server url.URL, story *api.Story) error {
 	switch {
 	case len(story.Refusals) > 0:
 		out.Warnf("refusals are left out when the output is no terminal; add --story to see them")
@@ -134,10 +135,10 @@ func (f *historyFlags) query() url.Values {
 }
 
 // whyNoHistory keeps an empty list under older rules from reading as "nothing happened".
-func whyNoHistory(a *adminClient, server url.URL) string {
+func whyNoHistory(a *remote.AdminClient, server url.URL) string {
 	const historyRules = 3
-	if s, err := a.status(context.Background(), server); err == nil && s.Rules.Active < historyRules {
-		return fmt.Sprintf("the server keeps none before rules version %d; see ticket status and ticket upgrade; %s", historyRules, upgradeIsFinal)
+	if s, err := a.Status(context.Background(), server); err == nil && s.Rules.Active < historyRules {
+		return fmt.Sprintf("the server keeps none before rules version %d; see ticket status and ticket upgrade; %s", historyRules, remote.UpgradeIsFinal)
 	}
 	return "only recent locks that turned somebody away, expired, were forced, or were held or waited for longer than a second are kept"
 }

@@ -13,6 +13,7 @@ import (
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/caller"
 	"ticketing/internal/typos"
 	"ticketing/proto"
@@ -58,7 +59,7 @@ func checkTokenOrHolderID(keys keyList, token *uint64, id *holderID) error {
 }
 
 // acquireAs is Run with --holder-id.
-func (f *acquireFlags) acquireAs(g *globals, out *output.Streams) error {
+func (f *acquireFlags) acquireAs(g *remote.Globals, out *output.Streams) error {
 	id := string(*f.HolderID)
 	f.Note = cmp.Or(f.Note, new(typos.NoteFor(id)))
 	ctx, withdraw := caller.Withdrawable(context.Background())
@@ -94,9 +95,9 @@ func (f *acquireFlags) acquireAs(g *globals, out *output.Streams) error {
 }
 
 // renewAs is Run with --holder-id.
-func (f *renewFlags) renewAs(g *globals, out *output.Streams) error {
+func (f *renewFlags) renewAs(g *remote.Globals, out *output.Streams) error {
 	var receipt client.Receipt
-	err := g.request(func(ctx context.Context, c *client.Client) (err error) {
+	err := g.Request(func(ctx context.Context, c *client.Client) (err error) {
 		receipt, err = c.KeepAs(ctx, string(*f.HolderID), f.Key.sorted(), time.Duration(f.Lease))
 		return err
 	})
@@ -107,9 +108,9 @@ func (f *renewFlags) renewAs(g *globals, out *output.Streams) error {
 }
 
 // releaseAs is Run with --holder-id. It succeeds if nothing is held, because clean-ups run then too.
-func (f *releaseFlags) releaseAs(g *globals, out *output.Streams) error {
+func (f *releaseFlags) releaseAs(g *remote.Globals, out *output.Streams) error {
 	var released bool
-	err := g.request(func(ctx context.Context, c *client.Client) (err error) {
+	err := g.Request(func(ctx context.Context, c *client.Client) (err error) {
 		released, err = c.ReleaseAs(ctx, string(*f.HolderID), f.Key.sorted())
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -64,13 +65,13 @@ func shortDuration(seconds float64) string {
 }
 
 // oldestHolder returns the zero value if key is free.
-func oldestHolder(ctx context.Context, a *adminClient, key string) (heldLock, error) {
-	body, server, err := firstAnswer(ctx, a, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
-		return a.ask(ctx, server, http.MethodGet, "/locks", url.Values{"key": {key}, "limit": {"1"}})
+func oldestHolder(ctx context.Context, a *remote.AdminClient, key string) (heldLock, error) {
+	body, server, err := remote.FirstAnswer(ctx, a, a.Servers, func(ctx context.Context, server url.URL) ([]byte, error) {
+		return a.Ask(ctx, server, http.MethodGet, "/locks", url.Values{"key": {key}, "limit": {"1"}})
 	})
 	var locks [1]heldLock
 	if err == nil {
-		err = decode(server, body, &locks)
+		err = remote.Decode(server, body, &locks)
 	}
 	return locks[0], err
 }

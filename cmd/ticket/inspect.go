@@ -8,6 +8,7 @@ import (
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -46,13 +47,13 @@ type inspectedHolder struct {
 }
 
 // Run prints who holds a key.
-func (f *inspectFlags) Run(g *globals, out *output.Streams) error {
+func (f *inspectFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.Pool != "" {
 		return f.inspectPool(g, out)
 	}
 	all, err := inspect(g, []string{string(f.Key)})
 	if err != nil {
-		return g.folder.advise(err)
+		return g.Folder.Advise(err)
 	}
 	found := all[0]
 	key, result := output.Printable(found.Key), inspectionOf(found)
@@ -88,10 +89,10 @@ func heldLockOf(found *client.Inspection) heldLock {
 }
 
 // inspect does without globals.request, which would take a connection that a full server reserves for holders.
-func inspect(g *globals, keys []string) ([]*client.Inspection, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), leaderAllowance)
+func inspect(g *remote.Globals, keys []string) ([]*client.Inspection, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), remote.LeaderAllowance)
 	defer cancel()
-	c, err := g.dial(ctx, clientLog{out: g.out})
+	c, err := g.Dial(ctx, remote.ClientLog{Out: g.Out})
 	if err != nil {
 		return nil, err
 	}

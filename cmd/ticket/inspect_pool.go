@@ -8,6 +8,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
+	"ticketing/cmd/ticket/internal/remote"
 )
 
 // deviceState is the column STATE of inspect --pool.
@@ -40,7 +41,7 @@ type inspectedDevice struct {
 }
 
 // inspectPool is Run with --pool. It lists the whole file, whatever variables are set.
-func (f *inspectFlags) inspectPool(g *globals, out *output.Streams) error {
+func (f *inspectFlags) inspectPool(g *remote.Globals, out *output.Streams) error {
 	file := pool.File{Path: f.Pool}
 	if err := file.Read(); err != nil {
 		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("--pool: %w", err)}
@@ -50,7 +51,7 @@ func (f *inspectFlags) inspectPool(g *globals, out *output.Streams) error {
 	}
 	found, err := inspect(g, file.Devices.Keys())
 	if err != nil {
-		return g.folder.advise(err)
+		return g.Folder.Advise(err)
 	}
 	styles := map[deviceState]output.Style{stateFree: output.Green, stateReserved: output.Yellow, stateHeld: output.Plain, stateOut: output.Red}
 	var devices []inspectedDevice

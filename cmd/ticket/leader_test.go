@@ -14,12 +14,13 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/test/kit/need"
 )
 
 // fakeMembers serves all hosts but "down" from one listener, and counts the changes
 // that reach a leader. The name of a host says how it behaves.
-func fakeMembers(t *testing.T, g globals) (*adminClient, *atomic.Int32) {
+func fakeMembers(t *testing.T, g remote.Globals) (*remote.AdminClient, *atomic.Int32) {
 	var changes atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := net.SplitHostPort(r.Host)
@@ -40,21 +41,21 @@ func fakeMembers(t *testing.T, g globals) (*adminClient, *atomic.Int32) {
 		}
 	}))
 	t.Cleanup(server.Close)
-	a, err := g.adminClient(network{
-		lookup: func(_ context.Context, host string) ([]string, error) {
+	a, err := g.AdminClient(remote.Network{
+		Lookup: func(_ context.Context, host string) ([]string, error) {
 			if host == "down" {
 				return nil, syscall.EHOSTUNREACH
 			}
 			return []string{"127.0.0.1"}, nil
 		},
-		connect: func(context.Context, string, string) (net.Conn, error) {
+		Connect: func(context.Context, string, string) (net.Conn, error) {
 			return net.Dial("tcp", server.Listener.Addr().String())
 		},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.http.Transport.(*http.Transport).Proxy = nil
+	a.HTTP.Transport.(*http.Transport).Proxy = nil
 	return a, &changes
 }
 
@@ -64,7 +65,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	force := (&forceFlags{Key: new(input.Key("k"))}).Run
 	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
 	for i, c := range []struct {
-		run                  func(*adminClient, *output.Streams) error
+		run                  func(*remote.AdminClient, *output.Streams) error
 		addr, http, wantText string
 		changes              int32
 	}{
@@ -83,7 +84,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		{ready, "down:1 a:1", "", "answered by http://a:5280", 0},
 		{new(replaceFlags).Run, "a:5225", "", "answered by http://127.0.0.1:5280", 1},
 	} {
-		a, changes := fakeMembers(t, globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
+		a, changes := fakeMembers(t, remote.Globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
 		var printed strings.Builder
 		out := output.New(&printed, &printed)
 		exit.Report(out, c.run(a, out))
@@ -95,7 +96,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 
 func TestTheOnlyServerThatWasMeantIsNotNamed(t *testing.T) {
 	t.Parallel()
-	for _, g := range []globals{{Addr: []string{"127.0.0.1:5225"}}, {Addr: []string{"a:5225"}}, {Addr: []string{"b:1"}, HTTP: []string{"a:2"}}} {
+	for _, g := range []remote.Globals{{Addr: []string{"127.0.0.1:5225"}}, {Addr: []string{"a:5225"}}, {Addr: []string{"b:1"}, HTTP: []string{"a:2"}}} {
 		a, _ := fakeMembers(t, g)
 		var stdout, stderr strings.Builder
 		if err := new(locksFlags).Run(a, output.New(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
@@ -108,7 +109,7 @@ func TestTheOnlyServerThatWasMeantIsNotNamed(t *testing.T) {
 func TestReplaceStoreAsksTheAddressesOfTheSecretsDirectory(t *testing.T) {
 	t.Parallel()
 	for addr, want := range map[string]string{"a:5225": "http://a:5280", "down:5225": "http://127.0.0.1:5280"} {
-		a, changes := fakeMembers(t, globals{Addr: []string{addr}, folder: secretsFolder{givesAddresses: true}})
+		a, changes := fakeMembers(t, remote.Globals{Addr: []string{addr}, Folder: remote.SecretsFolder{GivesAddresses: true}})
 		var printed strings.Builder
 		if err := new(replaceFlags).Run(a, output.New(&printed, &printed)); err != nil || !strings.Contains(printed.String(), want) || changes.Load() != 1 {
 			t.Errorf("%s: %v, %d changes, and %q", addr, err, changes.Load(), &printed)

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/safejson"
 )
@@ -52,7 +53,7 @@ func (r rawLock) cursor() string {
 }
 
 // Run lists held keys.
-func (f *locksFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *locksFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if out.JSON {
 		encoder := json.NewEncoder(safejson.Writer{To: out.Stdout})
 		encoder.SetIndent("", "  ")
@@ -65,40 +66,40 @@ func (f *locksFlags) Run(a *adminClient, out *output.Streams) error {
 
 type lockRow interface{ cursor() string }
 
-func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output.Streams, show func([]Row) error) error {
+func listLocks[Row lockRow](f *locksFlags, a *remote.AdminClient, out *output.Streams, show func([]Row) error) error {
 	server, stale, err := lister(a)
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	locks, err := fetchLocks[Row](a, server, f.filter(), f.Limit)
 	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusBadRequest && len(locks) > 0 {
 		out.Warnf("this server lists only the oldest %d locks; upgrade it, or use --prefix", len(locks))
 	} else if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	announceList(a, out, server, stale)
 	return show(locks)
 }
 
 // announceList is announce for the results of lister.
-func announceList(a *adminClient, out *output.Streams, server url.URL, stale bool) {
+func announceList(a *remote.AdminClient, out *output.Streams, server url.URL, stale bool) {
 	if stale {
-		out.Warnf("answered by %s, whose list may be out of date: no leader could be reached", showServer(server))
+		out.Warnf("answered by %s, whose list may be out of date: no leader could be reached", remote.ShowServer(server))
 	} else {
-		a.announce(out, server)
+		a.Announce(out, server)
 	}
 }
 
 // lister returns the leader, or else a server whose list may be stale.
-func lister(a *adminClient) (server url.URL, stale bool, err error) {
-	s, err := a.findLeader()
-	if response, ok := errors.AsType[api.ResponseError](err); ok && response.Code != http.StatusUnauthorized && a.hasOneMachine() {
-		return a.servers[0], false, nil // /locks waits longer for a busy server than /status
+func lister(a *remote.AdminClient) (server url.URL, stale bool, err error) {
+	s, err := a.FindLeader()
+	if response, ok := errors.AsType[api.ResponseError](err); ok && response.Code != http.StatusUnauthorized && a.HasOneMachine() {
+		return a.Servers[0], false, nil // /locks waits longer for a busy server than /status
 	}
 	if err != nil {
 		return server, false, err
 	}
-	return s.server, !s.leads(), nil
+	return s.Server, !s.Leads(), nil
 }
 
 // filter is the query for the locks that the command line selects.
@@ -111,7 +112,7 @@ func (f *locksFlags) filter() url.Values {
 }
 
 // fetchLocks reads page after page, up to atMost rows unless that is nil. It changes query.
-func fetchLocks[Row lockRow](a *adminClient, server url.URL, query url.Values, atMost *int) ([]Row, error) {
+func fetchLocks[Row lockRow](a *remote.AdminClient, server url.URL, query url.Values, atMost *int) ([]Row, error) {
 	limit := math.MaxInt
 	if atMost != nil {
 		limit = *atMost
@@ -119,9 +120,9 @@ func fetchLocks[Row lockRow](a *adminClient, server url.URL, query url.Values, a
 	for locks := []Row{}; ; {
 		query.Set("limit", strconv.Itoa(min(limit-len(locks), locksPerPage)))
 		var page []Row
-		body, err := a.ask(context.Background(), server, http.MethodGet, "/locks", query)
+		body, err := a.Ask(context.Background(), server, http.MethodGet, "/locks", query)
 		if err == nil {
-			err = decode(server, body, &page)
+			err = remote.Decode(server, body, &page)
 		}
 		locks = append(locks, page...)
 		if err != nil || len(page) < locksPerPage || len(locks) >= limit {

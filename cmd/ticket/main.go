@@ -18,6 +18,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 )
 
 var version = build.Version()
@@ -42,14 +43,14 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.Help(printHelp),
-		kong.Bind(out, &flags.globals),
-		kong.BindToProvider(func() (*adminClient, error) { return flags.adminClient(realNetwork) }),
+		kong.Bind(out, &flags.Globals),
+		kong.BindToProvider(func() (*remote.AdminClient, error) { return flags.AdminClient(remote.RealNetwork) }),
 	)
 	command, err := parse(parser, args)
 	if exited >= 0 {
 		return exited // --help, --version
 	}
-	out.JSON, flags.out = flags.JSON, out
+	out.JSON, flags.Out = flags.JSON, out
 	if err != nil {
 		out.JSON = out.JSON || slices.Contains(args, "--json") // flags are set only if all can be read
 		return exit.Report(out, exit.Error{Code: exit.Usage, Err: fmt.Errorf("%w (see ticket --help)", err)})
@@ -57,6 +58,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	for _, n := range octal.Numbers(command) {
 		out.Warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
-	flags.useSecretsDir(command)
+	flags.UseSecretsDir(command)
 	return exit.Report(out, command.Run())
 }

@@ -13,28 +13,29 @@ import (
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/memberaddr"
 )
 
 // Run shows the leader's list or, if there is no leader, that of a member that answers.
-func (*memberListFlags) Run(a *adminClient, out *output.Streams) error {
+func (*memberListFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
 	}
-	server := c.known.server
-	body, err := a.ask(context.Background(), server, http.MethodGet, "/members", nil)
+	server := c.known.Server
+	body, err := a.Ask(context.Background(), server, http.MethodGet, "/members", nil)
 	if err != nil {
 		return explainMembers(a, err)
 	}
 	var list api.MemberList
-	if err := decode(server, body, &list); err != nil {
+	if err := remote.Decode(server, body, &list); err != nil {
 		return err
 	}
-	a.announce(out, server)
-	if !c.known.leads() {
-		out.Warnf("%s is not the leader, so its list may be out of date", showServer(server))
+	a.Announce(out, server)
+	if !c.known.Leads() {
+		out.Warnf("%s is not the leader, so its list may be out of date", remote.ShowServer(server))
 	}
 	if list.Change != nil {
 		out.Warnf("a change of the members is under way (%s)", list.Change.What)
@@ -43,7 +44,7 @@ func (*memberListFlags) Run(a *adminClient, out *output.Streams) error {
 }
 
 // Run removes members.
-func (f *memberRemoveFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *memberRemoveFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -73,7 +74,7 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output.Streams) error {
 }
 
 // Run changes a member's addresses.
-func (f *memberSetFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *memberSetFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -107,7 +108,7 @@ func (f *memberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember 
 }
 
 // Run moves the leadership.
-func (f *memberLeadFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *memberLeadFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -180,20 +181,20 @@ func freeNumber(members map[int]memberaddr.Addresses) int {
 }
 
 // meetMembers is meetCluster for the commands that make no sense on a standalone server.
-func meetMembers(a *adminClient, out *output.Streams) (*clusterClient, error) {
+func meetMembers(a *remote.AdminClient, out *output.Streams) (*clusterClient, error) {
 	c, err := meetCluster(a, out)
 	if err != nil {
-		return nil, a.explain(err)
+		return nil, a.Explain(err)
 	}
 	if c.known.Role == "single" {
-		return nil, exit.WithReason(fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, showServer(c.known.server)), exit.ReasonRefused)
+		return nil, exit.WithReason(fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, remote.ShowServer(c.known.Server)), exit.ReasonRefused)
 	}
 	return c, nil
 }
 
 // explainMembers is explain for the routes that the first releases lack.
-func explainMembers(a *adminClient, err error) error {
-	switch responseCode(err) {
+func explainMembers(a *remote.AdminClient, err error) error {
+	switch remote.ResponseCode(err) {
 	case http.StatusNotFound:
 		return exit.Explain(fmt.Errorf("%w; this command needs servers of release 1.2.0 or later", err))
 	case http.StatusBadRequest:
@@ -201,7 +202,7 @@ func explainMembers(a *adminClient, err error) error {
 	case http.StatusConflict:
 		return exit.WithReason(errors.New("refused: "+briefly(err)), exit.ReasonRefused)
 	}
-	return a.folder.advise(err)
+	return a.Folder.Advise(err)
 }
 
 // changeMembers makes a dry run first, so that the advice is on the screen before anything changes.
@@ -224,7 +225,7 @@ func (c *clusterClient) changeMembers(path string, query url.Values, dryRun bool
 		}
 		plan.Advice = advice
 	}
-	c.admin.announce(c.out, c.answered)
+	c.admin.Announce(c.out, c.answered)
 	return show(c.out, &plan)
 }
 
@@ -233,7 +234,7 @@ func (c *clusterClient) convergeJSON(method, path string, query url.Values, v an
 	if err != nil {
 		return explainMembers(c.admin, err)
 	}
-	return decode(c.answered, body, v)
+	return remote.Decode(c.answered, body, v)
 }
 
 func showList(out *output.Streams, plan *api.MemberPlan) error {

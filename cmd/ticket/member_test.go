@@ -14,6 +14,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/memberaddr"
 	"ticketing/test/kit/need"
 )
@@ -84,7 +85,7 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 	}
 	remove := (&memberRemoveFlags{Members: []selector{{Node: 1}}}).Run
 	for name, c := range map[string]struct {
-		run    func(*adminClient, *output.Streams) error
+		run    func(*remote.AdminClient, *output.Streams) error
 		http   string
 		json   bool
 		script script
@@ -119,16 +120,16 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 			cluster := &changingCluster{leader: "n1", script: c.script}
 			server := httptest.NewServer(cluster)
 			defer server.Close()
-			a, err := (&globals{HTTP: []string{c.http}}).adminClient(network{
-				lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil },
-				connect: func(context.Context, string, string) (net.Conn, error) {
+			a, err := (&remote.Globals{HTTP: []string{c.http}}).AdminClient(remote.Network{
+				Lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil },
+				Connect: func(context.Context, string, string) (net.Conn, error) {
 					return net.Dial("tcp", server.Listener.Addr().String())
 				},
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			a.http.Transport.(*http.Transport).Proxy = nil
+			a.HTTP.Transport.(*http.Transport).Proxy = nil
 			out := output.New(cluster, cluster)
 			out.JSON = c.json
 			code := exit.Report(out, c.run(a, out))
@@ -155,7 +156,7 @@ func TestStatusShowsWhatAChangeOfMembersInvolves(t *testing.T) {
 		`"change":{"phase":"pending","what":"node 4 leaves"},"members":[` + voters + `]`:                    {"DEGRADED:", "is in the log: node 4 leaves."},
 		`"grants_in_s":61.5,"members":[` + voters + `]`:                                                     {"DEGRADED: no lock is granted for another 1m2s"},
 	} {
-		s := clusterView{serverStatus: new(serverStatus)}
+		s := clusterView{ServerStatus: new(remote.ServerStatus)}
 		if err := json.Unmarshal([]byte(`{"ready":true,"cluster":"c",`+body+"}"), &s); err != nil {
 			t.Fatal(err)
 		}

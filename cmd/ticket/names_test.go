@@ -19,6 +19,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberaddr"
 	"ticketing/test/kit/need"
@@ -59,7 +60,7 @@ func namedMember(kind string, changes *atomic.Int32) http.HandlerFunc {
 
 // behindOneName returns a client for locks.test, whose addresses 192.0.2.1, .2 and so on have these
 // kinds of member. A "dead" one refuses connections, and a "vanished" one ignores them.
-func behindOneName(t *testing.T, scheme string, kinds ...string) (*adminClient, *atomic.Int32) {
+func behindOneName(t *testing.T, scheme string, kinds ...string) (*remote.AdminClient, *atomic.Int32) {
 	var changes atomic.Int32
 	var ips []string
 	ca := certtest.NewAuthority()
@@ -90,18 +91,18 @@ func behindOneName(t *testing.T, scheme string, kinds ...string) (*adminClient, 
 			return net.Dial("tcp", server.Listener.Addr().String())
 		}
 	}
-	g := globals{HTTP: []string{scheme + "://locks.test:5280"}, TLSCA: filepath.Join(t.TempDir(), "ca.crt")}
+	g := remote.Globals{HTTP: []string{scheme + "://locks.test:5280"}, TLSCA: filepath.Join(t.TempDir(), "ca.crt")}
 	if err := os.WriteFile(g.TLSCA, ca.PEM, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a, err := g.adminClient(network{
-		lookup:  func(context.Context, string) ([]string, error) { return ips, nil },
-		connect: func(ctx context.Context, _, addr string) (net.Conn, error) { return connect[addr](ctx) },
+	a, err := g.AdminClient(remote.Network{
+		Lookup:  func(context.Context, string) ([]string, error) { return ips, nil },
+		Connect: func(ctx context.Context, _, addr string) (net.Conn, error) { return connect[addr](ctx) },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.http.Transport.(*http.Transport).Proxy = nil
+	a.HTTP.Transport.(*http.Transport).Proxy = nil
 	return a, &changes
 }
 
@@ -109,7 +110,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	commands := map[string]struct {
-		run     func(*adminClient, *output.Streams) error
+		run     func(*remote.AdminClient, *output.Streams) error
 		want    string
 		changes int32
 	}{
@@ -124,7 +125,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"member remove": {(&memberRemoveFlags{Members: []memberaddr.Selector{{Node: 2}}}).Run, "", 1},
 		"member set":    {(&memberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
 		"member lead":   {(&memberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
-		"the holder in a refusal": {func(a *adminClient, _ *output.Streams) error {
+		"the holder in a refusal": {func(a *remote.AdminClient, _ *output.Streams) error {
 			_, err := oldestHolder(t.Context(), a, "k")
 			return err
 		}, "", 0},
@@ -150,8 +151,8 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 func TestWithoutTheLeaderANameLeadsToAMemberThatIsReady(t *testing.T) {
 	t.Parallel()
 	a, _ := behindOneName(t, "http", "cut off", "dead", "follower")
-	for _, find := range []func() (*serverStatus, error){a.findLeader, a.statusOfGiven} {
-		if s, err := find(); err != nil || showServer(s.server) != "http://locks.test:5280 (192.0.2.3)" {
+	for _, find := range []func() (*remote.ServerStatus, error){a.FindLeader, a.StatusOfGiven} {
+		if s, err := find(); err != nil || remote.ShowServer(s.Server) != "http://locks.test:5280 (192.0.2.3)" {
 			t.Errorf("%+v, %v", s, err)
 		}
 	}

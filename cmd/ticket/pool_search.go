@@ -16,6 +16,7 @@ import (
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/sleep"
 )
 
@@ -40,7 +41,7 @@ var (
 // those that it is granted. Between two rounds it holds nothing.
 type deviceSearch struct {
 	flags   *runFlags
-	globals *globals
+	globals *remote.Globals
 	devices *deviceList
 	signals chan os.Signal
 	notices notices
@@ -76,7 +77,7 @@ func (s *deviceSearch) lock(ctx context.Context) (*client.Client, *client.Set, e
 
 // showGrant tells a person that the shell which follows holds devices, and a log that its wait is over.
 func (s *deviceSearch) showGrant(set *client.Set) {
-	if s.globals.out.HasAudience() || time.Since(s.began) >= firstWaitReport {
+	if s.globals.Out.HasAudience() || time.Since(s.began) >= firstWaitReport {
 		s.report(fmt.Sprintf("holding %s until %s exits", strings.Join(set.Keys(), " "), output.Printable(s.flags.commandLine()[0])))
 	}
 }
@@ -172,7 +173,7 @@ func (s *deviceSearch) queue(ctx context.Context) (*client.Client, *client.Set, 
 	flags.Wait = input.WaitTime(s.waitLeft())
 	flags.wantedOfPool = s.devices.withFaults(s.devices.wanted())
 	var set *client.Set
-	c, err := flags.await(ctx, s.globals, s.globals.out, keys, s.signals, acquirer{
+	c, err := flags.await(ctx, s.globals, s.globals.Out, keys, s.signals, acquirer{
 		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
 			ctx, cancel := context.WithCancelCause(ctx)
 			var watcher sync.WaitGroup

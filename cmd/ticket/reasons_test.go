@@ -12,6 +12,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/kit/cluster"
@@ -57,7 +58,7 @@ func TestReasons(t *testing.T) {
 	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
 	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--secrets-dir", "acquire", "k", "-n", "--addr", refusingAddr(t))
 	wantFailure(t, s, exit.No, exit.ReasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
-	expired := new(secretsFolder).advise(x509.CertificateInvalidError{Reason: x509.Expired})
+	expired := new(remote.SecretsFolder).Advise(x509.CertificateInvalidError{Reason: x509.Expired})
 	if exit.ReasonOf(expired) != exit.ReasonRefused || !strings.Contains(expired.Error(), "clock") {
 		t.Errorf("an expired certificate: %s, %v", exit.ReasonOf(expired), expired)
 	}

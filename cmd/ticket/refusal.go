@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -31,7 +32,7 @@ type refusal struct {
 }
 
 // explain returns the error with whatever can be found out quickly.
-func (r refusal) explain(ctx context.Context, g *globals, n network) error {
+func (r refusal) explain(ctx context.Context, g *remote.Globals, n remote.Network) error {
 	if held, ok := errors.AsType[*client.HeldError](r.err); ok {
 		return inTheWayOf(heldLock{
 			Key: held.Key, Holders: held.Holders, HeldS: held.HeldFor.Seconds(), RemainingS: held.Remaining.Seconds(),
@@ -45,7 +46,7 @@ func (r refusal) explain(ctx context.Context, g *globals, n network) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		if r.maybeDenied {
-			known, denied := a.missingRight(ctx, r.keys.sorted())
+			known, denied := a.MissingRight(ctx, r.keys.sorted())
 			if denied != nil {
 				return denied
 			}
@@ -62,21 +63,21 @@ func (r refusal) explain(ctx context.Context, g *globals, n network) error {
 }
 
 // lookupClient returns nil if the server's HTTP address is not known.
-func lookupClient(g *globals, n network) (a *adminClient, limit time.Duration) {
-	a, err := g.adminClient(n)
+func lookupClient(g *remote.Globals, n remote.Network) (a *remote.AdminClient, limit time.Duration) {
+	a, err := g.AdminClient(n)
 	switch {
 	case err != nil:
 		return nil, 0
-	case !a.guessed:
+	case !a.Guessed:
 		return a, holderLookupTime
-	case a.doubtful:
+	case a.Doubtful:
 		return nil, 0
 	}
 	return a, guessedLookupTime
 }
 
 // nameHolder adds who holds keys to the error held.
-func nameHolder(ctx context.Context, a *adminClient, keys keyList, held error) error {
+func nameHolder(ctx context.Context, a *remote.AdminClient, keys keyList, held error) error {
 	for _, key := range keys.sorted() {
 		l, err := oldestHolder(ctx, a, key)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/tempdir"
@@ -27,7 +28,7 @@ func TestARefusalThatNamesTheHolderNeedsNoHTTP(t *testing.T) {
 		"for earlier waiters (key a)":     {Key: "a"},
 	} {
 		// This network would panic if it were used.
-		err := refusal{err: &held, keys: "a b", maybeDenied: true}.explain(t.Context(), &globals{Addr: []string{"127.0.0.1:5225"}}, network{})
+		err := refusal{err: &held, keys: "a b", maybeDenied: true}.explain(t.Context(), &remote.Globals{Addr: []string{"127.0.0.1:5225"}}, remote.Network{})
 		if err.Error() != "the key is held "+want || exit.ReasonOf(exit.Explain(err)) != exit.ReasonHeld {
 			t.Errorf("got %q, want %q", err, want)
 		}
@@ -38,7 +39,7 @@ func TestTheHolderOfAnOlderServerIsLookedUp(t *testing.T) {
 	lists := map[string]string{
 		"free": `[]`, "lock": `[{"note":"backup","held_s":3700.5,"address":"x:1"}]`, "pool": `[{"address":"x:1","name":"ops","holders":3}]`, "odd": "<html>",
 	}
-	n := network{connect: func(context.Context, string, string) (net.Conn, error) {
+	n := remote.Network{Connect: func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
 			if r, err := http.ReadRequest(bufio.NewReader(far)); err == nil && r.FormValue("key") != "silent" {
@@ -57,7 +58,7 @@ func TestTheHolderOfAnOlderServerIsLookedUp(t *testing.T) {
 		{"6000", "lock", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g := globals{Addr: []string{"127.0.0.1:" + tc.port}}
+			g := remote.Globals{Addr: []string{"127.0.0.1:" + tc.port}}
 			if err := (refusal{err: client.ErrTimeout, keys: keyList(tc.keys)}).explain(t.Context(), &g, n); err.Error() != "the key is held"+tc.want {
 				t.Errorf("%+v: got %q", tc, err)
 			}
@@ -69,8 +70,8 @@ func TestTheHolderOfAnOlderServerIsLookedUp(t *testing.T) {
 func TestAMissingRightIsLookedUp(t *testing.T) {
 	t.Parallel()
 	s := cluster.Serve(t, "--memory", "--rights-file", tempdir.PrivateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
-	g := globals{HTTP: []string{s.HTTP}, AuthTokenFile: tempdir.PrivateFile(t, "alpha\n")}
-	err := refusal{err: client.ErrTimeout, keys: "b/x", quiet: true, maybeDenied: true}.explain(t.Context(), &g, realNetwork)
+	g := remote.Globals{HTTP: []string{s.HTTP}, AuthTokenFile: tempdir.PrivateFile(t, "alpha\n")}
+	err := refusal{err: client.ErrTimeout, keys: "b/x", quiet: true, maybeDenied: true}.explain(t.Context(), &g, remote.RealNetwork)
 	if !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), `team-a has no write right for key "b/x"`) {
 		t.Errorf("got %v", err)
 	}
@@ -88,7 +89,7 @@ func TestTheSecretIsSentOverHTTPOnlyWhereItIsWanted(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var sent atomic.Bool
-			n := network{connect: func(context.Context, string, string) (net.Conn, error) {
+			n := remote.Network{Connect: func(context.Context, string, string) (net.Conn, error) {
 				near, far := net.Pipe()
 				go func() {
 					defer far.Close()
@@ -99,7 +100,7 @@ func TestTheSecretIsSentOverHTTPOnlyWhereItIsWanted(t *testing.T) {
 				}()
 				return near, nil
 			}}
-			g := globals{Addr: []string{tc.addr}, HTTP: []string{tc.http}, AuthTokenFile: tempdir.PrivateFile(t, "alpha")}
+			g := remote.Globals{Addr: []string{tc.addr}, HTTP: []string{tc.http}, AuthTokenFile: tempdir.PrivateFile(t, "alpha")}
 			err := refusal{err: client.ErrTimeout, keys: "k", maybeDenied: true}.explain(t.Context(), &g, n)
 			if sent.Load() != tc.sent || strings.Contains(err.Error(), "or the secret") != (tc.challenge != "Bearer") {
 				t.Errorf("%+v: sent %v; %v", tc, sent.Load(), err)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -12,7 +13,7 @@ import (
 // them, but their /status says whom they reach. A member that cannot be asked stays unreported.
 func (s *clusterView) completeUnreported() {
 	for i := range s.Members {
-		if m := &s.Members[i]; s.released() {
+		if m := &s.Members[i]; s.Released() {
 			m.Unreported, m.Condition = true, conditionOf(m)
 		}
 	}
@@ -25,7 +26,7 @@ func (s *clusterView) completeUnreported() {
 		if answered {
 			adoptView(s.Members, m, view)
 		}
-		s.hasUncheckedDisk = s.hasUncheckedDisk || m.Unreported || answered && view.released()
+		s.hasUncheckedDisk = s.hasUncheckedDisk || m.Unreported || answered && view.Released()
 	}
 }
 
@@ -38,7 +39,7 @@ func (s *clusterView) completeShortages() {
 }
 
 // adoptView adds to members what m, which is one of them, says in its own status.
-func adoptView(members []api.Member, m *api.Member, view *serverStatus) {
+func adoptView(members []api.Member, m *api.Member, view *remote.ServerStatus) {
 	m.Up, m.Unreported = view.Ready, false
 	for i, seen := range view.Members {
 		if !seen.Up && seen.Node != m.Node {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 )
 
 // statusAmong runs "ticket status" against node 1 of a fake cluster, whose members have the
@@ -23,17 +24,17 @@ func statusAmong(t *testing.T, bodies ...string) string {
 		}
 	}))
 	defer server.Close()
-	g := globals{HTTP: []string{"n1:1"}}
-	a, err := g.adminClient(network{
-		lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil },
-		connect: func(context.Context, string, string) (net.Conn, error) {
+	g := remote.Globals{HTTP: []string{"n1:1"}}
+	a, err := g.AdminClient(remote.Network{
+		Lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil },
+		Connect: func(context.Context, string, string) (net.Conn, error) {
 			return net.Dial("tcp", server.Listener.Addr().String())
 		},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.http.Transport.(*http.Transport).Proxy = nil
+	a.HTTP.Transport.(*http.Transport).Proxy = nil
 	var printed strings.Builder
 	if err := new(statusFlags).Run(a, output.New(&printed, &printed)); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -31,8 +32,8 @@ func (s *clusterView) remarks(paint output.Painter) string {
 }
 
 // leaderView returns the status of another member that leads, or nil.
-func (s *clusterView) leaderView() *serverStatus {
-	if i := slices.IndexFunc(s.views, func(view *serverStatus) bool { return view != nil && view.leads() }); i >= 0 {
+func (s *clusterView) leaderView() *remote.ServerStatus {
+	if i := slices.IndexFunc(s.views, func(view *remote.ServerStatus) bool { return view != nil && view.Leads() }); i >= 0 {
 		return s.views[i]
 	}
 	return nil

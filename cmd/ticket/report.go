@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ticketing/cmd/internal/build"
+	"ticketing/cmd/ticket/internal/remote"
 )
 
 // reportRoutes are all that a report has of a server. None of them shows a secret, a key or a holder.
@@ -49,7 +50,7 @@ func (e *examination) writeReport(file *os.File) (missing []string, err error) {
 	}
 	var text bytes.Buffer
 	fmt.Fprintf(&text, "Report of ticket doctor %s, %s\n", build.Version(), time.Now().UTC().Format(time.RFC3339))
-	for _, s := range append(sections, slices.Concat(inParallel(e.patients, e.reportOn)...)...) {
+	for _, s := range append(sections, slices.Concat(remote.InParallel(e.patients, e.reportOn)...)...) {
 		if s.err != nil {
 			s.body, missing = "not available: "+s.err.Error(), append(missing, s.title)
 		}
@@ -76,9 +77,9 @@ func (e *examination) reportOn(p *patient) (sections []reportSection) {
 		return []reportSection{{title: e.name(p), err: p.err}}
 	}
 	for _, path := range reportRoutes {
-		body, err := e.a.ask(context.Background(), p.server, http.MethodGet, path, nil)
-		if path == "/goroutines" && responseCode(err) == http.StatusNotFound { // an older release has them only with --pprof
-			body, err = e.a.ask(context.Background(), p.server, http.MethodGet, "/debug/pprof/goroutine", url.Values{"debug": {"1"}})
+		body, err := e.a.Ask(context.Background(), p.server, http.MethodGet, path, nil)
+		if path == "/goroutines" && remote.ResponseCode(err) == http.StatusNotFound { // an older release has them only with --pprof
+			body, err = e.a.Ask(context.Background(), p.server, http.MethodGet, "/debug/pprof/goroutine", url.Values{"debug": {"1"}})
 		}
 		sections = append(sections, reportSection{e.name(p) + " " + path, string(body), err})
 	}

@@ -18,11 +18,12 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/caller"
 )
 
 // Run holds the key while the command runs.
-func (f *runFlags) Run(g *globals, out *output.Streams) error {
+func (f *runFlags) Run(g *remote.Globals, out *output.Streams) error {
 	guard.CollectOrphans()
 	out.Quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))

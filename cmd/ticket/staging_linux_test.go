@@ -17,6 +17,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
@@ -78,7 +79,7 @@ func steadyLeader(_ int, cfg *server.Config) { cfg.ElectionTimeout = 3 * time.Se
 
 func startStage(t *testing.T, configs ...server.Config) *stage {
 	s := &stage{t: t, configs: configs}
-	t.Cleanup(func() { inParallel(s.servers, (*server.Server).Stop) })
+	t.Cleanup(func() { remote.InParallel(s.servers, (*server.Server).Stop) })
 	for _, cfg := range configs {
 		s.servers = append(s.servers, require.Value(server.Start(cfg)))
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -37,10 +38,10 @@ Examples:
 
 // clusterView is the status of one server, completed with what the others have said.
 type clusterView struct {
-	*serverStatus
+	*remote.ServerStatus
 
 	// views are set by askMembers: the other members' own status, in the order of Members, or nil.
-	views []*serverStatus
+	views []*remote.ServerStatus
 	// splitBrain is set by askMembers if a server of another cluster of this name has answered.
 	splitBrain []api.Finding
 	// hasUncheckedDisk is set by completeUnreported if some member does not check its own disk.
@@ -48,24 +49,24 @@ type clusterView struct {
 }
 
 // Run shows the status of the only server given, or else of the leader.
-func (f *statusFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *statusFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if f.Ready {
 		return checkReady(a, out)
 	}
-	given, err := a.statusOfGiven()
+	given, err := a.StatusOfGiven()
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	completeStores(a, given)
-	s := &clusterView{serverStatus: given}
+	s := &clusterView{ServerStatus: given}
 	if out.JSON {
-		a.announce(out, s.server)
+		a.Announce(out, s.Server)
 		if s.Cluster != "" {
 			for _, f := range findSplitBrain(given, askGiven(a, given)) { // the output is only one server's
 				out.Warnf("%s", harmless(f.What))
 			}
 		}
-		return out.Print("%s", s.body)
+		return out.Print("%s", s.Body)
 	}
 	if s.Cluster != "" {
 		askMembers(a, s)
@@ -84,30 +85,30 @@ func (f *statusFlags) Run(a *adminClient, out *output.Streams) error {
 	}
 	parts = append(parts, s.details().Render(out.Paint))
 	if s.Rules.Active != 0 && s.Rules.WaitingFor != "" && output.IsWatched(out.Stdout) {
-		parts = append(parts, "Note that "+upgradeIsFinal+".\n")
+		parts = append(parts, "Note that "+remote.UpgradeIsFinal+".\n")
 	}
 	return out.Print("%s", strings.Join(parts, "\n"))
 }
 
 // askMembers fills in s.views, for what only each member itself knows, and s.splitBrain. It also asks
 // the members that seem down, because a server of another cluster may have taken their address.
-func askMembers(a *adminClient, s *clusterView) {
-	var given []*serverStatus
+func askMembers(a *remote.AdminClient, s *clusterView) {
+	var given []*remote.ServerStatus
 	var asking sync.WaitGroup
-	asking.Go(func() { given = askGiven(a, s.serverStatus) })
-	listed := inParallel(s.Members, func(m api.Member) *serverStatus {
-		server, usable := s.memberServer(m.HTTP)
+	asking.Go(func() { given = askGiven(a, s.ServerStatus) })
+	listed := remote.InParallel(s.Members, func(m api.Member) *remote.ServerStatus {
+		server, usable := s.MemberServer(m.HTTP)
 		switch {
 		case !usable || m.Node == s.Node:
 			return nil
-		case s.Ready && m.Up && (m.Unreported || s.released()):
-			return statusWithin(a, dialPatience, server) // the verdict depends on it
+		case s.Ready && m.Up && (m.Unreported || s.Released()):
+			return statusWithin(a, remote.DialPatience, server) // the verdict depends on it
 		}
 		return statusWithin(a, remarkPatience, server)
 	})
 	asking.Wait()
-	s.splitBrain = findSplitBrain(s.serverStatus, slices.Concat(given, listed))
-	s.views = make([]*serverStatus, len(s.Members))
+	s.splitBrain = findSplitBrain(s.ServerStatus, slices.Concat(given, listed))
+	s.views = make([]*remote.ServerStatus, len(s.Members))
 	for i, view := range listed {
 		if m := &s.Members[i]; s.Ready && m.Up && view != nil && view.Node == m.Node && !checkup.DifferentClusters(&s.Status, &view.Status) {
 			s.views[i] = view
@@ -116,9 +117,9 @@ func askMembers(a *adminClient, s *clusterView) {
 }
 
 // askGiven returns the status of each other server that the user has named, or nil for it.
-func askGiven(a *adminClient, s *serverStatus) []*serverStatus {
-	return inParallel(a.everyAddress(), func(server url.URL) *serverStatus {
-		if server == s.server {
+func askGiven(a *remote.AdminClient, s *remote.ServerStatus) []*remote.ServerStatus {
+	return remote.InParallel(a.EveryAddress(), func(server url.URL) *remote.ServerStatus {
+		if server == s.Server {
 			return nil
 		}
 		return statusWithin(a, remarkPatience, server)
@@ -126,10 +127,10 @@ func askGiven(a *adminClient, s *serverStatus) []*serverStatus {
 }
 
 // statusWithin returns nil if there is no answer in time.
-func statusWithin(a *adminClient, patience time.Duration, server url.URL) *serverStatus {
+func statusWithin(a *remote.AdminClient, patience time.Duration, server url.URL) *remote.ServerStatus {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	s, err := a.status(ctx, server)
+	s, err := a.Status(ctx, server)
 	if err != nil {
 		return nil
 	}
@@ -139,14 +140,14 @@ func statusWithin(a *adminClient, patience time.Duration, server url.URL) *serve
 
 // completeStores adds the members' stores to a status of release 1.2.0, which has them only in /members.
 // Without an answer, its cluster is known only by its fingerprint.
-func completeStores(a *adminClient, s *serverStatus) {
-	if s.Cluster == "" || !s.Ready || s.released() || s.Self().Store != "" {
+func completeStores(a *remote.AdminClient, s *remote.ServerStatus) {
+	if s.Cluster == "" || !s.Ready || s.Released() || s.Self().Store != "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), remarkPatience)
 	defer cancel()
 	var list api.MemberList
-	if body, err := a.ask(ctx, s.server, http.MethodGet, "/members", nil); err != nil || decode(s.server, body, &list) != nil {
+	if body, err := a.Ask(ctx, s.Server, http.MethodGet, "/members", nil); err != nil || remote.Decode(s.Server, body, &list) != nil {
 		return
 	}
 	for _, listed := range list.Members {
@@ -157,23 +158,23 @@ func completeStores(a *adminClient, s *serverStatus) {
 }
 
 // findSplitBrain compares the cluster of s with those of the other servers, of which some may be nil.
-func findSplitBrain(s *serverStatus, others []*serverStatus) []api.Finding {
+func findSplitBrain(s *remote.ServerStatus, others []*remote.ServerStatus) []api.Finding {
 	var servers []checkup.Server
-	for _, one := range append([]*serverStatus{s}, others...) {
+	for _, one := range append([]*remote.ServerStatus{s}, others...) {
 		if one != nil {
-			servers = append(servers, checkup.Server{Address: showHost(one.server), Status: &one.Status})
+			servers = append(servers, checkup.Server{Address: remote.ShowHost(one.Server), Status: &one.Status})
 		}
 	}
 	return checkup.SplitBrain(servers)
 }
 
 // checkReady succeeds if any of the servers is ready.
-func checkReady(a *adminClient, out *output.Streams) error {
-	server, err := a.firstReady(context.Background(), a.servers)
+func checkReady(a *remote.AdminClient, out *output.Streams) error {
+	server, err := a.FirstReady(context.Background(), a.Servers)
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
-	a.announce(out, server)
+	a.Announce(out, server)
 	return nil
 }
 
@@ -221,7 +222,7 @@ func (s *clusterView) verdict() (output.Style, string) {
 
 // reachedLimit says what the leader refuses because it is at a limit, or returns "".
 func (s *clusterView) reachedLimit() string {
-	if full := checkup.FullTable(&cmp.Or(s.leaderView(), s.serverStatus).Status); full != "" {
+	if full := checkup.FullTable(&cmp.Or(s.leaderView(), s.ServerStatus).Status); full != "" {
 		return full
 	}
 	if checkup.FullLeader(&s.Status) != 0 {
@@ -259,7 +260,7 @@ func (s *clusterView) memberTable() *output.Table {
 			lag = strconv.FormatUint(*m.Lag, 10)
 		}
 		if m.HTTP != "" {
-			link = s.server.Scheme + "://" + m.HTTP
+			link = s.Server.Scheme + "://" + m.HTTP
 		}
 		role := cmp.Or(m.Role, "-")
 		if !m.IsVoter() {
@@ -274,7 +275,7 @@ func (s *clusterView) memberTable() *output.Table {
 func (s *clusterView) details() *output.Table {
 	var t output.Table
 	add := func(name string, value any) { t.Add(output.Plain, name, fmt.Sprint(value)) }
-	add("server", showServer(s.server))
+	add("server", remote.ShowServer(s.Server))
 	add("role", s.Role)
 	add("leader", s.Leader)
 	for _, m := range s.Members {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -154,7 +155,7 @@ func storyRemarks(s *api.Story, since time.Time) (remarks []string) {
 	}
 	reach := s.CompleteSince
 	if reach.Refusals.IsZero() {
-		remarks = append(remarks, "refusals are recorded only under rules version 4 or later; see ticket status and ticket upgrade; "+upgradeIsFinal)
+		remarks = append(remarks, "refusals are recorded only under rules version 4 or later; see ticket status and ticket upgrade; "+remote.UpgradeIsFinal)
 	}
 	if reach.Holds.IsZero() {
 		return remarks

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
 )
@@ -61,7 +62,7 @@ type clusterUsage struct {
 }
 
 // Run shows who uses the server or cluster.
-func (f *topFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *topFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	u, err := f.collect(a)
 	if err != nil {
 		return err
@@ -69,7 +70,7 @@ func (f *topFlags) Run(a *adminClient, out *output.Streams) error {
 	if !out.JSON && output.IsWatched(out.Stdout) && os.Getenv("TERM") != "dumb" {
 		return f.refresh(a, out, u)
 	}
-	a.announce(out, u.server)
+	a.Announce(out, u.server)
 	for _, why := range u.Incomplete {
 		out.Warnf("%s", why)
 	}
@@ -78,7 +79,7 @@ func (f *topFlags) Run(a *adminClient, out *output.Streams) error {
 
 // refresh draws on the main screen and changes no mode of the terminal. So any signal may end it,
 // and the last tables stay there to be copied.
-func (f *topFlags) refresh(a *adminClient, out *output.Streams, u *clusterUsage) error {
+func (f *topFlags) refresh(a *remote.AdminClient, out *output.Streams, u *clusterUsage) error {
 	resized := make(chan os.Signal, 1)
 	signal.Notify(resized, syscall.SIGWINCH, syscall.SIGCONT)
 	defer signal.Stop(resized)
@@ -88,7 +89,7 @@ func (f *topFlags) refresh(a *adminClient, out *output.Streams, u *clusterUsage)
 		if err != nil {
 			return err
 		}
-		title := fmt.Sprintf("%s  %s  by %s  Ctrl-C quits", taken.Format(time.TimeOnly), showHost(u.server), f.Sort)
+		title := fmt.Sprintf("%s  %s  by %s  Ctrl-C quits", taken.Format(time.TimeOnly), remote.ShowHost(u.server), f.Sort)
 		if err := out.Print("%s", topScreen(title, warnings, &u.Usage, f.Sort, int(size.Col), int(size.Row), out.Paint)); err != nil {
 			return err
 		}
@@ -106,16 +107,16 @@ func (f *topFlags) refresh(a *adminClient, out *output.Streams, u *clusterUsage)
 }
 
 // collect asks the leader, and adds the connections and requests of the other members.
-func (f *topFlags) collect(a *adminClient) (*clusterUsage, error) {
-	s, err := a.findLeader()
+func (f *topFlags) collect(a *remote.AdminClient) (*clusterUsage, error) {
+	s, err := a.FindLeader()
 	if err != nil {
-		return nil, a.explain(err)
+		return nil, a.Explain(err)
 	}
-	first, err := f.ask(context.Background(), a, s.server)
+	first, err := f.ask(context.Background(), a, s.Server)
 	if err != nil {
-		return nil, a.explain(err)
+		return nil, a.Explain(err)
 	}
-	u := &clusterUsage{Usage: first, Incomplete: []string{}, server: s.server}
+	u := &clusterUsage{Usage: first, Incomplete: []string{}, server: s.Server}
 	if !s.Ready {
 		u.Incomplete = append(u.Incomplete, "keys and waiters may be out of date: no leader could be reached")
 	}
@@ -127,7 +128,7 @@ func (f *topFlags) collect(a *adminClient) (*clusterUsage, error) {
 		api.Usage
 		err error
 	}
-	for i, other := range inParallel(others, func(m api.Member) (r answer) {
+	for i, other := range remote.InParallel(others, func(m api.Member) (r answer) {
 		r.Usage, r.err = f.askMember(a, s, &m)
 		return r
 	}) {
@@ -140,27 +141,27 @@ func (f *topFlags) collect(a *adminClient) (*clusterUsage, error) {
 	return u, nil
 }
 
-func (f *topFlags) ask(ctx context.Context, a *adminClient, server url.URL) (u api.Usage, err error) {
+func (f *topFlags) ask(ctx context.Context, a *remote.AdminClient, server url.URL) (u api.Usage, err error) {
 	query := url.Values{"sort": {f.Sort}, "limit": {strconv.Itoa(max(f.Limit, topRowsAsked))}}
-	body, err := a.ask(ctx, server, http.MethodGet, "/usage", query)
+	body, err := a.Ask(ctx, server, http.MethodGet, "/usage", query)
 	if err != nil {
 		return u, suggestUpgrade(err)
 	}
-	err = decode(server, body, &u)
+	err = remote.Decode(server, body, &u)
 	return u, err
 }
 
 // askMember tries the HTTP address that s lists for a member, and then those of --http.
-func (f *topFlags) askMember(a *adminClient, s *serverStatus, m *api.Member) (api.Usage, error) {
+func (f *topFlags) askMember(a *remote.AdminClient, s *remote.ServerStatus, m *api.Member) (api.Usage, error) {
 	if !m.Up {
 		return api.Usage{}, errors.New("it is down")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), questionPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), remote.QuestionPatience)
 	defer cancel()
-	member := a.statusOfMember(ctx, s, m.HTTP)
+	member := a.StatusOfMember(ctx, s, m.HTTP)
 	if member == nil || member.Node != m.Node {
-		member, _, _ = firstAnswer(ctx, a, a.servers, func(ctx context.Context, server url.URL) (*serverStatus, error) {
-			given, err := a.status(ctx, server)
+		member, _, _ = remote.FirstAnswer(ctx, a, a.Servers, func(ctx context.Context, server url.URL) (*remote.ServerStatus, error) {
+			given, err := a.Status(ctx, server)
 			if err == nil && (given.Node != m.Node || checkup.DifferentClusters(&given.Status, &s.Status)) {
 				return nil, errors.New("another server")
 			}
@@ -169,7 +170,7 @@ func (f *topFlags) askMember(a *adminClient, s *serverStatus, m *api.Member) (ap
 	}
 	if member != nil {
 		// Behind a load balancer, each request may reach another member.
-		if u, err := f.ask(ctx, a, member.server); err != nil {
+		if u, err := f.ask(ctx, a, member.Server); err != nil {
 			return api.Usage{}, err
 		} else if u.Node == m.Node {
 			return u, nil

@@ -19,6 +19,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/server"
@@ -53,7 +54,7 @@ func dialFrom(host byte) func(context.Context, string) (net.Conn, error) {
 }
 
 func (s *stage) clientAt(host byte, options ...client.Option) *client.Client {
-	addrs := inParallel(s.servers, func(member *server.Server) string { return member.Addresses().Listen })
+	addrs := remote.InParallel(s.servers, func(member *server.Server) string { return member.Addresses().Listen })
 	c := require.Value(client.New(addrs, append(options, client.WithDialer(dialFrom(host)))...))
 	s.t.Cleanup(c.Close)
 	return c
@@ -66,7 +67,7 @@ func callFrom(t *testing.T, host byte, member *server.Server, secret, request st
 	}}
 	method, path, _ := strings.Cut(request, " ")
 	body, err := api.HTTPClient{Do: transport.RoundTrip, Secret: secret}.Ask(t.Context(), method, "http://"+member.Addresses().HTTP+path)
-	if err != nil && responseCode(err) == 0 {
+	if err != nil && remote.ResponseCode(err) == 0 {
 		t.Fatal(err)
 	}
 	return string(body)

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -38,20 +39,20 @@ type queued struct {
 }
 
 // Run lists the queues.
-func (f *waitersFlags) Run(a *adminClient, out *output.Streams) error {
+func (f *waitersFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	server, stale, err := lister(a)
 	if err != nil {
-		return a.explain(err)
+		return a.Explain(err)
 	}
 	keys, err := f.keys(a, server, out)
 	if err != nil {
-		return a.explain(suggestUpgrade(err))
+		return a.Explain(suggestUpgrade(err))
 	}
 	all := []queued{}
 	for _, key := range keys {
 		queue, err := fetchQueue(a, server, key)
 		if err != nil {
-			return a.explain(suggestUpgrade(err))
+			return a.Explain(suggestUpgrade(err))
 		}
 		if len(queue) == api.WaitersMax {
 			out.Warnf("only the first %d waiters of %s are listed", len(queue), output.Printable(key))
@@ -65,7 +66,7 @@ func (f *waitersFlags) Run(a *adminClient, out *output.Streams) error {
 }
 
 // keys returns the key that was given, or else those that have waiters.
-func (f *waitersFlags) keys(a *adminClient, server url.URL, out *output.Streams) (keys []string, err error) {
+func (f *waitersFlags) keys(a *remote.AdminClient, server url.URL, out *output.Streams) (keys []string, err error) {
 	if f.Key != nil {
 		return []string{string(*f.Key)}, nil
 	}
@@ -92,20 +93,20 @@ func (f *waitersFlags) keys(a *adminClient, server url.URL, out *output.Streams)
 	return slices.Compact(keys), nil
 }
 
-func fetchReservedKeys(a *adminClient, server url.URL) (reserved []api.ReservedKey, err error) {
+func fetchReservedKeys(a *remote.AdminClient, server url.URL) (reserved []api.ReservedKey, err error) {
 	query := url.Values{"limit": {strconv.Itoa(api.RowsMax)}}
-	body, err := a.ask(context.Background(), server, http.MethodGet, "/locks/reserved", query)
+	body, err := a.Ask(context.Background(), server, http.MethodGet, "/locks/reserved", query)
 	if err == nil {
-		err = decode(server, body, &reserved)
+		err = remote.Decode(server, body, &reserved)
 	}
 	return reserved, err
 }
 
-func fetchQueue(a *adminClient, server url.URL, key string) (queue []api.Waiter, err error) {
+func fetchQueue(a *remote.AdminClient, server url.URL, key string) (queue []api.Waiter, err error) {
 	query := url.Values{"key": {key}, "limit": {strconv.Itoa(api.WaitersMax)}}
-	body, err := a.ask(context.Background(), server, http.MethodGet, "/locks/waiters", query)
+	body, err := a.Ask(context.Background(), server, http.MethodGet, "/locks/waiters", query)
 	if err == nil {
-		err = decode(server, body, &queue)
+		err = remote.Decode(server, body, &queue)
 	}
 	return queue, err
 }

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
@@ -39,7 +40,7 @@ Examples:
 // watcher prints one key's events from one server after another.
 type watcher struct {
 	*watchFlags
-	admin *adminClient
+	admin *remote.AdminClient
 	out   *output.Streams
 
 	printed  uint
@@ -48,13 +49,13 @@ type watcher struct {
 }
 
 // Run gives up only if no server answers at first, or all refuse.
-func (f *watchFlags) Run(a *adminClient, out *output.Streams) error {
-	a.http.Timeout = 0 // readStream notices a silent server
-	a.asksForReserve = true
+func (f *watchFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+	a.HTTP.Timeout = 0 // ReadStream notices a silent server
+	a.AsksForReserve = true
 	w := &watcher{watchFlags: f, admin: a, out: out}
 	for ; ; time.Sleep(watchRetry) {
 		var fatal dial.Errors
-		servers := a.everyAddress()
+		servers := a.EveryAddress()
 		for i := range servers {
 			w.preferReady(servers[i:])
 			err := w.follow(servers[i], len(servers) > 1)
@@ -68,7 +69,7 @@ func (f *watchFlags) Run(a *adminClient, out *output.Streams) error {
 			}
 		}
 		if len(fatal) == len(servers) {
-			return a.explain(suggestUpgrade(fatal))
+			return a.Explain(suggestUpgrade(fatal))
 		}
 	}
 }
@@ -76,12 +77,12 @@ func (f *watchFlags) Run(a *adminClient, out *output.Streams) error {
 // preferReady moves a ready server to the front, if an address of a name is there. The user has not
 // chosen their order, and should not wait for a silent member or read "unknown" from one that is cut off.
 func (w *watcher) preferReady(servers []url.URL) {
-	if len(servers) == 1 || !isPinned(servers[0]) {
+	if len(servers) == 1 || !remote.IsPinned(servers[0]) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), dialPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), remote.DialPatience)
 	defer cancel()
-	ready, _ := w.admin.firstReady(ctx, servers) // if none is, following them tells why
+	ready, _ := w.admin.FirstReady(ctx, servers) // if none is, following them tells why
 	if i := slices.Index(servers, ready); i > 0 {
 		servers[0], servers[i] = servers[i], servers[0]
 	}
@@ -98,7 +99,7 @@ func (w *watcher) done() bool { return w.printErr != nil || w.Count > 0 && w.pri
 // is cut off and there is another to try.
 func (w *watcher) follow(server url.URL, hasOthers bool) error {
 	query := url.Values{"key": {string(w.Key)}}
-	return w.admin.readStream(context.Background(), server, http.MethodGet, "/locks/watch", query, func(line []byte) (bool, error) {
+	return w.admin.ReadStream(context.Background(), server, http.MethodGet, "/locks/watch", query, func(line []byte) (bool, error) {
 		err := w.handle(server, line)
 		return w.done() || w.stale && hasOthers, err
 	})
@@ -109,11 +110,11 @@ func (w *watcher) handle(server url.URL, line []byte) error {
 		return nil // a heartbeat
 	}
 	var e api.Event
-	if err := decode(server, line, &e); err != nil {
+	if err := remote.Decode(server, line, &e); err != nil {
 		return err
 	}
 	if e.Kind == api.EventStale {
-		w.printStale(showHost(server) + ": " + e.Reason)
+		w.printStale(remote.ShowHost(server) + ": " + e.Reason)
 	} else {
 		w.print(&e, json.RawMessage(line))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/test/kit/require"
 )
 
@@ -54,10 +55,10 @@ func TestWatchReconnects(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			servers := &scriptedServers{t, tc.responses}
-			g := globals{HTTP: strings.Split(tc.hosts, "")}
-			a, err := g.adminClient(network{})
+			g := remote.Globals{HTTP: strings.Split(tc.hosts, "")}
+			a, err := g.AdminClient(remote.Network{})
 			require.NoError(t, err)
-			a.http = http.Client{Transport: servers}
+			a.HTTP = http.Client{Transport: servers}
 			var printed strings.Builder
 			out := output.New(&printed, &printed)
 			exit.Report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 	"ticketing/test/kit/tempdir"
 )
@@ -40,7 +41,7 @@ func TestATeamCannotTakeTheRoomOfOperatorsWatches(t *testing.T) {
 		return http.DefaultClient.Do(r)
 	}
 	first, second, operator := watch(asking, "alpha"), watch(asking, "alpha"), watch(http.DefaultClient.Do, "admin")
-	if first != nil || responseCode(second) != http.StatusTooManyRequests || operator != nil {
+	if first != nil || remote.ResponseCode(second) != http.StatusTooManyRequests || operator != nil {
 		t.Errorf("the team got %v and %v, and the operator %v", first, second, operator)
 	}
 }

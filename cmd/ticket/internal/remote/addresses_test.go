@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"net/url"
@@ -11,13 +11,13 @@ import (
 
 func TestAddressLists(t *testing.T) {
 	for _, text := range []string{"a:1,[::1]:2", " a:1 , [::1]:2 ,", "\uFEFFa:1\r\n[::1]:2\r", "a:1\t[::1]:2,,a:1"} {
-		g := globals{Addr: strings.Split(text, ",")}
+		g := Globals{Addr: strings.Split(text, ",")}
 		if got, err := g.lockAddrs(); err != nil || !slices.Equal(got, []string{"a:1", "[::1]:2"}) {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}
 	for _, text := range []string{",", "a", "a:", "a:0", "a:99999", "a:-1", "a:1,b:99999", "a:1;b:2", `"a:1"`, "http://a:1", "::1:2"} {
-		g := globals{Addr: strings.Split(text, ",")}
+		g := Globals{Addr: strings.Split(text, ",")}
 		if got, err := g.lockAddrs(); err == nil || !strings.Contains(err.Error(), "--addr") {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
@@ -27,7 +27,7 @@ func TestAddressLists(t *testing.T) {
 		"b:1, http://c:2/,https://d/x\r": "http://b:1 http://c:2 https://d/x ",
 		"b:99999":                        "", "ftp://b:1": "", "http://": "", "b:1;c:2": "",
 	} {
-		g, got := globals{Addr: []string{"a:1", "a:2", "[::1]:2"}, HTTP: strings.Split(text, ",")}, ""
+		g, got := Globals{Addr: []string{"a:1", "a:2", "[::1]:2"}, HTTP: strings.Split(text, ",")}, ""
 		servers, err := g.httpServers()
 		for _, server := range servers {
 			got += server.String() + " "
@@ -42,7 +42,7 @@ func TestWithAFolderAnAddressWithoutASchemeMeansHTTPS(t *testing.T) {
 	for given, want := range map[string]string{
 		"": "https://a.example:5280", "b.example:1": "https://b.example:1", "http://localhost:1": "http://localhost:1",
 	} {
-		g := globals{Addr: []string{"a.example:5225"}, HTTP: []string{given}, folder: secretsFolder{Folder: connection.Folder{HTTPS: true}}}
+		g := Globals{Addr: []string{"a.example:5225"}, HTTP: []string{given}, Folder: SecretsFolder{Folder: connection.Folder{HTTPS: true}}}
 		if servers, err := g.httpServers(); err != nil || servers[0].String() != want {
 			t.Errorf("--http %q: %v, %v", given, servers, err)
 		}

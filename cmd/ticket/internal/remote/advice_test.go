@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 func TestAFullMemberDoesNotHideTheAdviceOnAMissingLeader(t *testing.T) {
 	err := fmt.Errorf("%w: %w (b:5225: too_many_connections)", client.ErrUnavailable, client.ErrNoLeader)
-	if advice := new(secretsFolder).adviceOn(err); !strings.Contains(advice, "majority") || !strings.Contains(advice, "--max-conns") {
+	if advice := new(SecretsFolder).adviceOn(err); !strings.Contains(advice, "majority") || !strings.Contains(advice, "--max-conns") {
 		t.Errorf("advice: %s", advice)
 	}
 }

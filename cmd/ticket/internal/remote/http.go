@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"bufio"
@@ -27,46 +27,47 @@ import (
 // httpTimeout covers a whole response; a list may take the server 10 s.
 const httpTimeout = 20 * time.Second
 
-// questionPatience bounds each question to a member that may be sick. A server whose event loop hangs takes
+// QuestionPatience bounds each question to a member that may be sick. A server whose event loop hangs takes
 // two seconds to say so.
-const questionPatience = 4 * time.Second
+const QuestionPatience = 4 * time.Second
 
 // watchSilence is when a stream counts as dead. Servers send a line every second.
 const watchSilence = 10 * time.Second
 
-// adminClient talks to the HTTP API of the servers.
-type adminClient struct {
-	servers []url.URL
-	guessed bool // there was no --http
-	// doubtful means that the guess may have hit another server than the one in --addr.
-	doubtful bool
+// AdminClient talks to the HTTP API of the servers.
+type AdminClient struct {
+	Servers []url.URL
+	Guessed bool // there was no --http
+	// Doubtful means that the guess may have hit another server than the one in --addr.
+	Doubtful bool
 	// adminSecret has the spellings of the admin secret, or one nil if there is none.
 	adminSecret [][]byte
 	// clientSecret returns those of the client secret, which is read only if a server takes it.
 	clientSecret func() ([][]byte, error)
-	folder       secretsFolder
-	http         http.Client
-	// asksForReserve gets an operator's watch through when programs have taken all the room for watchers.
-	asksForReserve bool
+	Folder       SecretsFolder
+	HTTP         http.Client
+	// AsksForReserve gets an operator's watch through when programs have taken all the room for watchers.
+	AsksForReserve bool
 
-	network          network
+	network          Network
 	pinnedTransports *sync.Map // see clientFor
 
 	out          *output.Streams
 	ignoredPaths *sync.Map // the servers whose path has been warned about
 }
 
-func (g *globals) adminClient(n network) (*adminClient, error) {
+// AdminClient returns a client for the HTTP addresses in the flags, which connects through n.
+func (g *Globals) AdminClient(n Network) (*AdminClient, error) {
 	servers, err := g.httpServers()
 	if err != nil {
 		return nil, err
 	}
 	for _, server := range servers { // send would refuse too, but as if that server were down
-		if err := g.folder.CheckAdminSecret(server); err != nil {
+		if err := g.Folder.CheckAdminSecret(server); err != nil {
 			return nil, exit.Error{Code: exit.Usage, Err: err}
 		}
 	}
-	adminSecret, err := g.readSecret(connection.SourceOf("--admin-token-file", g.folder.GivesAdminSecret), g.AdminTokenFile)
+	adminSecret, err := g.readSecret(connection.SourceOf("--admin-token-file", g.Folder.GivesAdminSecret), g.AdminTokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -76,25 +77,25 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 			return nil, err
 		}
 	}
-	n.lookup = remembering(n.lookup)
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.dial, TLSClientConfig: secure}
+	n.Lookup = remembering(n.Lookup)
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.Dial, TLSClientConfig: secure}
 	guessed := len(clientenv.SplitList(g.HTTP)) == 0
 	otherPort := slices.ContainsFunc(clientenv.SplitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) })
-	return &adminClient{
-		servers: servers, guessed: guessed, doubtful: guessed && otherPort, adminSecret: adminSecret,
+	return &AdminClient{
+		Servers: servers, Guessed: guessed, Doubtful: guessed && otherPort, adminSecret: adminSecret,
 		clientSecret: sync.OnceValues(func() ([][]byte, error) {
-			return g.readSecret(connection.SourceOf("--auth-token-file", g.folder.GivesClientSecret), g.AuthTokenFile)
+			return g.readSecret(connection.SourceOf("--auth-token-file", g.Folder.GivesClientSecret), g.AuthTokenFile)
 		}),
-		folder:       g.folder,
+		Folder:       g.Folder,
 		ignoredPaths: new(sync.Map),
 		network:      n, pinnedTransports: new(sync.Map),
-		http: http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.CheckRedirect()},
-		out:  g.out,
+		HTTP: http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.Folder.CheckRedirect()},
+		out:  g.Out,
 	}, nil
 }
 
-// ask sends one request and returns the body of the response.
-func (a *adminClient) ask(ctx context.Context, server url.URL, method, path string, query url.Values) ([]byte, error) {
+// Ask sends one request and returns the body of the response.
+func (a *AdminClient) Ask(ctx context.Context, server url.URL, method, path string, query url.Values) ([]byte, error) {
 	stream, err := a.open(ctx, server, method, path, query)
 	if err != nil {
 		return nil, err
@@ -106,12 +107,12 @@ func (a *adminClient) ask(ctx context.Context, server url.URL, method, path stri
 	return body, nil
 }
 
-// readStream passes each line of a response to handle, until that has had enough or fails. The end of
-// the response is an error. a.http must have no Timeout.
-func (a *adminClient) readStream(ctx context.Context, server url.URL, method, path string, query url.Values, handle func(line []byte) (enough bool, err error)) error {
+// ReadStream passes each line of a response to handle, until that has had enough or fails. The end of
+// the response is an error. a.HTTP must have no Timeout.
+func (a *AdminClient) ReadStream(ctx context.Context, server url.URL, method, path string, query url.Values, handle func(line []byte) (enough bool, err error)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", showHost(server))) })
+	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", ShowHost(server))) })
 	defer silence.Stop()
 	body, err := a.open(ctx, server, method, path, query)
 	if err != nil {
@@ -126,12 +127,12 @@ func (a *adminClient) readStream(ctx context.Context, server url.URL, method, pa
 			return err
 		}
 	}
-	return cmp.Or(context.Cause(ctx), fmt.Errorf("the connection to %s was closed", showHost(server)))
+	return cmp.Or(context.Cause(ctx), fmt.Errorf("the connection to %s was closed", ShowHost(server)))
 }
 
 // send sends one request, with the admin secret or else the client secret. The caller must close the body.
-func (a *adminClient) send(ctx context.Context, server url.URL, method string) (body io.ReadCloser, err error) {
-	if err := a.folder.CheckAdminSecret(server); err != nil { // another server may have named this one
+func (a *AdminClient) send(ctx context.Context, server url.URL, method string) (body io.ReadCloser, err error) {
+	if err := a.Folder.CheckAdminSecret(server); err != nil { // another server may have named this one
 		return nil, err
 	}
 	body, err = a.sendWithEach(ctx, server, method, a.adminSecret)
@@ -147,10 +148,10 @@ func (a *adminClient) send(ctx context.Context, server url.URL, method string) (
 }
 
 // sendWithEach tries the spellings of a secret until one is accepted.
-func (a *adminClient) sendWithEach(ctx context.Context, server url.URL, method string, spellings [][]byte) (body io.ReadCloser, err error) {
-	client, target := a.clientFor(server), unpinned(server)
+func (a *AdminClient) sendWithEach(ctx context.Context, server url.URL, method string, spellings [][]byte) (body io.ReadCloser, err error) {
+	client, target := a.clientFor(server), Unpinned(server)
 	do := func(r *http.Request) (*http.Response, error) {
-		if a.asksForReserve {
+		if a.AsksForReserve {
 			r.Header.Set(api.ReserveHeader, "1")
 		}
 		return client.Do(r)
@@ -164,31 +165,32 @@ func (a *adminClient) sendWithEach(ctx context.Context, server url.URL, method s
 	return body, err
 }
 
-func decode(server url.URL, body []byte, v any) error {
+// Decode reads the JSON that a server has sent into v.
+func Decode(server url.URL, body []byte, v any) error {
 	if err := json.Unmarshal(body, v); err != nil {
 		return fmt.Errorf("unexpected response from %s (is it ticketd?): %w", server.Host, err)
 	}
 	return nil
 }
 
-// explain also points to --http if a default address did not respond.
-func (a *adminClient) explain(err error) error {
-	if a.guessed && !errors.As(err, new(api.ResponseError)) {
+// Explain also points to --http if a default address did not respond.
+func (a *AdminClient) Explain(err error) error {
+	if a.Guessed && !errors.As(err, new(api.ResponseError)) {
 		err = fmt.Errorf("%w; if the server's HTTP address is another, pass it with --http", err)
 	}
-	return a.folder.advise(err)
+	return a.Folder.Advise(err)
 }
 
-// announce names the server that answered, unless that is the only one that the user can have meant.
-func (a *adminClient) announce(out *output.Streams, server url.URL) {
-	if a.doubtful || !slices.Equal(a.servers, []url.URL{unpinned(server)}) {
-		out.Warnf("answered by %s", showServer(server))
+// Announce names the server that answered, unless that is the only one that the user can have meant.
+func (a *AdminClient) Announce(out *output.Streams, server url.URL) {
+	if a.Doubtful || !slices.Equal(a.Servers, []url.URL{Unpinned(server)}) {
+		out.Warnf("answered by %s", ShowServer(server))
 	}
 }
 
 // tlsConfig is for https URLs.
-func (g *globals) tlsConfig() (*tls.Config, error) {
-	config, err := g.folder.TLSConfig(g.TLSCA)
+func (g *Globals) tlsConfig() (*tls.Config, error) {
+	config, err := g.Folder.TLSConfig(g.TLSCA)
 	if err != nil {
 		return nil, exit.Error{Code: exit.Usage, Err: err}
 	}
@@ -196,8 +198,8 @@ func (g *globals) tlsConfig() (*tls.Config, error) {
 }
 
 // readSecret returns the spellings of a secret, to be tried in order.
-func (g *globals) readSecret(flag, path string) ([][]byte, error) {
-	spellings, err := credentials.ClientSecret(path, func(warning string) { g.out.Warnf("%s: %s", flag, warning) })
+func (g *Globals) readSecret(flag, path string) ([][]byte, error) {
+	spellings, err := credentials.ClientSecret(path, func(warning string) { g.Out.Warnf("%s: %s", flag, warning) })
 	if err != nil {
 		return nil, exit.Error{Code: exit.Usage, Err: fmt.Errorf("%s: %w", flag, err)}
 	}

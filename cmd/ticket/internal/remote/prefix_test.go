@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"fmt"
@@ -29,13 +29,13 @@ func TestThePathOfAServersURLIsAPrefix(t *testing.T) {
 		{"/status?x", "/status", "/status", 1},
 	} {
 		var stderr strings.Builder
-		g := globals{HTTP: []string{proxy.URL + c.prefix}, out: &output.Streams{Stderr: &stderr}}
-		a, err := g.adminClient(realNetwork)
+		g := Globals{HTTP: []string{proxy.URL + c.prefix}, Out: &output.Streams{Stderr: &stderr}}
+		a, err := g.AdminClient(RealNetwork)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
-			if body, err := a.ask(t.Context(), a.servers[0], http.MethodGet, c.path, nil); string(body) != c.answeredAt {
+			if body, err := a.Ask(t.Context(), a.Servers[0], http.MethodGet, c.path, nil); string(body) != c.answeredAt {
 				t.Errorf("%s under %s: %q, %v", c.path, c.prefix, body, err)
 			}
 		}

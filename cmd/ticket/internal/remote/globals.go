@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"github.com/alecthomas/kong"
@@ -6,7 +6,8 @@ import (
 	"ticketing/cmd/ticket/internal/output"
 )
 
-type globals struct {
+// Globals are the flags that every command has.
+type Globals struct {
 	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of all cluster members, separated by commas (default ${default})."`
 	HTTP           []string `name:"http" placeholder:"URL" help:"HTTP addresses for the administrative commands, as URLs or HOST:PORT, separated by commas. Without it, port 5280 of the hosts in --addr (default 127.0.0.1:5280)."`
 	SecretsDir     string   `type:"path" placeholder:"DIR" help:"A directory from \"ticketd certs\". It turns on TLS and HTTPS, and stands in for --addr, --tls-ca and the files with secrets. For the admin secret, give the directory @operators (default: none)."`
@@ -18,6 +19,6 @@ type globals struct {
 
 	Version kong.VersionFlag `env:"-" help:"Print the version."`
 
-	out    *output.Streams // for warnings about the files above
-	folder secretsFolder
+	Out    *output.Streams `kong:"-"` // for warnings about the files above
+	Folder SecretsFolder   `kong:"-"`
 }

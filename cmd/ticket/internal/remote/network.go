@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -15,48 +15,49 @@ import (
 )
 
 const (
-	// dialPatience bounds an attempt to reach an HTTP port.
-	dialPatience = 6 * time.Second
+	// DialPatience bounds an attempt to reach an HTTP port.
+	DialPatience = 6 * time.Second
 	// A single try gives up after probeTicks ticks if nothing accepts a connection.
 	// Unlike a deadline, ticks do not run out while this process is stalled.
 	probeTick  = 50 * time.Millisecond
 	probeTicks = 15
 )
 
-// network opens the TCP connections that package client does not. Tests replace it.
-type network struct {
-	lookup  dial.Lookup
-	connect func(ctx context.Context, network, addr string) (net.Conn, error)
+// Network opens the TCP connections that package client does not. Tests replace it.
+type Network struct {
+	Lookup  dial.Lookup
+	Connect func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-var realNetwork = network{net.DefaultResolver.LookupHost, new(net.Dialer).DialContext}
+// RealNetwork uses the system's resolver and sockets.
+var RealNetwork = Network{net.DefaultResolver.LookupHost, new(net.Dialer).DialContext}
 
-// dial connects to any IP address of addr.
-func (n network) dial(ctx context.Context, kind, addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialPatience)
+// Dial connects to any IP address of addr.
+func (n Network) Dial(ctx context.Context, kind, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, DialPatience)
 	defer cancel()
-	endpoints, err := dial.Resolve(ctx, n.lookup, addr)
+	endpoints, err := dial.Resolve(ctx, n.Lookup, addr)
 	if err != nil {
 		return nil, err
 	}
 	conn, _, err := dial.First(ctx, endpoints,
-		func(ctx context.Context, endpoint string) (net.Conn, error) { return n.connect(ctx, kind, endpoint) },
+		func(ctx context.Context, endpoint string) (net.Conn, error) { return n.Connect(ctx, kind, endpoint) },
 		func(conn net.Conn) { _ = conn.Close() })
 	return conn, err
 }
 
 // probe returns ErrUnavailable within a second, name lookups aside, if nothing
 // listens at any of addrs. It starts a tick late, when ctx has normally ended.
-func (n network) probe(ctx context.Context, addrs []string) error {
+func (n Network) probe(ctx context.Context, addrs []string) error {
 	if !sleep.For(ctx, probeTick) {
 		return nil
 	}
-	err := anySucceeds(addrs, func(addr string) error {
-		endpoints, err := dial.Resolve(ctx, n.lookup, addr)
+	err := AnySucceeds(addrs, func(addr string) error {
+		endpoints, err := dial.Resolve(ctx, n.Lookup, addr)
 		if err != nil {
 			return err
 		}
-		return anySucceeds(endpoints, func(endpoint string) error { return n.listens(ctx, endpoint) })
+		return AnySucceeds(endpoints, func(endpoint string) error { return n.listens(ctx, endpoint) })
 	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", client.ErrUnavailable, err)
@@ -64,7 +65,7 @@ func (n network) probe(ctx context.Context, addrs []string) error {
 	return nil
 }
 
-func (n network) listens(ctx context.Context, endpoint string) error {
+func (n Network) listens(ctx context.Context, endpoint string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -73,7 +74,7 @@ func (n network) listens(ctx context.Context, endpoint string) error {
 		}
 		cancel()
 	}()
-	conn, err := n.connect(ctx, "tcp", endpoint)
+	conn, err := n.Connect(ctx, "tcp", endpoint)
 	switch {
 	case err == nil:
 		_ = conn.Close()
@@ -87,8 +88,8 @@ func (n network) listens(ctx context.Context, endpoint string) error {
 	return err
 }
 
-// anySucceeds tries all addresses at the same time.
-func anySucceeds(addrs []string, try func(string) error) error {
+// AnySucceeds tries all addresses at the same time.
+func AnySucceeds(addrs []string, try func(string) error) error {
 	results := make(chan error, len(addrs))
 	for _, addr := range addrs {
 		go func() { results <- try(addr) }()
@@ -104,8 +105,8 @@ func anySucceeds(addrs []string, try func(string) error) error {
 	return errs
 }
 
-// inParallel returns the result of f for each item, in their order.
-func inParallel[T, R any](items []T, f func(T) R) []R {
+// InParallel returns the result of f for each item, in their order.
+func InParallel[T, R any](items []T, f func(T) R) []R {
 	results := make([]R, len(items))
 	var all sync.WaitGroup
 	for i, item := range items {

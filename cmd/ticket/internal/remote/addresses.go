@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"cmp"
@@ -12,31 +12,32 @@ import (
 	"ticketing/internal/connection"
 )
 
+// The ports of a server, unless it was given others.
 const (
 	defaultPort     = "5225"
-	defaultHTTPPort = connection.DefaultHTTPPort
+	DefaultHTTPPort = connection.DefaultHTTPPort
 )
 
 // lockAddrs returns the addresses in --addr, each once.
-func (g *globals) lockAddrs() ([]string, error) {
+func (g *Globals) lockAddrs() ([]string, error) {
 	addrs, err := clientenv.Addrs("--addr", g.Addr)
-	if err = cmp.Or(g.folder.err, err); err != nil {
+	if err = cmp.Or(g.Folder.err, err); err != nil {
 		return nil, exit.Error{Code: exit.Usage, Err: err}
 	}
 	return addrs, nil
 }
 
 // httpServers returns the servers in --http, or else the hosts in --addr.
-func (g *globals) httpServers() (servers []url.URL, err error) {
-	if g.folder.err != nil {
-		return nil, exit.Error{Code: exit.Usage, Err: g.folder.err}
+func (g *Globals) httpServers() (servers []url.URL, err error) {
+	if g.Folder.err != nil {
+		return nil, exit.Error{Code: exit.Usage, Err: g.Folder.err}
 	}
 	for _, text := range clientenv.SplitList(g.HTTP) {
-		server, err := connection.ParseServer(g.folder.Scheme(), text)
+		server, err := connection.ParseServer(g.Folder.Scheme(), text)
 		if err != nil {
 			return nil, exit.Error{Code: exit.Usage, Err: fmt.Errorf("--http %q: %w", text, err)}
 		}
-		servers = appendNew(servers, server)
+		servers = AppendNew(servers, server)
 	}
 	if len(servers) > 0 {
 		return servers, nil
@@ -44,12 +45,13 @@ func (g *globals) httpServers() (servers []url.URL, err error) {
 	addrs, err := g.lockAddrs()
 	for _, addr := range addrs {
 		host, _, _ := net.SplitHostPort(addr)
-		servers = appendNew(servers, url.URL{Scheme: g.folder.Scheme(), Host: net.JoinHostPort(host, defaultHTTPPort)})
+		servers = AppendNew(servers, url.URL{Scheme: g.Folder.Scheme(), Host: net.JoinHostPort(host, DefaultHTTPPort)})
 	}
 	return servers, err
 }
 
-func appendNew[T comparable](list []T, item T) []T {
+// AppendNew appends item unless list has it already.
+func AppendNew[T comparable](list []T, item T) []T {
 	if slices.Contains(list, item) {
 		return list
 	}

@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -15,23 +15,23 @@ import (
 
 // maySendSecret keeps the client secret, which the lock protocol never reveals, from
 // crossing a network in the clear unless the user has asked for that with --http.
-func (a *adminClient) maySendSecret(server url.URL) bool {
-	if a.guessed {
+func (a *AdminClient) maySendSecret(server url.URL) bool {
+	if a.Guessed {
 		return !connection.TravelsInClear(server)
 	}
-	return a.folder.MaySendClientSecret(server)
+	return a.Folder.MaySendClientSecret(server)
 }
 
-// missingRight returns a client.ErrDenied if a server says that the client secret may
+// MissingRight returns a client.ErrDenied if a server says that the client secret may
 // not lock one of keys. known is false if no server tells.
-func (a *adminClient) missingRight(ctx context.Context, keys []string) (known bool, denied error) {
+func (a *AdminClient) MissingRight(ctx context.Context, keys []string) (known bool, denied error) {
 	asClient := *a
 	asClient.adminSecret = [][]byte{nil}
-	body, server, err := firstAnswer(ctx, a, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
-		return asClient.ask(ctx, server, http.MethodGet, "/rights", nil)
+	body, server, err := FirstAnswer(ctx, a, a.Servers, func(ctx context.Context, server url.URL) ([]byte, error) {
+		return asClient.Ask(ctx, server, http.MethodGet, "/rights", nil)
 	})
 	var id credentials.Identity
-	if err != nil || decode(server, body, &id) != nil {
+	if err != nil || Decode(server, body, &id) != nil {
 		response, answered := errors.AsType[api.ResponseError](err)
 		return answered && !response.TakesClientSecrets, nil // then it has no rights file
 	}

@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"errors"
@@ -17,18 +17,18 @@ import (
 // This file says what to do about a failed request. Where a secrets directory stands in for a flag, the advice names
 // the directory's file, since the user has never given that flag.
 
-// upgradeIsFinal goes with the advice to run "ticket upgrade".
-const upgradeIsFinal = "a switch to new rules is final: no release that lacks them can take over afterwards"
+// UpgradeIsFinal goes with the advice to run "ticket upgrade".
+const UpgradeIsFinal = "a switch to new rules is final: no release that lacks them can take over afterwards"
 
-// advise is explain, and also adds what to do.
-func (f *secretsFolder) advise(err error) error {
+// Advise is exit.Explain, and also adds what to do.
+func (f *SecretsFolder) Advise(err error) error {
 	if advice := f.adviceOn(err); advice != "" {
 		err = fmt.Errorf("%w; %s", err, advice)
 	}
 	return exit.Explain(err)
 }
 
-func (f *secretsFolder) adviceOn(err error) string {
+func (f *SecretsFolder) adviceOn(err error) string {
 	if advice := f.AdviceOnCredentials(err); advice != "" {
 		return advice
 	}
@@ -41,7 +41,7 @@ func (f *secretsFolder) adviceOn(err error) string {
 	case errors.Is(err, client.ErrDenied):
 		return "check the prefixes of this secret in the server's --rights-file"
 	case errors.Is(err, client.ErrUnsupported):
-		return upgradeIsFinal
+		return UpgradeIsFinal
 	case errors.Is(err, client.ErrBusy):
 		return api.BusyCauses + "; or the keys of this connection's open requests exceed --max-inflight"
 	case errors.Is(err, client.ErrLeaseTooLong):
@@ -56,7 +56,7 @@ func (f *secretsFolder) adviceOn(err error) string {
 	return ""
 }
 
-func (f *secretsFolder) adviceOnOutage(err error) string {
+func (f *SecretsFolder) adviceOnOutage(err error) string {
 	const (
 		ifFull       = "a server is at its limit on connections: stop some of its clients, or raise its --max-conns"
 		ifLeaderless = "check that a majority of its members is running"
@@ -90,8 +90,8 @@ func adviceOnResponse(response api.ResponseError) string {
 }
 
 // addressSource returns where the user has given the addresses for locks.
-func (f *secretsFolder) addressSource() string {
-	if f.givesAddresses {
+func (f *SecretsFolder) addressSource() string {
+	if f.GivesAddresses {
 		return filepath.Join(f.Dir, clientenv.AddressesFile)
 	}
 	return "--addr"

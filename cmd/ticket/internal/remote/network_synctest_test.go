@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 // In fakeNetwork 127.0.0.3 accepts, 127.0.0.2 is silent, and names stand for both.
 // 127.0.0.4 accepts and resets the connection before connect returns. So does 127.0.0.5, after
 // a FIN. All others refuse.
-var fakeNetwork = network{
-	lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.3"}, nil },
-	connect: func(ctx context.Context, _, addr string) (net.Conn, error) {
+var fakeNetwork = Network{
+	Lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.3"}, nil },
+	Connect: func(ctx context.Context, _, addr string) (net.Conn, error) {
 		switch host, _, _ := net.SplitHostPort(addr); host {
 		case "127.0.0.2":
 			<-ctx.Done()
@@ -56,7 +56,7 @@ func TestOneTryKnowsWithinASecondIfNoServerIsThere(t *testing.T) {
 func TestHTTPTriesAllAddressesOfAName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		if _, err := fakeNetwork.dial(t.Context(), "tcp", "locks.test:1"); err != nil || time.Since(began) >= time.Second {
+		if _, err := fakeNetwork.Dial(t.Context(), "tcp", "locks.test:1"); err != nil || time.Since(began) >= time.Second {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})

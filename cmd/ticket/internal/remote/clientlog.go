@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -14,21 +14,22 @@ import (
 // retrying. An election, or one member that is down, should cause no mail from cron.
 const troubleDelay = 2 * time.Second
 
-// clientLog is the slog.Handler of the Go client, which does not mind if it blocks.
+// ClientLog is the slog.Handler of the Go client, which does not mind if it blocks.
 //
 // Below the level of warnings, the client remarks on the secret file. That is always printed.
 // Most warnings are errors that it retries. They matter only to somebody who waits: a request that
 // fails and a lock that is lost name their causes themselves.
-type clientLog struct {
-	out *output.Streams
-	// waiting ends with the wait for the lock. If it is nil, those warnings are dropped.
-	waiting context.Context
-	began   time.Time
+type ClientLog struct {
+	Out *output.Streams
+	// Waiting ends with the wait for the lock. If it is nil, those warnings are dropped.
+	Waiting context.Context
+	Began   time.Time
 }
 
-func (l clientLog) Handle(_ context.Context, record slog.Record) error {
+// Handle prints or drops a record.
+func (l ClientLog) Handle(_ context.Context, record slog.Record) error {
 	if record.Level < slog.LevelWarn {
-		l.out.Warnf("%s", record.Message)
+		l.Out.Warnf("%s", record.Message)
 		return nil
 	}
 	switch record.Message {
@@ -36,11 +37,11 @@ func (l clientLog) Handle(_ context.Context, record slog.Record) error {
 		return nil
 	case caller.TypoWarning, caller.LeftBehindWarning:
 		for problem := range record.Attrs {
-			l.out.Warnf("%s", problem.Value)
+			l.Out.Warnf("%s", problem.Value)
 		}
 		return nil
 	}
-	if l.waiting == nil || !sleep.For(l.waiting, troubleDelay-time.Since(l.began)) || l.waiting.Err() != nil {
+	if l.Waiting == nil || !sleep.For(l.Waiting, troubleDelay-time.Since(l.Began)) || l.Waiting.Err() != nil {
 		return nil
 	}
 	text := record.Message
@@ -48,12 +49,13 @@ func (l clientLog) Handle(_ context.Context, record slog.Record) error {
 		text += ": " + a.Value.String()
 		return true
 	})
-	l.out.Warnf("still waiting: %s", text)
+	l.Out.Warnf("still waiting: %s", text)
 	return nil
 }
 
-func (clientLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
+// Enabled leaves out the levels below Info.
+func (ClientLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
 
 // The client uses neither of these.
-func (l clientLog) WithAttrs([]slog.Attr) slog.Handler { return l }
-func (l clientLog) WithGroup(string) slog.Handler      { return l }
+func (l ClientLog) WithAttrs([]slog.Attr) slog.Handler { return l }
+func (l ClientLog) WithGroup(string) slog.Handler      { return l }

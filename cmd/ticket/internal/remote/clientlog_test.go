@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -22,7 +22,7 @@ func TestRetriedErrorsArePrintedOnlyDuringALongWait(t *testing.T) {
 			var printed strings.Builder
 			waiting, cancel := context.WithTimeout(t.Context(), wait)
 			defer cancel()
-			log := slog.New(clientLog{out: &output.Streams{Stderr: &printed}, waiting: waiting, began: time.Now()})
+			log := slog.New(ClientLog{Out: &output.Streams{Stderr: &printed}, Waiting: waiting, Began: time.Now()})
 			log.Warn("cannot connect", "at", "a:1", "error", errors.New("refused"))
 			<-waiting.Done()
 			<-time.After(time.Minute)
@@ -36,7 +36,7 @@ func TestRetriedErrorsArePrintedOnlyDuringALongWait(t *testing.T) {
 
 func TestWhatCronWouldMailIsNeverPrinted(t *testing.T) {
 	var printed strings.Builder
-	log := slog.New(clientLog{out: &output.Streams{Stderr: &printed}, waiting: t.Context(), began: time.Now().Add(-troubleDelay)})
+	log := slog.New(ClientLog{Out: &output.Streams{Stderr: &printed}, Waiting: t.Context(), Began: time.Now().Add(-troubleDelay)})
 	log.Warn(caller.ShortenedLeaseWarning)
 	log.Warn(caller.WaitingPeriodWarning)
 	log.Warn("another warning")

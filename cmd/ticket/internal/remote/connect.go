@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -11,12 +11,12 @@ import (
 	"ticketing/internal/caller"
 )
 
-// leaderAllowance is how much longer than its wait a command may take to find a leader and
+// LeaderAllowance is how much longer than its wait a command may take to find a leader and
 // get its answer.
-const leaderAllowance = 6 * time.Second
+const LeaderAllowance = 6 * time.Second
 
 // clientOptions passes on the flags. The client reads the files, and again for each connection.
-func (g *globals) clientOptions(log clientLog) []client.Option {
+func (g *Globals) clientOptions(log ClientLog) []client.Option {
 	options := []client.Option{client.WithSecretFile(g.AuthTokenFile), client.WithLogger(slog.New(log))}
 	if g.TLS {
 		options = append(options, client.WithCAFile(g.TLSCA))
@@ -24,8 +24,8 @@ func (g *globals) clientOptions(log clientLog) []client.Option {
 	return options
 }
 
-// dial connects as the flags say, and keeps trying until ctx is done.
-func (g *globals) dial(ctx context.Context, log clientLog) (*client.Client, error) {
+// Dial connects as the flags say, and keeps trying until ctx is done.
+func (g *Globals) Dial(ctx context.Context, log ClientLog) (*client.Client, error) {
 	addrs, err := g.lockAddrs()
 	if err != nil {
 		return nil, err
@@ -37,8 +37,8 @@ func (g *globals) dial(ctx context.Context, log clientLog) (*client.Client, erro
 	return c, err
 }
 
-// dialOnce gives up early if no server is there. A slow one gets the usual time.
-func (g *globals) dialOnce(ctx context.Context, log clientLog) (*client.Client, error) {
+// DialOnce gives up early if no server is there. A slow one gets the usual time.
+func (g *Globals) DialOnce(ctx context.Context, log ClientLog) (*client.Client, error) {
 	addrs, err := g.lockAddrs()
 	if err != nil {
 		return nil, err
@@ -46,22 +46,22 @@ func (g *globals) dialOnce(ctx context.Context, log clientLog) (*client.Client, 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
-		if err := realNetwork.probe(ctx, addrs); err != nil {
+		if err := RealNetwork.probe(ctx, addrs); err != nil {
 			cancel(err)
 		}
 	}()
-	c, err := g.dial(ctx, log)
+	c, err := g.Dial(ctx, log)
 	if errors.Is(err, context.Canceled) {
 		err = context.Cause(ctx)
 	}
 	return c, err
 }
 
-// request connects for a renewal or a release, and calls send with the rest of leaderAllowance.
-func (g *globals) request(send func(context.Context, *client.Client) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), leaderAllowance)
+// Request connects for a renewal or a release, and calls send with the rest of LeaderAllowance.
+func (g *Globals) Request(send func(context.Context, *client.Client) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), LeaderAllowance)
 	defer cancel()
-	c, err := g.dial(caller.AsHolder(ctx), clientLog{out: g.out})
+	c, err := g.Dial(caller.AsHolder(ctx), ClientLog{Out: g.Out})
 	if err != nil {
 		return err
 	}

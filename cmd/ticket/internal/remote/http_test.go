@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"context"
@@ -42,9 +42,9 @@ func TestTheFoldersSecretsAreNeverSentInClear(t *testing.T) {
 	plain, secure := httptest.NewServer(handler), httptest.NewTLSServer(handler)
 	defer plain.Close()
 	defer secure.Close()
-	toServers := network{
-		lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil },
-		connect: func(_ context.Context, kind, addr string) (net.Conn, error) {
+	toServers := Network{
+		Lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil },
+		Connect: func(_ context.Context, kind, addr string) (net.Conn, error) {
 			if strings.HasSuffix(addr, ":443") {
 				return net.Dial(kind, secure.Listener.Addr().String())
 			}
@@ -60,17 +60,17 @@ func TestTheFoldersSecretsAreNeverSentInClear(t *testing.T) {
 		}
 		for _, server := range []string{"http://example.com", "http://localhost", "https://example.com"} {
 			for _, named := range []bool{false, true} { // whoever names the file has asked for it
-				g := globals{SecretsDir: dir, HTTP: []string{server}, out: output.New(io.Discard, io.Discard)}
+				g := Globals{SecretsDir: dir, HTTP: []string{server}, Out: output.New(io.Discard, io.Discard)}
 				if named && secretFile == clientenv.AdminSecretFile {
 					g.AdminTokenFile = filepath.Join(dir, secretFile)
 				} else if named {
 					g.AuthTokenFile = filepath.Join(dir, secretFile)
 				}
-				g.useSecretsDir(new(kong.Context))
-				a, err := g.adminClient(toServers)
+				g.UseSecretsDir(new(kong.Context))
+				a, err := g.AdminClient(toServers)
 				if err == nil {
-					a.http.Transport.(*http.Transport).Proxy = nil
-					_, err = a.findLeader()
+					a.HTTP.Transport.(*http.Transport).Proxy = nil
+					_, err = a.FindLeader()
 				}
 				if got, want := sentInClear.Swap(false), named && strings.HasPrefix(server, "http:"); got != want {
 					t.Errorf("%s (named by a flag: %v) with --http %s: sent in clear = %v; error: %v", secretFile, named, server, got, err)

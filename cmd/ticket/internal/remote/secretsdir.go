@@ -1,4 +1,4 @@
-package main
+package remote
 
 import (
 	"os"
@@ -10,17 +10,17 @@ import (
 	"ticketing/internal/connection"
 )
 
-// secretsFolder is what --secrets-dir means beyond the flags that it stands in for.
-type secretsFolder struct {
+// SecretsFolder is what --secrets-dir means beyond the flags that it stands in for.
+type SecretsFolder struct {
 	connection.Folder
 	// err is reported only by the commands that need a server, so that "ticket help" still works.
 	err error
-	// givesAddresses says that the addresses in use are the folder's, and were not named by a flag.
-	givesAddresses bool
+	// GivesAddresses says that the addresses in use are the folder's, and were not named by a flag.
+	GivesAddresses bool
 }
 
-// useSecretsDir takes from the folder what neither a flag nor a variable has set.
-func (g *globals) useSecretsDir(command *kong.Context) {
+// UseSecretsDir takes from the folder what neither a flag nor a variable has set.
+func (g *Globals) UseSecretsDir(command *kong.Context) {
 	named := connection.Files{ClientSecret: g.AuthTokenFile, AdminSecret: g.AdminTokenFile, CA: g.TLSCA}
 	folder, files, err := connection.ReadFolder(g.SecretsDir, named)
 	givesAddresses := folder.Addrs != nil && !isGiven(command, "addr", "TICKET_ADDR")
@@ -30,7 +30,7 @@ func (g *globals) useSecretsDir(command *kong.Context) {
 	if folder.HTTPS && !isGiven(command, "tls", "TICKET_TLS") {
 		g.TLS = true
 	}
-	g.folder = secretsFolder{Folder: folder, err: err, givesAddresses: givesAddresses}
+	g.Folder = SecretsFolder{Folder: folder, err: err, GivesAddresses: givesAddresses}
 	g.AuthTokenFile = files.ClientSecret
 	g.AdminTokenFile = files.AdminSecret
 	g.TLSCA = files.CA

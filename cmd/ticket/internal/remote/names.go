@@ -1,4 +1,4 @@
-package main
+package remote
 
 // This file lets one DNS name stand for all members. It is not enough to connect to any address of
 // the name: the member there may hang, or be cut off from the others. So each address is asked like a
@@ -38,21 +38,23 @@ func remembering(lookup dial.Lookup) dial.Lookup {
 	}
 }
 
-func isPinned(server url.URL) bool { return server.Fragment != "" }
+// IsPinned reports whether server stands for one IP address of its name.
+func IsPinned(server url.URL) bool { return server.Fragment != "" }
 
-func unpinned(server url.URL) url.URL {
+// Unpinned returns server as the user has given it.
+func Unpinned(server url.URL) url.URL {
 	server.Fragment = ""
 	return server
 }
 
-// showServer returns a server's URL for a message.
-func showServer(server url.URL) string {
-	given := unpinned(server)
+// ShowServer returns a server's URL for a message.
+func ShowServer(server url.URL) string {
+	given := Unpinned(server)
 	return withIP(given.String(), server.Fragment)
 }
 
-// showHost returns a server's host and port for a message.
-func showHost(server url.URL) string { return withIP(server.Host, server.Fragment) }
+// ShowHost returns a server's host and port for a message.
+func ShowHost(server url.URL) string { return withIP(server.Host, server.Fragment) }
 
 func withIP(text, ip string) string {
 	if ip == "" {
@@ -63,13 +65,13 @@ func withIP(text, ip string) string {
 
 // addressesOf returns a pinned URL for each IP address of a name that stands for several machines, and
 // otherwise server itself. One address of each IP version is taken for one machine, as with localhost.
-func (a *adminClient) addressesOf(ctx context.Context, server url.URL) ([]url.URL, error) {
-	if isPinned(server) || !a.dialsDirectly(server) {
+func (a *AdminClient) addressesOf(ctx context.Context, server url.URL) ([]url.URL, error) {
+	if IsPinned(server) || !a.dialsDirectly(server) {
 		return []url.URL{server}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialPatience)
+	ctx, cancel := context.WithTimeout(ctx, DialPatience)
 	defer cancel()
-	endpoints, err := dial.Resolve(ctx, a.network.lookup, net.JoinHostPort(server.Hostname(), server.Port()))
+	endpoints, err := dial.Resolve(ctx, a.network.Lookup, net.JoinHostPort(server.Hostname(), server.Port()))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", server.Host, err)
 	}
@@ -89,8 +91,8 @@ func (a *adminClient) addressesOf(ctx context.Context, server url.URL) ([]url.UR
 }
 
 // dialsDirectly is false if requests go through an HTTP proxy, which looks the name up itself.
-func (a *adminClient) dialsDirectly(server url.URL) bool {
-	transport, ok := a.http.Transport.(*http.Transport)
+func (a *AdminClient) dialsDirectly(server url.URL) bool {
+	transport, ok := a.HTTP.Transport.(*http.Transport)
 	if !ok || transport.Proxy == nil {
 		return ok
 	}
@@ -98,9 +100,9 @@ func (a *adminClient) dialsDirectly(server url.URL) bool {
 	return proxy == nil && err == nil
 }
 
-// everyAddress returns the given servers, with each name for several machines replaced by its addresses.
-func (a *adminClient) everyAddress() []url.URL {
-	return slices.Concat(inParallel(a.servers, func(server url.URL) []url.URL {
+// EveryAddress returns the given servers, with each name for several machines replaced by its addresses.
+func (a *AdminClient) EveryAddress() []url.URL {
+	return slices.Concat(InParallel(a.Servers, func(server url.URL) []url.URL {
 		addresses, err := a.addressesOf(context.Background(), server)
 		if err != nil {
 			return []url.URL{server} // a request to it reports the error
@@ -109,11 +111,11 @@ func (a *adminClient) everyAddress() []url.URL {
 	})...)
 }
 
-// hasOneMachine reports whether the user has named just one.
-func (a *adminClient) hasOneMachine() bool { return len(a.servers) == 1 && len(a.everyAddress()) == 1 }
+// HasOneMachine reports whether the user has named just one.
+func (a *AdminClient) HasOneMachine() bool { return len(a.Servers) == 1 && len(a.EveryAddress()) == 1 }
 
-// firstAnswer is dial.First over all addresses of servers. A slow lookup delays no other server.
-func firstAnswer[T any](ctx context.Context, a *adminClient, servers []url.URL, try func(context.Context, url.URL) (T, error)) (T, url.URL, error) {
+// FirstAnswer is dial.First over all addresses of servers. A slow lookup delays no other server.
+func FirstAnswer[T any](ctx context.Context, a *AdminClient, servers []url.URL, try func(context.Context, url.URL) (T, error)) (T, url.URL, error) {
 	type answer struct {
 		result T
 		from   url.URL
@@ -125,7 +127,7 @@ func firstAnswer[T any](ctx context.Context, a *adminClient, servers []url.URL, 
 		}
 		result, from, err := dial.First(ctx, addresses, func(ctx context.Context, address url.URL) (T, error) {
 			result, err := try(ctx, address)
-			if err != nil && isPinned(address) {
+			if err != nil && IsPinned(address) {
 				err = fmt.Errorf("at %s: %w", address.Fragment, err)
 			}
 			return result, err
@@ -137,20 +139,20 @@ func firstAnswer[T any](ctx context.Context, a *adminClient, servers []url.URL, 
 
 // clientFor returns a client that connects where server is pinned to. Each address needs a transport
 // of its own, because a transport reuses any connection that it has to the name.
-func (a *adminClient) clientFor(server url.URL) *http.Client {
-	client := a.http
-	if !isPinned(server) {
+func (a *AdminClient) clientFor(server url.URL) *http.Client {
+	client := a.HTTP
+	if !IsPinned(server) {
 		return &client
 	}
 	name, ip := server.Hostname(), server.Fragment
-	transport := a.http.Transport.(*http.Transport).Clone()
+	transport := a.HTTP.Transport.(*http.Transport).Clone()
 	transport.DialContext = func(ctx context.Context, kind, addr string) (net.Conn, error) {
 		if host, port, _ := net.SplitHostPort(addr); strings.EqualFold(host, name) { // a redirect may name another
 			addr = net.JoinHostPort(ip, port)
 		}
-		return a.network.dial(ctx, kind, addr)
+		return a.network.Dial(ctx, kind, addr)
 	}
-	kept, _ := a.pinnedTransports.LoadOrStore(showHost(server), transport)
+	kept, _ := a.pinnedTransports.LoadOrStore(ShowHost(server), transport)
 	client.Transport = kept.(*http.Transport)
 	return &client
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
@@ -126,12 +127,12 @@ func (b *bulkRelease) show(p *api.BulkPreview, selector string) error {
 		b.out.WarnJSON(map[string]any{"message": bulkWarning, "preview": p})
 		return nil
 	}
-	var rows []heldLock
+	var rows []look.HeldLock
 	for _, l := range p.Oldest {
-		rows = append(rows, heldLock(l))
+		rows = append(rows, look.HeldLock(l))
 	}
 	var text strings.Builder
-	text.WriteString(lockTable(rows, false, output.TimeFormatFor(b.out.Stdout)).Render(b.out.Paint))
+	text.WriteString(look.LockTable(rows, false, output.TimeFormatFor(b.out.Stdout)).Render(b.out.Paint))
 	if more := p.Grants - len(rows); more > 0 {
 		fmt.Fprintf(&text, "and %d more\n", more)
 	}

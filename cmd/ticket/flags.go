@@ -2,6 +2,7 @@ package main
 
 import (
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/remote"
 )
 
@@ -11,19 +12,19 @@ import (
 type cli struct {
 	remote.Globals
 
-	Run     runFlags     `cmd:"" help:"Run a command while holding a lock."`
-	Acquire acquireFlags `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
-	Renew   renewFlags   `cmd:"" help:"Renew the lease of a lock."`
-	Release releaseFlags `cmd:"" help:"Release a lock."`
-	Inspect inspectFlags `cmd:"" help:"Show who holds a key, or the devices of a pool. This needs only the client secret."`
-	Key     keyFlags     `cmd:"" help:"Print the key for a name, which may be long or contain spaces."`
-	Status  statusFlags  `cmd:"" help:"Show whether a server or cluster is healthy."`
-	Doctor  doctorFlags  `cmd:"" help:"Look for problems on all members, and say what to do about them."`
-	Locks   locksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
-	Waiters waitersFlags `cmd:"" help:"List who waits for a key, in the order of arrival."`
-	History historyFlags `cmd:"" help:"Show who held a key and who was refused, newest first."`
-	Top     topFlags     `cmd:"" help:"Show which names and hosts use the most keys, waiters, connections and requests."`
-	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
+	Run     runFlags          `cmd:"" help:"Run a command while holding a lock."`
+	Acquire acquireFlags      `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
+	Renew   renewFlags        `cmd:"" help:"Renew the lease of a lock."`
+	Release releaseFlags      `cmd:"" help:"Release a lock."`
+	Inspect look.InspectFlags `cmd:"" help:"Show who holds a key, or the devices of a pool. This needs only the client secret."`
+	Key     keyFlags          `cmd:"" help:"Print the key for a name, which may be long or contain spaces."`
+	Status  statusFlags       `cmd:"" help:"Show whether a server or cluster is healthy."`
+	Doctor  doctorFlags       `cmd:"" help:"Look for problems on all members, and say what to do about them."`
+	Locks   look.LocksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
+	Waiters look.WaitersFlags `cmd:"" help:"List who waits for a key, in the order of arrival."`
+	History look.HistoryFlags `cmd:"" help:"Show who held a key and who was refused, newest first."`
+	Top     look.TopFlags     `cmd:"" help:"Show which names and hosts use the most keys, waiters, connections and requests."`
+	Watch   look.WatchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
 
 	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder, or all locks of a prefix or a secret's name."`
 	Member       memberFlags  `cmd:"" help:"List or change the members of a cluster."`

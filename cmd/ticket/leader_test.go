@@ -13,6 +13,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/input"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/test/kit/need"
@@ -63,7 +64,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
 	force := (&forceFlags{Key: new(input.Key("k"))}).Run
-	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
+	locks, status, ready := new(look.LocksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
 	for i, c := range []struct {
 		run                  func(*remote.AdminClient, *output.Streams) error
 		addr, http, wantText string
@@ -99,7 +100,7 @@ func TestTheOnlyServerThatWasMeantIsNotNamed(t *testing.T) {
 	for _, g := range []remote.Globals{{Addr: []string{"127.0.0.1:5225"}}, {Addr: []string{"a:5225"}}, {Addr: []string{"b:1"}, HTTP: []string{"a:2"}}} {
 		a, _ := fakeMembers(t, g)
 		var stdout, stderr strings.Builder
-		if err := new(locksFlags).Run(a, output.New(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
+		if err := new(look.LocksFlags).Run(a, output.New(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
 			t.Errorf("%v %v: %v, %q", g.Addr, g.HTTP, err, &stderr)
 		}
 	}

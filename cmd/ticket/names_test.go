@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"ticketing/cmd/ticket/internal/input"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/credentials/certtest"
@@ -114,10 +115,10 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		want    string
 		changes int32
 	}{
-		"locks":         {new(locksFlags).Run, "KEY", 0},
-		"waiters":       {new(waitersFlags).Run, "KEY", 0},
-		"history":       {(&historyFlags{Limit: 1}).Run, "KEY", 0},
-		"watch":         {(&watchFlags{Key: "k", Count: 1}).Run, "held by nobody", 0},
+		"locks":         {new(look.LocksFlags).Run, "KEY", 0},
+		"waiters":       {new(look.WaitersFlags).Run, "KEY", 0},
+		"history":       {(&look.HistoryFlags{Limit: 1}).Run, "KEY", 0},
+		"watch":         {(&look.WatchFlags{Key: "k", Count: 1}).Run, "held by nobody", 0},
 		"force-release": {(&forceFlags{Key: new(input.Key("k"))}).Run, "released", 1},
 		"upgrade":       {new(upgradeFlags).Run, "active", 1},
 		"replace-store": {new(replaceFlags).Run, "now uses", 1},
@@ -126,7 +127,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"member set":    {(&memberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
 		"member lead":   {(&memberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
 		"the holder in a refusal": {func(a *remote.AdminClient, _ *output.Streams) error {
-			_, err := oldestHolder(t.Context(), a, "k")
+			_, err := look.OldestHolder(t.Context(), a, "k")
 			return err
 		}, "", 0},
 	}

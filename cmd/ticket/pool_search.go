@@ -15,6 +15,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/input"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/sleep"
@@ -233,11 +234,11 @@ func (s *deviceSearch) checkAgain(ctx context.Context, c *client.Client, key str
 func (s *deviceSearch) wouldHelp(ctx context.Context, c *client.Client, asked []string) bool {
 	keys := s.candidates()
 	added := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return slices.Contains(asked, key) })
-	found, err := inspectAll(ctx, c, added)
-	if err != nil || !slices.ContainsFunc(found, func(i *client.Inspection) bool { return stateOf(i) == stateFree }) {
+	found, err := look.InspectAll(ctx, c, added)
+	if err != nil || !slices.ContainsFunc(found, func(i *client.Inspection) bool { return look.StateOf(i) == look.StateFree }) {
 		return false
 	}
-	found, err = inspectAll(ctx, c, keys)
+	found, err = look.InspectAll(ctx, c, keys)
 	unheld := slices.DeleteFunc(found, func(i *client.Inspection) bool { return i.Holders > 0 })
 	return err == nil && len(unheld) >= s.devices.take
 }

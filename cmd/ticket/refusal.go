@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
@@ -18,8 +19,8 @@ const (
 )
 
 // inTheWayOf returns the error of a request for keys that l has kept out.
-func inTheWayOf(l heldLock, keys keyList) error {
-	return fmt.Errorf("%w %s", client.ErrTimeout, l.byWhom(string(keys)))
+func inTheWayOf(l look.HeldLock, keys keyList) error {
+	return fmt.Errorf("%w %s", client.ErrTimeout, l.ByWhom(string(keys)))
 }
 
 // refusal is an acquire that has timed out. Servers before release 1.2.0 say neither who holds
@@ -34,7 +35,7 @@ type refusal struct {
 // explain returns the error with whatever can be found out quickly.
 func (r refusal) explain(ctx context.Context, g *remote.Globals, n remote.Network) error {
 	if held, ok := errors.AsType[*client.HeldError](r.err); ok {
-		return inTheWayOf(heldLock{
+		return inTheWayOf(look.HeldLock{
 			Key: held.Key, Holders: held.Holders, HeldS: held.HeldFor.Seconds(), RemainingS: held.Remaining.Seconds(),
 			Done: held.Done, Client: api.Client{Note: held.Note, Address: held.Address},
 		}, r.keys)
@@ -79,7 +80,7 @@ func lookupClient(g *remote.Globals, n remote.Network) (a *remote.AdminClient, l
 // nameHolder adds who holds keys to the error held.
 func nameHolder(ctx context.Context, a *remote.AdminClient, keys keyList, held error) error {
 	for _, key := range keys.sorted() {
-		l, err := oldestHolder(ctx, a, key)
+		l, err := look.OldestHolder(ctx, a, key)
 		if err != nil {
 			break
 		}

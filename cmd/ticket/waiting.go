@@ -11,6 +11,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/input"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/sleep"
 )
@@ -36,7 +37,7 @@ func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys key
 	stopShowing := showWaiting(out, what, f.wait())
 	ctx, cancel := context.WithCancel(context.Background())
 	hasLog := f.wantedOfPool != "" || os.Getenv("CI") != ""
-	go reportWait(ctx, out, what, hasLog, func() ([]*client.Inspection, error) { return inspectAll(ctx, c, keys.sorted()) })
+	go reportWait(ctx, out, what, hasLog, func() ([]*client.Inspection, error) { return look.InspectAll(ctx, c, keys.sorted()) })
 	return func() {
 		stopShowing()
 		cancel()
@@ -93,16 +94,16 @@ func looksAlike(a, b *client.Inspection) bool {
 }
 
 func describeState(found *client.Inspection) string {
-	switch stateOf(found) {
-	case stateFree:
+	switch look.StateOf(found) {
+	case look.StateFree:
 		return "free"
-	case stateReserved:
+	case look.StateReserved:
 		if found.Waiters == 1 {
 			return "reserved for this job"
 		}
 		return "reserved for the first waiter, which needs more keys"
 	}
-	text := "held " + heldLockOf(found).byWhom(found.Key)
+	text := "held " + look.HeldLockOf(found).ByWhom(found.Key)
 	if found.Remaining >= notableLease && !found.Done {
 		text += ", with " + output.RoughDuration(found.Remaining.Seconds()) + " of its lease left"
 	}

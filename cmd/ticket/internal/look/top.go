@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"context"
@@ -29,13 +29,14 @@ const (
 	topRowsAsked = 1000
 )
 
-type topFlags struct {
+// TopFlags is the command "ticket top".
+type TopFlags struct {
 	Sort  string `default:"keys" enum:"keys,waiters,connections,requests,refusals" placeholder:"COLUMN" help:"Sort by keys, waiters, connections, requests or refusals (default ${default})."`
 	Limit int    `default:"20" env:"-" placeholder:"N" help:"Show at most this many names, and as many hosts (default ${default})."`
 }
 
 // Validate is called by the parser.
-func (f *topFlags) Validate() error {
+func (f *TopFlags) Validate() error {
 	if f.Limit < 1 || f.Limit > api.RowsMax {
 		return fmt.Errorf("--limit must be from 1 to %d", api.RowsMax)
 	}
@@ -43,7 +44,7 @@ func (f *topFlags) Validate() error {
 }
 
 // Help is printed below the flags.
-func (*topFlags) Help() string {
+func (*TopFlags) Help() string {
 	return `Shows each name of the rights file, each host, and the key prefixes with the most locks. A figure such as 950/1000 has its quota after the slash. On a terminal the tables refresh until you press Ctrl-C. In a pipe, or with --json, they are printed once.
 
 Examples:
@@ -62,7 +63,7 @@ type clusterUsage struct {
 }
 
 // Run shows who uses the server or cluster.
-func (f *topFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *TopFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	u, err := f.collect(a)
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (f *topFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 
 // refresh draws on the main screen and changes no mode of the terminal. So any signal may end it,
 // and the last tables stay there to be copied.
-func (f *topFlags) refresh(a *remote.AdminClient, out *output.Streams, u *clusterUsage) error {
+func (f *TopFlags) refresh(a *remote.AdminClient, out *output.Streams, u *clusterUsage) error {
 	resized := make(chan os.Signal, 1)
 	signal.Notify(resized, syscall.SIGWINCH, syscall.SIGCONT)
 	defer signal.Stop(resized)
@@ -107,7 +108,7 @@ func (f *topFlags) refresh(a *remote.AdminClient, out *output.Streams, u *cluste
 }
 
 // collect asks the leader, and adds the connections and requests of the other members.
-func (f *topFlags) collect(a *remote.AdminClient) (*clusterUsage, error) {
+func (f *TopFlags) collect(a *remote.AdminClient) (*clusterUsage, error) {
 	s, err := a.FindLeader()
 	if err != nil {
 		return nil, a.Explain(err)
@@ -141,7 +142,7 @@ func (f *topFlags) collect(a *remote.AdminClient) (*clusterUsage, error) {
 	return u, nil
 }
 
-func (f *topFlags) ask(ctx context.Context, a *remote.AdminClient, server url.URL) (u api.Usage, err error) {
+func (f *TopFlags) ask(ctx context.Context, a *remote.AdminClient, server url.URL) (u api.Usage, err error) {
 	query := url.Values{"sort": {f.Sort}, "limit": {strconv.Itoa(max(f.Limit, topRowsAsked))}}
 	body, err := a.Ask(ctx, server, http.MethodGet, "/usage", query)
 	if err != nil {
@@ -152,7 +153,7 @@ func (f *topFlags) ask(ctx context.Context, a *remote.AdminClient, server url.UR
 }
 
 // askMember tries the HTTP address that s lists for a member, and then those of --http.
-func (f *topFlags) askMember(a *remote.AdminClient, s *remote.ServerStatus, m *api.Member) (api.Usage, error) {
+func (f *TopFlags) askMember(a *remote.AdminClient, s *remote.ServerStatus, m *api.Member) (api.Usage, error) {
 	if !m.Up {
 		return api.Usage{}, errors.New("it is down")
 	}

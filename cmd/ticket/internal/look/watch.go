@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"cmp"
@@ -22,13 +22,14 @@ import (
 // watchRetry is the pause after every server has been tried.
 const watchRetry = time.Second
 
-type watchFlags struct {
+// WatchFlags is the command "ticket watch".
+type WatchFlags struct {
 	Key   input.Key `arg:"" help:"Key to watch."`
 	Count uint      `env:"-" placeholder:"N" help:"Exit after this many lines (default: never)."`
 }
 
 // Help is printed below the flags.
-func (*watchFlags) Help() string {
+func (*WatchFlags) Help() string {
 	return `Any cluster member can answer. If it is cut off or the connection breaks, ticket prints "unknown", reconnects to one of the given servers, and prints the holders again.
 
 Examples:
@@ -39,7 +40,7 @@ Examples:
 
 // watcher prints one key's events from one server after another.
 type watcher struct {
-	*watchFlags
+	*WatchFlags
 	admin *remote.AdminClient
 	out   *output.Streams
 
@@ -49,10 +50,10 @@ type watcher struct {
 }
 
 // Run gives up only if no server answers at first, or all refuse.
-func (f *watchFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *WatchFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	a.HTTP.Timeout = 0 // ReadStream notices a silent server
 	a.AsksForReserve = true
-	w := &watcher{watchFlags: f, admin: a, out: out}
+	w := &watcher{WatchFlags: f, admin: a, out: out}
 	for ; ; time.Sleep(watchRetry) {
 		var fatal dial.Errors
 		servers := a.EveryAddress()
@@ -136,7 +137,7 @@ func (w *watcher) print(e *api.Event, asJSON any) {
 }
 
 func describeEvent(e *api.Event) (output.Style, string) {
-	name := func(l api.Lock) string { return fmt.Sprintf("%s, token %d", heldLock(l).listed(), l.Token) }
+	name := func(l api.Lock) string { return fmt.Sprintf("%s, token %d", HeldLock(l).listed(), l.Token) }
 	switch e.Kind {
 	case api.EventGranted:
 		return output.Green, "granted to " + name(e.Holder)

@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"context"
@@ -61,7 +61,7 @@ func TestWatchReconnects(t *testing.T) {
 			a.HTTP = http.Client{Transport: servers}
 			var printed strings.Builder
 			out := output.New(&printed, &printed)
-			exit.Report(out, (&watchFlags{Key: "k", Count: 3}).Run(a, out))
+			exit.Report(out, (&WatchFlags{Key: "k", Count: 3}).Run(a, out))
 			require.Lines(t, printed.String(), tc.want...)
 			if len(servers.responses) > 0 {
 				t.Errorf("%s: never asked for %q", name, servers.responses)

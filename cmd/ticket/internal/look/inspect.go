@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"cmp"
@@ -12,13 +12,14 @@ import (
 	"ticketing/internal/api"
 )
 
-type inspectFlags struct {
+// InspectFlags is the command "ticket inspect".
+type InspectFlags struct {
 	Key  input.Key `arg:"" help:"Key to ask about. Leave it out with --pool."`
 	Pool string    `type:"path" default:"" replaces:"key" env:"-" placeholder:"FILE" help:"Instead of one key, show each device in this file, which is that of ticket run --pool (default: none)."`
 }
 
 // Help is printed below the flags.
-func (*inspectFlags) Help() string {
+func (*InspectFlags) Help() string {
 	return `It asks the leader's lock port, as the client libraries do, and shows no token. Of several holders it describes one. Exits with 0 whether or not the key is held, and with 1 if that is unknown, as in a waiting period. The answer can be out of date when you read it, so only an acquire tells you that you may work.
 
 With --pool, each device is free, held, reserved for a waiter that needs more devices, or marked as out in the file. A device that is out is idle once it shows no holder.
@@ -47,7 +48,7 @@ type inspectedHolder struct {
 }
 
 // Run prints who holds a key.
-func (f *inspectFlags) Run(g *remote.Globals, out *output.Streams) error {
+func (f *InspectFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.Pool != "" {
 		return f.inspectPool(g, out)
 	}
@@ -60,7 +61,7 @@ func (f *inspectFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if found.Holders == 0 {
 		return out.Result(result, "%s is not held; %d waiting\n", key, found.Waiters)
 	}
-	return out.Result(result, "%s is held %s; %d waiting\n", key, heldLockOf(found).byWhom(string(f.Key)), found.Waiters)
+	return out.Result(result, "%s is held %s; %d waiting\n", key, HeldLockOf(found).ByWhom(string(f.Key)), found.Waiters)
 }
 
 func inspectionOf(found *client.Inspection) inspection {
@@ -77,8 +78,9 @@ func inspectionOf(found *client.Inspection) inspection {
 	return result
 }
 
-func heldLockOf(found *client.Inspection) heldLock {
-	return heldLock{
+// HeldLockOf returns what an inspection says about the holder.
+func HeldLockOf(found *client.Inspection) HeldLock {
+	return HeldLock{
 		Key:        found.Key,
 		Holders:    found.Holders,
 		Client:     api.Client{Note: found.Note, Address: found.Address},
@@ -88,7 +90,7 @@ func heldLockOf(found *client.Inspection) heldLock {
 	}
 }
 
-// inspect does without globals.request, which would take a connection that a full server reserves for holders.
+// inspect does without Globals.Request, which would take a connection that a full server reserves for holders.
 func inspect(g *remote.Globals, keys []string) ([]*client.Inspection, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), remote.LeaderAllowance)
 	defer cancel()
@@ -97,11 +99,11 @@ func inspect(g *remote.Globals, keys []string) ([]*client.Inspection, error) {
 		return nil, err
 	}
 	defer c.Close()
-	return inspectAll(ctx, c, keys)
+	return InspectAll(ctx, c, keys)
 }
 
-// inspectAll asks about all keys at once, so that the answers are of nearly the same moment.
-func inspectAll(ctx context.Context, c *client.Client, keys []string) ([]*client.Inspection, error) {
+// InspectAll asks about all keys at once, so that the answers are of nearly the same moment.
+func InspectAll(ctx context.Context, c *client.Client, keys []string) ([]*client.Inspection, error) {
 	found, errs := make([]*client.Inspection, len(keys)), make([]error, len(keys))
 	var calls sync.WaitGroup
 	for i, key := range keys {

@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"fmt"
@@ -14,22 +14,23 @@ import (
 // deviceState is the column STATE of inspect --pool.
 type deviceState string
 
+// The states of a device.
 const (
-	stateFree     deviceState = "free"
-	stateReserved deviceState = "reserved"
+	StateFree     deviceState = "free"
+	StateReserved deviceState = "reserved"
 	stateHeld     deviceState = "held"
 	stateOut      deviceState = "out" // even if it is still held
 )
 
-// stateOf is the state of a key as the server sees it.
-func stateOf(found *client.Inspection) deviceState {
+// StateOf is the state of a key as the server sees it.
+func StateOf(found *client.Inspection) deviceState {
 	switch {
 	case found.Holders > 0:
 		return stateHeld
 	case found.Waiters > 0:
-		return stateReserved
+		return StateReserved
 	}
-	return stateFree
+	return StateFree
 }
 
 // inspectedDevice is an element of the JSON result of inspect --pool.
@@ -41,7 +42,7 @@ type inspectedDevice struct {
 }
 
 // inspectPool is Run with --pool. It lists the whole file, whatever variables are set.
-func (f *inspectFlags) inspectPool(g *remote.Globals, out *output.Streams) error {
+func (f *InspectFlags) inspectPool(g *remote.Globals, out *output.Streams) error {
 	file := pool.File{Path: f.Pool}
 	if err := file.Read(); err != nil {
 		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("--pool: %w", err)}
@@ -53,12 +54,12 @@ func (f *inspectFlags) inspectPool(g *remote.Globals, out *output.Streams) error
 	if err != nil {
 		return g.Folder.Advise(err)
 	}
-	styles := map[deviceState]output.Style{stateFree: output.Green, stateReserved: output.Yellow, stateHeld: output.Plain, stateOut: output.Red}
+	styles := map[deviceState]output.Style{StateFree: output.Green, StateReserved: output.Yellow, stateHeld: output.Plain, stateOut: output.Red}
 	var devices []inspectedDevice
 	var t output.Table
 	t.Add(output.Bold, "KEY", "STATE", "HELD", "LEFT", "WAITERS", "HOLDER")
 	for i, d := range file.Devices {
-		state, lock := stateOf(found[i]), heldLockOf(found[i])
+		state, lock := StateOf(found[i]), HeldLockOf(found[i])
 		held, left, holder := "-", "-", lock.listed()
 		if state == stateHeld {
 			held, left = output.RoughDuration(lock.HeldS), output.RoughDuration(lock.RemainingS)

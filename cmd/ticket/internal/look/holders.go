@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 )
 
 // holder names who holds l. Older servers do not say.
-func (l heldLock) holder() string {
+func (l HeldLock) holder() string {
 	who := output.Printable(cmp.Or(l.Note, l.Address, "-"))
 	if l.Name != "" {
 		who = output.Printable(l.Name) + ": " + who
@@ -23,7 +23,7 @@ func (l heldLock) holder() string {
 }
 
 // listed is holder for a listing, which has no column for a holder that is done or has an ID.
-func (l heldLock) listed() string {
+func (l HeldLock) listed() string {
 	if l.Done {
 		return l.holder() + " (done)"
 	}
@@ -38,8 +38,8 @@ func listedClient(c api.Client, hasHolderID bool) string {
 	return clientName(c)
 }
 
-// byWhom completes "the key is held", for somebody who has asked about keys.
-func (l heldLock) byWhom(keys string) string {
+// ByWhom completes "the key is held", for somebody who has asked about keys.
+func (l HeldLock) ByWhom(keys string) string {
 	text := "by " + l.holder()
 	if l.Holders > 1 {
 		text += fmt.Sprintf(" and %d more", l.Holders-1)
@@ -64,12 +64,12 @@ func shortDuration(seconds float64) string {
 	return (time.Duration(seconds) * time.Second).String()
 }
 
-// oldestHolder returns the zero value if key is free.
-func oldestHolder(ctx context.Context, a *remote.AdminClient, key string) (heldLock, error) {
+// OldestHolder returns the zero value if key is free.
+func OldestHolder(ctx context.Context, a *remote.AdminClient, key string) (HeldLock, error) {
 	body, server, err := remote.FirstAnswer(ctx, a, a.Servers, func(ctx context.Context, server url.URL) ([]byte, error) {
 		return a.Ask(ctx, server, http.MethodGet, "/locks", url.Values{"key": {key}, "limit": {"1"}})
 	})
-	var locks [1]heldLock
+	var locks [1]HeldLock
 	if err == nil {
 		err = remote.Decode(server, body, &locks)
 	}

@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"context"
@@ -13,12 +13,13 @@ import (
 	"ticketing/internal/api"
 )
 
-type waitersFlags struct {
+// WaitersFlags is the command "ticket waiters".
+type WaitersFlags struct {
 	Key *input.Key `arg:"" optional:"" help:"Key whose queue to list (default: each key that has waiters)."`
 }
 
 // Help is printed below the flags.
-func (*waitersFlags) Help() string {
+func (*WaitersFlags) Help() string {
 	return `LEFT is the time until the waiter gives up. "(away)" marks a position that is kept for a client that has not come back since a change of leader. "(reserves the key)" marks the first waiter of a key that nobody holds, such as a key set that waits for another of its keys. If the holder of that other key is in the same queue, the two are in a deadlock.
 
 "(wants 2 of 8 keys)" marks a waiter for a pool. It stands in the queue of each of its keys, and gets its lock once it is first at enough free ones. So one holder blocks it only if the other keys are too few.
@@ -39,7 +40,7 @@ type queued struct {
 }
 
 // Run lists the queues.
-func (f *waitersFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *WaitersFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	server, stale, err := lister(a)
 	if err != nil {
 		return a.Explain(err)
@@ -66,11 +67,11 @@ func (f *waitersFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 }
 
 // keys returns the key that was given, or else those that have waiters.
-func (f *waitersFlags) keys(a *remote.AdminClient, server url.URL, out *output.Streams) (keys []string, err error) {
+func (f *WaitersFlags) keys(a *remote.AdminClient, server url.URL, out *output.Streams) (keys []string, err error) {
 	if f.Key != nil {
 		return []string{string(*f.Key)}, nil
 	}
-	locks, err := fetchLocks[heldLock](a, server, url.Values{"waited": {"1"}}, nil)
+	locks, err := fetchLocks[HeldLock](a, server, url.Values{"waited": {"1"}}, nil)
 	if err != nil {
 		return nil, err
 	}

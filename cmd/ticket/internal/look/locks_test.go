@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"strings"
@@ -9,12 +9,12 @@ import (
 )
 
 func TestLockTableShowsLimitPlaceAndHolder(t *testing.T) {
-	for want, l := range map[string]heldLock{
+	for want, l := range map[string]HeldLock{
 		" 1 - -":         {}, // from an older server
 		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: api.Client{Address: "x:1"}},
 		` shared - "\a"`: {Holders: 1, Client: api.Client{Note: "\a"}},
 	} {
-		if got := strings.Join(strings.Fields(lockTable([]heldLock{l}, true, output.InSeconds).Render(false)), " "); !strings.HasSuffix(got, want) {
+		if got := strings.Join(strings.Fields(LockTable([]HeldLock{l}, true, output.InSeconds).Render(false)), " "); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want it to end in %q", got, want)
 		}
 	}

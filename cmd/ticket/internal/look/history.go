@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"cmp"
@@ -17,7 +17,8 @@ import (
 	"ticketing/internal/api"
 )
 
-type historyFlags struct {
+// HistoryFlags is the command "ticket history".
+type HistoryFlags struct {
 	Key    *input.Key `arg:"" optional:"" help:"Key to show (default: all keys)."`
 	Prefix string     `env:"-" placeholder:"TEXT" help:"Show only keys that begin with this."`
 	Since  moment     `env:"-" placeholder:"TIME" help:"Show only what ended after this time: 8h (ago), 03:00, or 2026-01-31T03:00."`
@@ -27,7 +28,7 @@ type historyFlags struct {
 }
 
 // Help is printed below the flags.
-func (*historyFlags) Help() string {
+func (*HistoryFlags) Help() string {
 	return `Examples:
 
     ticket history report --since 8h
@@ -40,7 +41,7 @@ Scripts get only the holds that have ended: with --json, and in a pipe or a file
 }
 
 // Validate is called by the parser.
-func (f *historyFlags) Validate() error {
+func (f *HistoryFlags) Validate() error {
 	if f.Until.Before(f.Since.Time) && !f.Until.laterToday.IsZero() { // such as 02:50 to 03:10, asked at 03:00
 		f.Until.Time = f.Until.laterToday
 	}
@@ -54,7 +55,7 @@ func (f *historyFlags) Validate() error {
 }
 
 // Run tells what has happened to some keys.
-func (f *historyFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *HistoryFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	server, stale, err := lister(a)
 	if err != nil {
 		return a.Explain(err)
@@ -96,7 +97,7 @@ func (f *historyFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 }
 
 // asksForStory reports whether a flag is given that no script for release 1.1.0 can have used.
-func (f *historyFlags) asksForStory() bool {
+func (f *HistoryFlags) asksForStory() bool {
 	return f.Story || f.Prefix != "" || !f.Since.IsZero() || !f.Until.IsZero()
 }
 
@@ -121,7 +122,7 @@ func printHolds(a *remote.AdminClient, out *output.Streams, server url.URL, stor
 	return out.Print("%s", t.Render(false))
 }
 
-func (f *historyFlags) query() url.Values {
+func (f *HistoryFlags) query() url.Values {
 	query := url.Values{"limit": {strconv.Itoa(f.Limit)}, "prefix": {f.Prefix}}
 	if f.Key != nil {
 		query.Set("key", string(*f.Key))

@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"context"
@@ -21,7 +21,8 @@ import (
 
 const locksPerPage = api.RowsMax
 
-type locksFlags struct {
+// LocksFlags is the command "ticket locks".
+type LocksFlags struct {
 	Key     *input.Key     `arg:"" optional:"" help:"Key whose holders to list (default: all keys)."`
 	Prefix  string         `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
 	HeldFor input.Duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
@@ -29,7 +30,7 @@ type locksFlags struct {
 }
 
 // Help is printed below the flags.
-func (*locksFlags) Help() string {
+func (*LocksFlags) Help() string {
 	return `Examples:
 
     ticket locks report
@@ -37,36 +38,36 @@ func (*locksFlags) Help() string {
     ticket locks --held-for 5m --json`
 }
 
-// heldLock is a row of /locks.
-type heldLock api.Lock
+// HeldLock is a row of /locks.
+type HeldLock api.Lock
 
 // rawLock is such a row as it was sent, with the fields that only a newer server knows.
 type rawLock struct{ json.RawMessage }
 
 // cursor is the parameter that asks for the rows after this one.
-func (l heldLock) cursor() string { return fmt.Sprintf("%d:%s", l.Token, l.Key) }
+func (l HeldLock) cursor() string { return fmt.Sprintf("%d:%s", l.Token, l.Key) }
 
 func (r rawLock) cursor() string {
-	var l heldLock
+	var l HeldLock
 	_ = json.Unmarshal(r.RawMessage, &l) // the server rejects the cursor of a malformed row
 	return l.cursor()
 }
 
 // Run lists held keys.
-func (f *locksFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *LocksFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if out.JSON {
 		encoder := json.NewEncoder(safejson.Writer{To: out.Stdout})
 		encoder.SetIndent("", "  ")
 		return listLocks(f, a, out, func(locks []rawLock) error { return encoder.Encode(locks) })
 	}
-	return listLocks(f, a, out, func(locks []heldLock) error {
-		return out.Print("%s", lockTable(locks, !output.IsWatched(out.Stdout), output.TimeFormatFor(out.Stdout)).Render(out.Paint))
+	return listLocks(f, a, out, func(locks []HeldLock) error {
+		return out.Print("%s", LockTable(locks, !output.IsWatched(out.Stdout), output.TimeFormatFor(out.Stdout)).Render(out.Paint))
 	})
 }
 
 type lockRow interface{ cursor() string }
 
-func listLocks[Row lockRow](f *locksFlags, a *remote.AdminClient, out *output.Streams, show func([]Row) error) error {
+func listLocks[Row lockRow](f *LocksFlags, a *remote.AdminClient, out *output.Streams, show func([]Row) error) error {
 	server, stale, err := lister(a)
 	if err != nil {
 		return a.Explain(err)
@@ -81,7 +82,7 @@ func listLocks[Row lockRow](f *locksFlags, a *remote.AdminClient, out *output.St
 	return show(locks)
 }
 
-// announceList is announce for the results of lister.
+// announceList is Announce for the results of lister.
 func announceList(a *remote.AdminClient, out *output.Streams, server url.URL, stale bool) {
 	if stale {
 		out.Warnf("answered by %s, whose list may be out of date: no leader could be reached", remote.ShowServer(server))
@@ -103,7 +104,7 @@ func lister(a *remote.AdminClient) (server url.URL, stale bool, err error) {
 }
 
 // filter is the query for the locks that the command line selects.
-func (f *locksFlags) filter() url.Values {
+func (f *LocksFlags) filter() url.Values {
 	query := url.Values{"prefix": {f.Prefix}, "held_for": {time.Duration(f.HeldFor).String()}}
 	if f.Key != nil {
 		query.Set("key", string(*f.Key))
@@ -132,9 +133,9 @@ func fetchLocks[Row lockRow](a *remote.AdminClient, server url.URL, query url.Va
 	}
 }
 
-// lockTable is read by scripts that count columns: keep their order. Only HOLDER has spaces.
+// LockTable is read by scripts that count columns: keep their order. Only HOLDER has spaces.
 // OWNER tells a person nothing, and is there only so that those scripts keep working.
-func lockTable(locks []heldLock, forScripts bool, showTime func(seconds float64) string) *output.Table {
+func LockTable(locks []HeldLock, forScripts bool, showTime func(seconds float64) string) *output.Table {
 	const ownerColumn = 2
 	var t output.Table
 	add := func(style output.Style, cells ...string) {

@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"testing"
@@ -27,7 +27,7 @@ func TestAPeriodOfTheDayCanBeAskedForAtAnyTime(t *testing.T) {
 		now := time.Date(2031, 3, 1, 0, minute, 0, 0, time.UTC)
 		since, _ := parseMoment("02:50", now)
 		until, _ := parseMoment("03:10", now)
-		flags := historyFlags{Limit: 1, Since: since, Until: until}
+		flags := HistoryFlags{Limit: 1, Since: since, Until: until}
 		if err := flags.Validate(); err != nil || flags.Until.Sub(flags.Since.Time) != 20*time.Minute {
 			t.Errorf("at %v, the period is from %v to %v: %v", now, flags.Since.Time, flags.Until.Time, err)
 		}

@@ -1,4 +1,4 @@
-package main
+package look
 
 import (
 	"cmp"
@@ -63,7 +63,7 @@ func storyTable(s *api.Story, withKeys bool) *output.Table {
 	return &t
 }
 
-func clientName(c api.Client) string { return heldLock{Client: c}.holder() }
+func clientName(c api.Client) string { return HeldLock{Client: c}.holder() }
 
 func holderLine(h *api.Holding) storyLine {
 	l := storyLine{style: output.Plain, began: h.GrantedAt, key: h.Key, what: "holds", how: "-", seconds: h.HeldS, token: h.Token}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/hold"
 	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/remote"
 )
@@ -12,12 +13,12 @@ import (
 type cli struct {
 	remote.Globals
 
-	Run     runFlags          `cmd:"" help:"Run a command while holding a lock."`
-	Acquire acquireFlags      `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
-	Renew   renewFlags        `cmd:"" help:"Renew the lease of a lock."`
-	Release releaseFlags      `cmd:"" help:"Release a lock."`
+	Run     hold.RunFlags     `cmd:"" help:"Run a command while holding a lock."`
+	Acquire hold.AcquireFlags `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
+	Renew   hold.RenewFlags   `cmd:"" help:"Renew the lease of a lock."`
+	Release hold.ReleaseFlags `cmd:"" help:"Release a lock."`
 	Inspect look.InspectFlags `cmd:"" help:"Show who holds a key, or the devices of a pool. This needs only the client secret."`
-	Key     keyFlags          `cmd:"" help:"Print the key for a name, which may be long or contain spaces."`
+	Key     hold.KeyFlags     `cmd:"" help:"Print the key for a name, which may be long or contain spaces."`
 	Status  statusFlags       `cmd:"" help:"Show whether a server or cluster is healthy."`
 	Doctor  doctorFlags       `cmd:"" help:"Look for problems on all members, and say what to do about them."`
 	Locks   look.LocksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`

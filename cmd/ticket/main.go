@@ -1,7 +1,7 @@
 // Ticket is the command-line client of ticketd: it runs a command while holding a
 // lock, acquires and releases locks from scripts, and shows who holds what.
 // Package client describes what a lock guarantees. Start reading at flags.go, then
-// run.go.
+// internal/hold/run.go.
 package main
 
 import (

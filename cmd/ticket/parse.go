@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/cmd/ticket/internal/hold"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/clientenv"
@@ -54,7 +55,7 @@ func dropKeyForPool(parser *kong.Kong, args []string) error {
 		return errors.New("--pool is empty: is the variable that you gave it set?")
 	}
 	if slices.ContainsFunc(traced.Path[:flag], func(p *kong.Path) bool { return p.Positional != nil }) {
-		return errKeyAndPool
+		return hold.ErrKeyAndPool
 	}
 	command := traced.Selected()
 	command.Positional = command.Positional[1:]

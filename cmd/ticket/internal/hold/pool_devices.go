@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"fmt"
@@ -28,7 +28,7 @@ type deviceList struct {
 }
 
 // openPool returns nil without --pool. It fails if the job could never get its devices.
-func (f *runFlags) openPool(warn func(text string)) (*deviceList, error) {
+func (f *RunFlags) openPool(warn func(text string)) (*deviceList, error) {
 	if f.Pool == "" {
 		return nil, nil
 	}

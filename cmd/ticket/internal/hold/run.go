@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ import (
 )
 
 // Run holds the key while the command runs.
-func (f *runFlags) Run(g *remote.Globals, out *output.Streams) error {
+func (f *RunFlags) Run(g *remote.Globals, out *output.Streams) error {
 	guard.CollectOrphans()
 	out.Quiet = f.Quiet
 	f.Note = cmp.Or(f.Note, new(defaultNote(os.Getpid(), filepath.Base(f.commandLine()[0]))))
@@ -66,7 +66,7 @@ func (f *runFlags) Run(g *remote.Globals, out *output.Streams) error {
 }
 
 // onConflict applies --conflict-exit-code and --quiet if another client holds the key.
-func (f *runFlags) onConflict(err error) error {
+func (f *RunFlags) onConflict(err error) error {
 	if exit.ReasonOf(err) != exit.ReasonHeld {
 		return err
 	}
@@ -78,7 +78,7 @@ func (f *runFlags) onConflict(err error) error {
 
 // holder is ticket run from the grant to the release. It never waits for output.
 type holder struct {
-	flags   *runFlags
+	flags   *RunFlags
 	lock    *client.Lock
 	keys    []string // that were granted
 	signals chan os.Signal

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"os"
@@ -8,7 +8,7 @@ import (
 
 func TestTheDefaultNotice(t *testing.T) {
 	for lease, want := range map[time.Duration]time.Duration{time.Second: 250 * time.Millisecond, time.Hour: 10 * time.Second} {
-		var f runFlags
+		var f RunFlags
 		if got := f.stopBefore(lease); got != want {
 			t.Errorf("lease %v: got %v, want %v", lease, got, want)
 		}

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"context"
@@ -41,7 +41,7 @@ var (
 // deviceSearch is ticket run --pool until it holds good devices. In each round it asks for devices, and examines
 // those that it is granted. Between two rounds it holds nothing.
 type deviceSearch struct {
-	flags   *runFlags
+	flags   *RunFlags
 	globals *remote.Globals
 	devices *deviceList
 	signals chan os.Signal

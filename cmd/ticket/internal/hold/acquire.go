@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"cmp"
@@ -36,7 +36,7 @@ func (g grant) printWithKeys(out *output.Streams) error {
 }
 
 // Run prints the token of a lock that outlives this program.
-func (f *acquireFlags) Run(g *remote.Globals, out *output.Streams) error {
+func (f *AcquireFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.acquireAs(g, out)
 	}
@@ -58,7 +58,7 @@ func (f *acquireFlags) Run(g *remote.Globals, out *output.Streams) error {
 }
 
 // print adds the keys only with --take, because scripts take the whole output for the token.
-func (f *acquireFlags) print(out *output.Streams, result grant) error {
+func (f *AcquireFlags) print(out *output.Streams, result grant) error {
 	if f.Take != nil {
 		return result.printWithKeys(out)
 	}
@@ -243,7 +243,7 @@ func endedBy(s os.Signal) error {
 }
 
 // Run renews a lease.
-func (f *renewFlags) Run(g *remote.Globals, out *output.Streams) error {
+func (f *RenewFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.renewAs(g, out)
 	}
@@ -256,7 +256,7 @@ func (f *renewFlags) Run(g *remote.Globals, out *output.Streams) error {
 }
 
 // Run releases a lock.
-func (f *releaseFlags) Run(g *remote.Globals, out *output.Streams) error {
+func (f *ReleaseFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if f.HolderID != nil {
 		return f.releaseAs(g, out)
 	}

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ var errLostInCheck = exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("%w duri
 
 // deviceCheck runs --check for the devices of one grant.
 type deviceCheck struct {
-	flags   *runFlags
+	flags   *RunFlags
 	lock    *client.Lock
 	signals chan os.Signal // those that end the wait
 	warn    func(text string)

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"errors"
@@ -18,7 +18,8 @@ const runLeaseMin = 250 * time.Millisecond
 // noLingerMax leaves room for the allowance for drift below client.MaxLease.
 const noLingerMax = 49 * 24 * time.Hour
 
-type runFlags struct {
+// RunFlags is the command "ticket run".
+type RunFlags struct {
 	Key     keyList  `arg:"" help:"Key to lock, or up to 16 in one argument, separated by spaces. With --take, up to 64. Leave it out with --pool."`
 	Command []string `arg:"" passthrough:"" help:"Command and its arguments."`
 	lockFlags
@@ -38,7 +39,7 @@ type runFlags struct {
 }
 
 // Help is printed below the flags.
-func (*runFlags) Help() string {
+func (*RunFlags) Help() string {
 	return `Examples:
 
     ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
@@ -62,7 +63,7 @@ The exit code is that of COMMAND (128 plus the signal number if a signal killed 
 }
 
 // Validate is called by the parser, which would take a lone -- for the command.
-func (f *runFlags) Validate(parsed *kong.Context) error {
+func (f *RunFlags) Validate(parsed *kong.Context) error {
 	switch lease := time.Duration(f.Lease); {
 	case slices.Equal(f.Command, []string{"--"}):
 		return errors.New("no command after --")
@@ -86,7 +87,7 @@ func (f *runFlags) Validate(parsed *kong.Context) error {
 }
 
 // AfterApply is called by the parser, while blank variables are still unset.
-func (f *runFlags) AfterApply(parsed *kong.Context) error {
+func (f *RunFlags) AfterApply(parsed *kong.Context) error {
 	f.followsLimit = !hasChosenLease(parsed) && !f.NoKeep
 	if f.Pool != "" {
 		f.applyPoolDefaults(parsed)
@@ -95,7 +96,7 @@ func (f *runFlags) AfterApply(parsed *kong.Context) error {
 }
 
 // shortestLease is the least that Validate would accept as --lease without --no-keep.
-func (f *runFlags) shortestLease() time.Duration {
+func (f *RunFlags) shortestLease() time.Duration {
 	if f.StopBefore == nil {
 		return runLeaseMin
 	}
@@ -103,7 +104,7 @@ func (f *runFlags) shortestLease() time.Duration {
 }
 
 // stopBefore takes the lock's lease, which is not always that of --lease.
-func (f *runFlags) stopBefore(lease time.Duration) time.Duration {
+func (f *RunFlags) stopBefore(lease time.Duration) time.Duration {
 	switch {
 	case f.StopBefore != nil:
 		return time.Duration(*f.StopBefore)
@@ -113,9 +114,9 @@ func (f *runFlags) stopBefore(lease time.Duration) time.Duration {
 	return min(lease/4, 10*time.Second)
 }
 
-func (f *runFlags) endsLeftovers() bool { return f.EndLeftovers != nil && *f.EndLeftovers }
+func (f *RunFlags) endsLeftovers() bool { return f.EndLeftovers != nil && *f.EndLeftovers }
 
-func (f *runFlags) commandLine() []string {
+func (f *RunFlags) commandLine() []string {
 	if f.Command[0] == "--" {
 		return f.Command[1:]
 	}

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"cmp"
@@ -69,7 +69,8 @@ func hasChosenLease(parsed *kong.Context) bool {
 	return input.TimesGiven(parsed, "lease") > 0 || os.Getenv("TICKET_LEASE") != ""
 }
 
-type acquireFlags struct {
+// AcquireFlags is the command "ticket acquire".
+type AcquireFlags struct {
 	Key keyList `arg:"" help:"Key to lock, or up to 16 in one argument, separated by spaces. With --take, up to 64."`
 	lockFlags
 	// A variable would be a default ID, under which unrelated jobs would all be let in.
@@ -77,12 +78,12 @@ type acquireFlags struct {
 }
 
 // Validate is called by the parser.
-func (f *acquireFlags) Validate(parsed *kong.Context) error {
+func (f *AcquireFlags) Validate(parsed *kong.Context) error {
 	return cmp.Or(f.check(f.Key), f.HolderID.checkWithLease(parsed))
 }
 
 // Help is printed below the flags.
-func (*acquireFlags) Help() string {
+func (*AcquireFlags) Help() string {
 	return `Exits with 75 if the lock was not acquired. Without --holder-id, do not use this command if the server runs with --release-on-disconnect: the lock would be released as soon as ticket exits.
 
 With --take, the keys that were granted follow the token on the same line. Give those to renew and release. A job that needs more keys than can become free blocks its whole pool until its wait ends.
@@ -97,7 +98,8 @@ Examples:
     ticket acquire staging --holder-id pr-12 --lease 2h`
 }
 
-type renewFlags struct {
+// RenewFlags is the command "ticket renew".
+type RenewFlags struct {
 	Key      keyList         `arg:"" help:"Key or keys that were acquired. With --holder-id, it may be their whole pool."`
 	Token    *uint64         `arg:"" optional:"" help:"Token printed by acquire. Required without --holder-id."`
 	HolderID *holderID       `name:"holder-id" env:"-" placeholder:"ID" help:"Renew the lock of the job with this ID, and print its token and keys. Needs --lease (default: none)."`
@@ -105,12 +107,12 @@ type renewFlags struct {
 }
 
 // Validate is called by the parser.
-func (f *renewFlags) Validate(parsed *kong.Context) error {
+func (f *RenewFlags) Validate(parsed *kong.Context) error {
 	return cmp.Or(checkTokenOrHolderID(f.Key, f.Token, f.HolderID), f.HolderID.checkWithLease(parsed))
 }
 
 // Help is printed below the flags.
-func (*renewFlags) Help() string {
+func (*RenewFlags) Help() string {
 	return `The lock then lasts for at least --lease from now, unless the server runs with --release-on-disconnect; the lease given to acquire is not remembered. Exits with 0 if the lease was renewed, 1 if the lock is not held with that token or holder ID (stop the work), 75 if no server answered, or 78 if the ID has several locks at these keys.
 
 Examples:
@@ -119,7 +121,8 @@ Examples:
     ticket acquire preview --holder-id pr-12 --lease 2h && ticket renew preview --holder-id pr-12 --lease 2h`
 }
 
-type releaseFlags struct {
+// ReleaseFlags is the command "ticket release".
+type ReleaseFlags struct {
 	Key      keyList        `arg:"" help:"Key or keys that were acquired. With --holder-id, it may be their whole pool."`
 	Token    *uint64        `arg:"" optional:"" help:"Token printed by acquire. Required without --holder-id."`
 	HolderID *holderID      `name:"holder-id" env:"-" placeholder:"ID" help:"Release the lock of the job with this ID, and end its waits for these keys (default: none)."`
@@ -127,7 +130,7 @@ type releaseFlags struct {
 }
 
 // Validate is called by the parser.
-func (f *releaseFlags) Validate() error {
+func (f *ReleaseFlags) Validate() error {
 	if time.Duration(f.After) > client.MaxLease {
 		return errors.New("--after must be at most 49 days")
 	}
@@ -138,7 +141,7 @@ func (f *releaseFlags) Validate() error {
 }
 
 // Help is printed below the flags.
-func (*releaseFlags) Help() string {
+func (*ReleaseFlags) Help() string {
 	return `Exits with 0 if the lock was released, 1 if it is not held with that token (its lease may have expired), or 75 if no server answered.
 
 With --after, the lock is over for you at once and cannot be renewed, but nobody else gets the key before that time has passed. That needs a server of release 1.2.0; an older one gives 75, and the lock stays held.

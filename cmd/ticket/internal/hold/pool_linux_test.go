@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"os"
@@ -19,19 +19,18 @@ func TestAJobWaitsForTheRestOfAHalfSavedFile(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte("a X='"), 0o600))
 		require.NoError(t, os.Chtimes(path, time.Time{}, time.Now()))
 		time.AfterFunc(savingTime/2, func() { os.WriteFile(path, []byte("a X='1'"), 0o600) })
-		flags := runFlags{Pool: path, lockFlags: lockFlags{Take: new(1)}}
+		flags := RunFlags{Pool: path, lockFlags: lockFlags{Take: new(1)}}
 		_, err := flags.openPool(nil)
 		require.NoError(t, err)
 	})
 }
 
 func TestACheckThatHangsFails(t *testing.T) {
-	t.Setenv(beTicket, "1") // this binary is the guard
 	c := require.Value(client.Dial(t.Context(), servertest.Start(t).Addrs()))
 	defer c.Close()
 	lock := require.Value(c.Acquire(t.Context(), "a", client.WithLease(time.Hour)))
 	for _, command := range []string{"trap '' TERM; sleep 1000", "kill -STOP $$"} {
-		check := deviceCheck{flags: &runFlags{Check: &command}, lock: lock, warn: func(string) {}, limit: 200 * time.Millisecond}
+		check := deviceCheck{flags: &RunFlags{Check: &command}, lock: lock, warn: func(string) {}, limit: 200 * time.Millisecond}
 		if failures, err := check.runAll(t.Context(), pool.Devices{{Key: "a"}}); err != nil || failures["a"] != "killed after 200ms" {
 			t.Errorf("%s: got %v, %v", command, failures, err)
 		}

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import "ticketing/cmd/ticket/internal/output"
 

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"cmp"
@@ -59,7 +59,7 @@ func checkTokenOrHolderID(keys keyList, token *uint64, id *holderID) error {
 }
 
 // acquireAs is Run with --holder-id.
-func (f *acquireFlags) acquireAs(g *remote.Globals, out *output.Streams) error {
+func (f *AcquireFlags) acquireAs(g *remote.Globals, out *output.Streams) error {
 	id := string(*f.HolderID)
 	f.Note = cmp.Or(f.Note, new(typos.NoteFor(id)))
 	ctx, withdraw := caller.Withdrawable(context.Background())
@@ -95,7 +95,7 @@ func (f *acquireFlags) acquireAs(g *remote.Globals, out *output.Streams) error {
 }
 
 // renewAs is Run with --holder-id.
-func (f *renewFlags) renewAs(g *remote.Globals, out *output.Streams) error {
+func (f *RenewFlags) renewAs(g *remote.Globals, out *output.Streams) error {
 	var receipt client.Receipt
 	err := g.Request(func(ctx context.Context, c *client.Client) (err error) {
 		receipt, err = c.KeepAs(ctx, string(*f.HolderID), f.Key.sorted(), time.Duration(f.Lease))
@@ -108,7 +108,7 @@ func (f *renewFlags) renewAs(g *remote.Globals, out *output.Streams) error {
 }
 
 // releaseAs is Run with --holder-id. It succeeds if nothing is held, because clean-ups run then too.
-func (f *releaseFlags) releaseAs(g *remote.Globals, out *output.Streams) error {
+func (f *ReleaseFlags) releaseAs(g *remote.Globals, out *output.Streams) error {
 	var released bool
 	err := g.Request(func(ctx context.Context, c *client.Client) (err error) {
 		released, err = c.ReleaseAs(ctx, string(*f.HolderID), f.Key.sorted())

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"context"
@@ -101,12 +101,13 @@ func (l keyList) explainNotHeld(err error) error {
 	return err
 }
 
-type keyFlags struct {
+// KeyFlags is the command "ticket key".
+type KeyFlags struct {
 	Name string `arg:"" help:"Any text of up to 64 KiB. Put -- before one that begins with a hyphen."`
 }
 
 // Help is printed below the flags.
-func (*keyFlags) Help() string {
+func (*KeyFlags) Help() string {
 	return `The client libraries lock any name by mapping it to a key. The other commands take only keys, so give them this one to use the same lock. A name that is a valid key is printed unchanged. No server is asked.
 
 Examples:
@@ -116,7 +117,7 @@ Examples:
 }
 
 // Run prints the key of a name.
-func (f *keyFlags) Run(out *output.Streams) error {
+func (f *KeyFlags) Run(out *output.Streams) error {
 	key, err := proto.KeyFor(f.Name)
 	if err != nil {
 		return exit.Error{Code: exit.Usage, Err: err}

@@ -1,4 +1,4 @@
-package main
+package hold
 
 import (
 	"errors"
@@ -16,16 +16,17 @@ import (
 // poolWait is the default of --wait with --pool.
 const poolWait = time.Hour
 
-var errKeyAndPool = errors.New("give either keys or --pool, not both")
+// ErrKeyAndPool refuses a command line that has both.
+var ErrKeyAndPool = errors.New("give either keys or --pool, not both")
 
 // checkWithPool is the part of Validate for --pool.
-func (f *runFlags) checkWithPool(parsed *kong.Context) error {
+func (f *RunFlags) checkWithPool(parsed *kong.Context) error {
 	switch {
 	case len(f.Command) == 0: // the parser complains about that
 	case f.Command[0] != "--" && strings.HasPrefix(f.Command[0], "-"):
 		return fmt.Errorf("unknown flag %s", f.Command[0])
 	case slices.Index(f.Command, "--") > 0:
-		return fmt.Errorf("unexpected %q before --: %w, and quote a --check of several words", f.Command[0], errKeyAndPool)
+		return fmt.Errorf("unexpected %q before --: %w, and quote a --check of several words", f.Command[0], ErrKeyAndPool)
 	case input.TimesGiven(parsed, "check") > 1:
 		return errors.New("--check is given more than once: join the commands with &&")
 	case f.Check != nil && strings.TrimSpace(*f.Check) == "":
@@ -37,7 +38,7 @@ func (f *runFlags) checkWithPool(parsed *kong.Context) error {
 }
 
 // applyPoolDefaults must be called during parse, while blank variables are unset.
-func (f *runFlags) applyPoolDefaults(parsed *kong.Context) {
+func (f *RunFlags) applyPoolDefaults(parsed *kong.Context) {
 	if f.Take == nil {
 		f.Take = new(1)
 	}

@@ -14,6 +14,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/look"
+	"ticketing/cmd/ticket/internal/operate"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/test/kit/need"
@@ -63,8 +64,8 @@ func fakeMembers(t *testing.T, g remote.Globals) (*remote.AdminClient, *atomic.I
 func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	force := (&forceFlags{Key: new(input.Key("k"))}).Run
-	locks, status, ready := new(look.LocksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
+	force := (&operate.ForceFlags{Key: new(input.Key("k"))}).Run
+	locks, status, ready := new(look.LocksFlags).Run, new(operate.StatusFlags).Run, (&operate.StatusFlags{Ready: true}).Run
 	for i, c := range []struct {
 		run                  func(*remote.AdminClient, *output.Streams) error
 		addr, http, wantText string
@@ -83,7 +84,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		{status, "b:1", "follows-a:1", " http://follows-a:1\n", 0},
 		{status, "down:1 follows-a:1", "", " http://a:5280\n", 0},
 		{ready, "down:1 a:1", "", "answered by http://a:5280", 0},
-		{new(replaceFlags).Run, "a:5225", "", "answered by http://127.0.0.1:5280", 1},
+		{new(operate.ReplaceFlags).Run, "a:5225", "", "answered by http://127.0.0.1:5280", 1},
 	} {
 		a, changes := fakeMembers(t, remote.Globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
 		var printed strings.Builder
@@ -112,7 +113,7 @@ func TestReplaceStoreAsksTheAddressesOfTheSecretsDirectory(t *testing.T) {
 	for addr, want := range map[string]string{"a:5225": "http://a:5280", "down:5225": "http://127.0.0.1:5280"} {
 		a, changes := fakeMembers(t, remote.Globals{Addr: []string{addr}, Folder: remote.SecretsFolder{GivesAddresses: true}})
 		var printed strings.Builder
-		if err := new(replaceFlags).Run(a, output.New(&printed, &printed)); err != nil || !strings.Contains(printed.String(), want) || changes.Load() != 1 {
+		if err := new(operate.ReplaceFlags).Run(a, output.New(&printed, &printed)); err != nil || !strings.Contains(printed.String(), want) || changes.Load() != 1 {
 			t.Errorf("%s: %v, %d changes, and %q", addr, err, changes.Load(), &printed)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/look"
+	"ticketing/cmd/ticket/internal/operate"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/credentials/certtest"
@@ -119,13 +120,13 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"waiters":       {new(look.WaitersFlags).Run, "KEY", 0},
 		"history":       {(&look.HistoryFlags{Limit: 1}).Run, "KEY", 0},
 		"watch":         {(&look.WatchFlags{Key: "k", Count: 1}).Run, "held by nobody", 0},
-		"force-release": {(&forceFlags{Key: new(input.Key("k"))}).Run, "released", 1},
-		"upgrade":       {new(upgradeFlags).Run, "active", 1},
-		"replace-store": {new(replaceFlags).Run, "now uses", 1},
-		"member list":   {new(memberListFlags).Run, "", 0},
-		"member remove": {(&memberRemoveFlags{Members: []memberaddr.Selector{{Node: 2}}}).Run, "", 1},
-		"member set":    {(&memberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
-		"member lead":   {(&memberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
+		"force-release": {(&operate.ForceFlags{Key: new(input.Key("k"))}).Run, "released", 1},
+		"upgrade":       {new(operate.UpgradeFlags).Run, "active", 1},
+		"replace-store": {new(operate.ReplaceFlags).Run, "now uses", 1},
+		"member list":   {new(operate.MemberListFlags).Run, "", 0},
+		"member remove": {(&operate.MemberRemoveFlags{Members: []memberaddr.Selector{{Node: 2}}}).Run, "", 1},
+		"member set":    {(&operate.MemberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
+		"member lead":   {(&operate.MemberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
 		"the holder in a refusal": {func(a *remote.AdminClient, _ *output.Streams) error {
 			_, err := look.OldestHolder(t.Context(), a, "k")
 			return err

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func statusAmong(t *testing.T, bodies ...string) string {
 	}
 	a.HTTP.Transport.(*http.Transport).Proxy = nil
 	var printed strings.Builder
-	if err := new(statusFlags).Run(a, output.New(&printed, &printed)); err != nil {
+	if err := new(StatusFlags).Run(a, output.New(&printed, &printed)); err != nil {
 		t.Fatal(err)
 	}
 	return printed.String()

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 )
 
 // Run shows the leader's list or, if there is no leader, that of a member that answers.
-func (*memberListFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (*MemberListFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (*memberListFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 }
 
 // Run removes members.
-func (f *memberRemoveFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *MemberRemoveFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (f *memberRemoveFlags) Run(a *remote.AdminClient, out *output.Streams) erro
 }
 
 // Run changes a member's addresses.
-func (f *memberSetFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *MemberSetFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (f *memberSetFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 }
 
 // movedMember returns the member that has exactly the new addresses, as after an earlier run, or nil.
-func (f *memberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember {
+func (f *MemberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember {
 	for _, m := range list {
 		if wanted, err := memberaddr.ParseAddress(f.Address, listedAddresses(m)); err == nil && wanted == listedAddresses(m) {
 			return &m
@@ -108,7 +108,7 @@ func (f *memberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember 
 }
 
 // Run moves the leadership.
-func (f *memberLeadFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *MemberLeadFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	c, err := meetMembers(a, out)
 	if err != nil {
 		return err
@@ -192,7 +192,7 @@ func meetMembers(a *remote.AdminClient, out *output.Streams) (*clusterClient, er
 	return c, nil
 }
 
-// explainMembers is explain for the routes that the first releases lack.
+// explainMembers is Explain for the routes that the first releases lack.
 func explainMembers(a *remote.AdminClient, err error) error {
 	switch remote.ResponseCode(err) {
 	case http.StatusNotFound:

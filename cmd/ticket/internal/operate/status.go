@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"cmp"
@@ -22,12 +22,13 @@ import (
 // port may well be closed to this machine.
 const remarkPatience = time.Second
 
-type statusFlags struct {
+// StatusFlags is the command "ticket status".
+type StatusFlags struct {
 	Ready bool `help:"Only check readiness: exit 0 if any of the servers is ready, otherwise print the reason and exit 1."`
 }
 
 // Help is printed below the flags.
-func (*statusFlags) Help() string {
+func (*StatusFlags) Help() string {
 	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. A voter whose disk has no room for its next log file is DEGRADED, and so is a leader or standalone server at --max-keys, --max-waiters or --max-conns. One member's address shows its own view; several, or one name for all members, show the leader's. If the leader itself has not answered, an OK says so. Scripts should use --json or --ready.
 
 Examples:
@@ -49,7 +50,7 @@ type clusterView struct {
 }
 
 // Run shows the status of the only server given, or else of the leader.
-func (f *statusFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *StatusFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if f.Ready {
 		return checkReady(a, out)
 	}

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"bufio"
@@ -49,7 +49,7 @@ type bulkRelease struct {
 	logged time.Time // when progress was last written as a line
 }
 
-func (f *forceFlags) releaseBulk(a *remote.AdminClient, out *output.Streams) error {
+func (f *ForceFlags) releaseBulk(a *remote.AdminClient, out *output.Streams) error {
 	cluster, err := meetCluster(a, out)
 	if err != nil {
 		return a.Explain(err)

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"fmt"
@@ -25,13 +25,14 @@ const (
 	settlePause     = 250 * time.Millisecond
 )
 
-type doctorFlags struct {
+// DoctorFlags is the command "ticket doctor".
+type DoctorFlags struct {
 	Report string          `type:"path" placeholder:"FILE" help:"Also write a new file for a bug report, with the status, settings, metrics and goroutines of all members. It has no secret (default: none)."`
 	Settle *input.Duration `placeholder:"DURATION" help:"How long a problem that also comes with a start or an election may take to pass; 0 looks only once (default 5s, or six election timeouts if that is longer)."`
 }
 
 // Help is printed below the flags.
-func (*doctorFlags) Help() string {
+func (*DoctorFlags) Help() string {
 	return `Examples:
 
     ticket doctor
@@ -42,7 +43,7 @@ Asks every member, and checks for a second cluster of the same name, and for cli
 }
 
 // Run examines the server or cluster.
-func (f *doctorFlags) Run(a *remote.AdminClient, g *remote.Globals, out *output.Streams) error {
+func (f *DoctorFlags) Run(a *remote.AdminClient, g *remote.Globals, out *output.Streams) error {
 	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
 	if err != nil {
 		return exit.Error{Code: exit.Usage, Err: fmt.Errorf("%s: %w", connection.SourceOf("--tls-ca", g.Folder.GivesCA), err)}
@@ -77,7 +78,7 @@ func (f *doctorFlags) Run(a *remote.AdminClient, g *remote.Globals, out *output.
 }
 
 // settle repeats an examination while its outcome could be that of a healthy cluster at a bad moment.
-func (f *doctorFlags) settle(examine func() (*examination, error)) (*examination, error) {
+func (f *DoctorFlags) settle(examine func() (*examination, error)) (*examination, error) {
 	for began := time.Now(); ; time.Sleep(settlePause) {
 		e, err := examine()
 		patience, again := settleMin, false

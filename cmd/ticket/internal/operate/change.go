@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"net/http"
@@ -10,7 +10,7 @@ import (
 )
 
 // Run releases a lock regardless of its holder.
-func (f *forceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *ForceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if f.Key == nil {
 		return f.releaseBulk(a, out)
 	}
@@ -29,7 +29,7 @@ func (f *forceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 }
 
 // Run replaces a store.
-func (f *replaceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (f *ReplaceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	// Scripts run this command on a member, whatever their --addr.
 	switch local := (url.URL{Scheme: a.Servers[0].Scheme, Host: "127.0.0.1:" + remote.DefaultHTTPPort}); {
 	case a.Guessed && a.Folder.GivesAddresses:
@@ -59,7 +59,7 @@ func (f *replaceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 }
 
 // Run activates the newest rules.
-func (*upgradeFlags) Run(a *remote.AdminClient, out *output.Streams) error {
+func (*UpgradeFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 	if err := a.Change(out, "/upgrade", nil); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"context"
@@ -83,7 +83,7 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 		c.leader = "n2"
 		w.WriteHeader(http.StatusMisdirectedRequest)
 	}
-	remove := (&memberRemoveFlags{Members: []selector{{Node: 1}}}).Run
+	remove := (&MemberRemoveFlags{Members: []selector{{Node: 1}}}).Run
 	for name, c := range map[string]struct {
 		run    func(*remote.AdminClient, *output.Streams) error
 		http   string
@@ -96,24 +96,24 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 		"the leader is removed":         {remove, "n1:1", false, script{handsOver, answer(503, "not yet"), done}, 0, []string{"[n1/", "[n2/", "[n2/", "answered by http://n2:1"}},
 		"the only given server dies":    {remove, "n1:1", false, script{dies, done}, 0, []string{"[n1/", "[n3/"}},
 		"one name for all":              {remove, "all:1", false, script{done}, 0, []string{"[n1/"}},
-		"an older command by that name": {new(upgradeFlags).Run, "all:1", false, script{done}, 0, []string{"[n1/upgrade]"}},
+		"an older command by that name": {new(UpgradeFlags).Run, "all:1", false, script{done}, 0, []string{"[n1/upgrade]"}},
 		"a refusal":                     {remove, "n1:1", false, script{answer(409, "no majority would be left")}, exit.No, []string{"refused: no majority would be left"}},
 		"an old server":                 {remove, "n1:1", false, script{answer(404, "not found")}, exit.No, []string{"release 1.2.0"}},
 		"JSON":                          {remove, "n1:1", true, script{done}, 0, []string{`{"done":true,`, `"advice":["Tell the clients."]}`}},
-		"run again":                     {(&memberRemoveFlags{Members: []selector{{Node: 5}}}).Run, "n1:1", false, script{done}, 0, []string{"node 5 is not a member", "node=5&store=aa]"}},
-		"a dry run":                     {(&memberSetFlags{Member: selector{Node: 2}, Address: "e", DryRun: true}).Run, "n1:1", false, nil, 0, []string{"Tell the clients.", "nothing was changed", "planned:2"}},
-		"a bad address":                 {(&memberSetFlags{Member: selector{Node: 2}, Address: "e"}).Run, "n1:1", false, script{answer(400, "no port")}, exit.Usage, []string{"address=e&node=2&store=aa]", "no port"}},
-		"lead":                          {(&memberLeadFlags{Member: selector{Node: 2}}).Run, "n1:1", false, script{handsOver, done}, 0, []string{"[n1/members/lead?node=2]", "[n2/", "node 2 is the leader"}},
-		"remove by address":             {(&memberRemoveFlags{Members: []selector{{Address: "n4"}, {Address: "both:1"}}}).Run, "n1:1", false, script{done}, 0, []string{"?node=4&node=1&store=aa]"}},
-		"remove by address again":       {(&memberRemoveFlags{Members: []selector{{Address: "n5"}}}).Run, "n1:1", false, script{done}, 0, []string{"n5 is not a member", "?node=7&store=aa]"}},
-		"a host of two members":         {(&memberRemoveFlags{Members: []selector{{Address: "both"}}}).Run, "n1:1", false, nil, exit.Usage, []string{"nodes 1 and 4"}},
-		"set by address":                {(&memberSetFlags{Member: selector{Address: "n4"}, Address: "e"}).Run, "n1:1", false, script{done}, 0, []string{"address=e&node=4&"}},
-		"set by address again":          {(&memberSetFlags{Member: selector{Address: "old"}, Address: "n4:2,both:4"}).Run, "n1:1", false, script{done}, 0, []string{"already", "&node=4&"}},
-		"set by a wrong address":        {(&memberSetFlags{Member: selector{Address: "typo"}, Address: "n4"}).Run, "n1:1", false, nil, exit.No, []string{"typo is not a member"}},
-		"lead by address":               {(&memberLeadFlags{Member: selector{Address: "n4"}}).Run, "n1:1", false, script{done}, 0, []string{"lead?node=4]", "node 4 is the leader"}},
-		"list":                          {new(memberListFlags).Run, "n2:1", false, nil, 0, []string{"NODE VOTES CLIENT PEER STORE", "1 yes n1:2 both:1 aa", "4 no n4:2 both:4 -"}},
-		"standalone":                    {new(memberListFlags).Run, "single:1", false, nil, exit.No, []string{"init --convert"}},
-		"a slow replacement":            {(&replaceFlags{Node: 2, Store: "ab"}).Run, "n1:1", false, script{answer(503, "not yet"), handsOver, done}, 0, []string{"[n2/members/replace", "now uses store ab"}},
+		"run again":                     {(&MemberRemoveFlags{Members: []selector{{Node: 5}}}).Run, "n1:1", false, script{done}, 0, []string{"node 5 is not a member", "node=5&store=aa]"}},
+		"a dry run":                     {(&MemberSetFlags{Member: selector{Node: 2}, Address: "e", DryRun: true}).Run, "n1:1", false, nil, 0, []string{"Tell the clients.", "nothing was changed", "planned:2"}},
+		"a bad address":                 {(&MemberSetFlags{Member: selector{Node: 2}, Address: "e"}).Run, "n1:1", false, script{answer(400, "no port")}, exit.Usage, []string{"address=e&node=2&store=aa]", "no port"}},
+		"lead":                          {(&MemberLeadFlags{Member: selector{Node: 2}}).Run, "n1:1", false, script{handsOver, done}, 0, []string{"[n1/members/lead?node=2]", "[n2/", "node 2 is the leader"}},
+		"remove by address":             {(&MemberRemoveFlags{Members: []selector{{Address: "n4"}, {Address: "both:1"}}}).Run, "n1:1", false, script{done}, 0, []string{"?node=4&node=1&store=aa]"}},
+		"remove by address again":       {(&MemberRemoveFlags{Members: []selector{{Address: "n5"}}}).Run, "n1:1", false, script{done}, 0, []string{"n5 is not a member", "?node=7&store=aa]"}},
+		"a host of two members":         {(&MemberRemoveFlags{Members: []selector{{Address: "both"}}}).Run, "n1:1", false, nil, exit.Usage, []string{"nodes 1 and 4"}},
+		"set by address":                {(&MemberSetFlags{Member: selector{Address: "n4"}, Address: "e"}).Run, "n1:1", false, script{done}, 0, []string{"address=e&node=4&"}},
+		"set by address again":          {(&MemberSetFlags{Member: selector{Address: "old"}, Address: "n4:2,both:4"}).Run, "n1:1", false, script{done}, 0, []string{"already", "&node=4&"}},
+		"set by a wrong address":        {(&MemberSetFlags{Member: selector{Address: "typo"}, Address: "n4"}).Run, "n1:1", false, nil, exit.No, []string{"typo is not a member"}},
+		"lead by address":               {(&MemberLeadFlags{Member: selector{Address: "n4"}}).Run, "n1:1", false, script{done}, 0, []string{"lead?node=4]", "node 4 is the leader"}},
+		"list":                          {new(MemberListFlags).Run, "n2:1", false, nil, 0, []string{"NODE VOTES CLIENT PEER STORE", "1 yes n1:2 both:1 aa", "4 no n4:2 both:4 -"}},
+		"standalone":                    {new(MemberListFlags).Run, "single:1", false, nil, exit.No, []string{"init --convert"}},
+		"a slow replacement":            {(&ReplaceFlags{Node: 2, Store: "ab"}).Run, "n1:1", false, script{answer(503, "not yet"), handsOver, done}, 0, []string{"[n2/members/replace", "now uses store ab"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

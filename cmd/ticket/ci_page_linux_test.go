@@ -48,20 +48,6 @@ const takeGPUs = "ticket run --pool " + pageConfig + "gpus --take "
 
 func localPaths(text string) string { return strings.ReplaceAll(text, pageConfig, ownConfig) }
 
-// patientTicket stands in front of ticket. A renewal or a release gives up with the code 75 after six seconds,
-// and no flag changes that. So the script repeats those calls, in case the machine has stalled.
-const patientTicket = `#!/bin/sh
-real=${0%/*}/real/ticket
-[ "$1" = renew ] || [ "$1" = release ] || exec "$real" "$@"
-for _ in 1 2 3 4 5; do
-  { complaint=$("$real" "$@" 2>&1 >&3); } 3>&1
-  code=$?
-  [ $code = 75 ] || break
-done
-[ -z "$complaint" ] || printf '%s\n' "$complaint" >&2
-exit $code
-`
-
 // repository is a scene with the page's files, on the host rig1.
 type repository struct {
 	*scene
@@ -74,19 +60,12 @@ func newRepository(t *testing.T) *repository {
 	for name, text := range r.files {
 		r.save(name, text)
 	}
-	r.must(os.Mkdir(r.path("real"), 0o700))
-	r.must(os.Rename(r.path("ticket"), r.path("real/ticket")))
-	r.save("ticket", patientTicket)
 	r.save("test-gpu", ownCommand)
 	r.save("deploy", ownCommand)
 	r.save("hostname", "#!/bin/sh\necho \"${RIG:-rig1}\"\n")
 	r.save("nvidia-smi", nvidiaSMI)
 	r.listGPUs("rig1")
-	require.Eventually(t, "the test's client has connected", func() bool {
-		var err error
-		r.client, err = client.Dial(t.Context(), []string{r.server.Addr}) // it times out if the machine stalls
-		return err == nil
-	})
+	r.client = require.Result[*client.Client](t)(client.Dial(t.Context(), []string{r.server.Addr}))
 	t.Cleanup(r.client.Close)
 	return r
 }
@@ -121,8 +100,9 @@ func (r *repository) staging(pullRequest int, arguments string) *exec.Cmd {
 func (r *repository) awaitWaiters(key string, want int) {
 	r.Helper()
 	require.Eventually(r.T, fmt.Sprintf("%s has %d waiters", key, want), func() bool {
-		found, err := r.client.Inspect(r.Context(), key) // it times out if the machine stalls
-		return err == nil && found.Waiters == want
+		found, err := r.client.Inspect(r.Context(), key)
+		r.must(err)
+		return found.Waiters == want
 	})
 }
 
@@ -150,9 +130,6 @@ func (r *repository) wantLocks(want ...string) {
 	}
 }
 
-// stallWarning matches what ticket prints in addition if a stalled machine delays its connection, or the answer to its release.
-var stallWarning = regexp.MustCompile(`(?m)^ticket: (still waiting|.* not released: no server answered): .*\n`)
-
 // asReader runs a command of a transcript.
 func (r *repository) asReader(line string) (string, error) {
 	cmd := r.command("env NO_COLOR=1 " + line)
@@ -160,7 +137,7 @@ func (r *repository) asReader(line string) (string, error) {
 		return strings.ReplaceAll(onTerminal(r.T, cmd), "\r", ""), nil
 	}
 	out, err := cmd.CombinedOutput()
-	return stallWarning.ReplaceAllString(string(out), ""), err
+	return string(out), err
 }
 
 func TestTheCIPageShowsRealOutput(t *testing.T) {

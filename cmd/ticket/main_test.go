@@ -31,6 +31,9 @@ const beTicket = "TICKET_TEST_IS_TICKET"
 // patience is the timeout for events that should happen soon.
 const patience = time.Minute
 
+// expiringLease is for a test that waits for the end of a lease. It leaves the command seconds to start.
+const expiringLease = "--lease=5s"
+
 func TestMain(m *testing.M) {
 	if os.Getenv(beTicket) != "" {
 		main()

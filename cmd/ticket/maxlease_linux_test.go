@@ -100,34 +100,19 @@ func (s *stage) limitLeases(limit time.Duration, nodes ...int) {
 	s.awaitFormed()
 }
 
-// free ends any locks on the keys. It repeats force-release, which fails during an election.
-func (s *stage) free(keys ...string) {
-	s.t.Helper()
-	for _, key := range keys {
-		require.Eventually(s.t, key+" is free", func() bool {
-			code, _, stderr := s.ticket("force-release", key)
-			return code == 0 || strings.Contains(stderr, "is not held")
-		})
-	}
-}
-
 func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	s := stageCluster(t, unchanged)
+	s := stageCluster(t, steadyLeader)
 	s.flags = append(s.flags, "--addr", strings.Join(s.lockAddrs(), ","))
 	// Both the client and the HTTP call go to node 1 first, while node 2 leads.
 	acquire := func(key string, wantCode, wantStatus int, wantText string) {
 		t.Helper()
-		var code, status int
-		var stderr, body string
-		s.underLeader(2, func() {
-			s.free(key, key+"/http") // an earlier try may have been granted
-			code, _, stderr = s.ticket("acquire", key, "--lease", "2h")
-			response := require.Value(http.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
-			defer response.Body.Close()
-			status, body = response.StatusCode, string(require.Value(io.ReadAll(response.Body)))
-		})
+		s.lead(2)
+		code, _, stderr := s.ticket("acquire", key, "--lease", "2h")
+		response := require.Value(http.Post(fmt.Sprintf("http://%s/acquire?key=%s/http&lease=2h", s.servers[0].Addresses().HTTP, key), "", nil))
+		defer response.Body.Close()
+		status, body := response.StatusCode, string(require.Value(io.ReadAll(response.Body)))
 		if code != wantCode {
 			t.Errorf("%s: exit code %d, %s", key, code, stderr)
 		}
@@ -152,7 +137,9 @@ func TestTheLeadersLimitCountsAndTheDoctorSaysWhenTheBoundHolds(t *testing.T) {
 		if code, stdout, stderr := s.ticket("inspect", key); code != 0 || strings.Contains(stdout, "is not held") {
 			t.Errorf("%s should outlast the lower limit: %s%s", key, stdout, stderr)
 		}
-		s.free(key)
+		if code, _, stderr := s.ticket("force-release", key); code != 0 {
+			t.Fatal(stderr)
+		}
 	}
 	if code, _, stderr := s.ticket("acquire", "longest", "--lease", "1h"); code != 0 {
 		t.Fatal(stderr)

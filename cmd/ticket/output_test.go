@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/exit"
-	"ticketing/cmd/ticket/internal/guard"
 )
 
 func inEnv(cmd *exec.Cmd, env ...string) *exec.Cmd {
@@ -56,13 +55,7 @@ func TestJSONEverywhere(t *testing.T) {
 func TestJSONOfALostLock(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	var stderr string
-	for lease := time.Second; ; lease *= 2 { // on a busy machine it may end before the command starts
-		_, stderr = wantCode(t, ticket(t, s, "--json", "run", "k", "--lease="+lease.String(), "--no-keep", "--", "sleep", "100"), exit.Lost)
-		if !strings.Contains(stderr, guard.ErrTooLate.Error()) {
-			break
-		}
-	}
+	_, stderr := wantCode(t, ticket(t, s, "--json", "run", "k", expiringLease, "--no-keep", "--", "sleep", "100"), exit.Lost)
 	lines := strings.Split(strings.TrimSpace(stderr), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], `"message":"lock lost`) || !strings.Contains(lines[1], `"exit_code":76`) {
 		t.Errorf("got %q", stderr)

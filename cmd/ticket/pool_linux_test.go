@@ -100,7 +100,10 @@ func TestCommandLinesWithAPool(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newPoolScene(t, threeDevices)
 			stdout, stderr := wantCode(t, s.command(c.line), c.code)
-			stderr = regexp.MustCompile("ticket: holding .*\n").ReplaceAllString(stderr, "") // on a slow machine
+			if strings.Contains(c.line, "--check") {
+				// A search of three seconds ends with this line. Each check starts a guard, which is slow with the race detector.
+				stderr = regexp.MustCompile("ticket: holding .*\n").ReplaceAllString(stderr, "")
+			}
 			if stdout != c.stdout || !regexp.MustCompile(c.stderr).MatchString(stderr) {
 				t.Errorf("%s printed %q and %q, want %q and %q", c.line, stdout, stderr, c.stdout, c.stderr)
 			}

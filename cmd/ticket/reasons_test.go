@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,9 +20,6 @@ import (
 func wantFailure(t *testing.T, s *cluster.Server, code int, reason, advice string, args ...string) {
 	t.Helper()
 	_, stderr := wantCode(t, ticket(t, s, append(args, "--json")...), code)
-	if slices.Contains(args, "--wait=forever") { // on a slow machine, it has said why it is still waiting
-		stderr = stderr[strings.LastIndex(strings.TrimSpace(stderr), "\n")+1:]
-	}
 	var got struct{ Error, Reason string }
 	if err := json.Unmarshal([]byte(stderr), &got); err != nil || got.Reason != reason || !strings.Contains(got.Error, advice) {
 		t.Errorf("%q: got %s, want the reason %q and %q", args, stderr, reason, advice)

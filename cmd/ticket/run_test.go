@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/test/kit/cluster"
@@ -128,12 +127,8 @@ func zombie(pid int) bool {
 // The exit code of a command that was stopped is not taken for success.
 func TestALostLockOverridesTheExitCode(t *testing.T) {
 	t.Parallel()
-	var stderr string
-	// On a busy machine, the time to stop may come before the command has started.
-	for lease := 2 * time.Second; lease < time.Minute && (stderr == "" || strings.Contains(stderr, "too little of the lease")); lease *= 4 {
-		_, stderr = wantCode(t, ticket(t, serve(t), "run", "k", "--lease="+lease.String(), "--no-keep", "--stop-before=1s", "--",
-			"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exit.Lost)
-	}
+	_, stderr := wantCode(t, ticket(t, serve(t), "run", "k", expiringLease, "--no-keep", "--stop-before=1s", "--",
+		"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exit.Lost)
 	for _, want := range []string{"sent SIGTERM to the command", "which --no-keep does not renew; the command ended with: "} {
 		if !strings.Contains(stderr, want) {
 			t.Errorf("no %q in %q", want, stderr)

@@ -202,8 +202,9 @@ func (s *scene) wantCount(event string, want int) {
 }
 
 // wantOnce checks that a worker gets sig only once. Each try starts a stubborn worker and signals several processes.
-// The guard merges only the copies that it learns of within 30 ms, so a try may fail on a busy machine. One good try
-// proves too little, because the kernel merges two signals for a worker that has not run in between.
+// The guard merges only the copies that it learns of within 30 ms, and the tests beside this one can keep a process
+// from running for that long. One good try proves too little, because the kernel merges two signals for a worker that
+// has not run in between.
 func (s *scene) wantOnce(sig syscall.Signal, try func()) {
 	s.Helper()
 	const goodTries, triesMax = 5, 15

@@ -74,8 +74,8 @@ func stageCluster(t *testing.T, change func(node int, cfg *server.Config)) *stag
 
 func unchanged(int, *server.Config) {}
 
-// steadyLeader is for a problem that an election would end or change, and that underLeader could not stage again.
-func steadyLeader(_ int, cfg *server.Config) { cfg.ElectionTimeout = 3 * time.Second }
+// steadyLeader is for a problem that an election would end or change.
+func steadyLeader(_ int, cfg *server.Config) { cfg.ElectionTimeout = 2 * time.Second }
 
 func startStage(t *testing.T, configs ...server.Config) *stage {
 	s := &stage{t: t, configs: configs}
@@ -124,24 +124,6 @@ func (s *stage) lead(node int) {
 	if code, _, stderr := s.ticket("member", "lead", fmt.Sprint(node)); code != 0 {
 		s.t.Fatal(stderr)
 	}
-}
-
-// underLeader repeats try until node has led from its beginning to its end. On a busy machine this process can
-// stand still for longer than the election timeout, and the members may then elect another leader.
-func (s *stage) underLeader(node int, try func()) {
-	s.t.Helper()
-	ballot := func() string {
-		if status, err := s.servers[node-1].Status(s.t.Context()); err == nil && status.Role == "leader" {
-			return status.Ballot
-		}
-		return ""
-	}
-	require.Eventually(s.t, fmt.Sprintf("node %d stays the leader", node), func() bool {
-		s.lead(node)
-		before := ballot()
-		try()
-		return before != "" && before == ballot()
-	})
 }
 
 func (s *stage) lockAddrs() (addrs []string) {

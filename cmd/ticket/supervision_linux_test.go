@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
@@ -94,19 +93,15 @@ var failures = map[string]failure{
 }
 
 // inject starts a holder whose worker has its own session and survives SIGTERM, and
-// makes it fail. If the machine is too slow for the lease, it tries a longer one.
-func (f failure) inject(s *scene, lease time.Duration) *exec.Cmd {
+// makes it fail.
+func (f failure) inject(s *scene) *exec.Cmd {
 	need.Program(s, "setsid")
-	cmd := s.command(fmt.Sprintf(`ticket run k --lease=%v %s -- sh -c 'setsid work stubborn & wait'`, lease, f.flags))
+	cmd := s.command(fmt.Sprintf(`ticket run k %s %s -- sh -c 'setsid work stubborn & wait'`, expiringLease, f.flags))
 	if f.output != nil {
 		cmd.Stderr = f.output(s.T)
 	}
-	id, began := s.launch(cmd).Process.Pid, time.Now()
-	require.Eventually(s.T, "the work starts", func() bool { return s.read("log") != "" || time.Since(began) > lease })
-	if s.read("log") == "" {
-		s.must(cmd.Process.Kill())
-		return f.inject(s, 2*lease)
-	}
+	id := s.launch(cmd).Process.Pid
+	s.await("start")
 	if f.group {
 		id = -id
 	}
@@ -119,7 +114,7 @@ func TestTheGuardEndsTheWorkWhenTicketFails(t *testing.T) {
 	for name, f := range failures {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
-			f.inject(s, 2*time.Second)
+			f.inject(s)
 			s.awaitExit(s.await("start").pid)
 		})
 	}
@@ -130,7 +125,7 @@ func TestTheGuardEndsTheWorkBeforeTheNextHolderStarts(t *testing.T) {
 	for name, f := range failures {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
-			first := f.inject(s, 4*time.Second)
+			first := f.inject(s)
 			s.wantNoOverlap(s.start(nextHolder))
 			s.wantCount(got(syscall.SIGTERM), 1)
 			if f.signal == syscall.SIGSTOP {

@@ -110,7 +110,7 @@ func (c *client) introduce(w *world) error {
 		ready := s.start().await("ready")
 		c.version, c.cannot, c.stopsEarly = ready.Version, ready.Cannot, ready.StopsEarly
 	}}
-	if r := w.attempt(job{c, ask, standalone}, w.pace); r.failure != nil {
+	if r := w.attempt(job{c, ask, standalone}); r.failure != nil {
 		return fmt.Errorf("%s: %s\n%s", c.name, r.failure.text, r.transcript)
 	}
 	if err := c.checkDeclarations(); err != nil {

@@ -183,7 +183,7 @@ func (f fence) claim(g *grant) error {
 
 // play runs a scenario without the namespaces, so it must use neither the proxy nor names of hosts.
 func play(t *testing.T, w *world, story func(*scene)) {
-	if r := w.attempt(job{&client{}, scenario{play: story}, standalone}, w.pace); r.failure != nil {
+	if r := w.attempt(job{&client{}, scenario{play: story}, standalone}); r.failure != nil {
 		t.Fatalf("%s\n%s", r.failure.text, r.transcript)
 	}
 }

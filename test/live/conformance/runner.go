@@ -92,12 +92,12 @@ func (w *world) runJob(j job) result {
 	if j.client.sample != nil && !j.client.sample.MatchString(j.scenario.String()) {
 		return result{job: j, leftOut: true}
 	}
-	return w.attempt(j, w.pace)
+	return w.attempt(j)
 }
 
-func (w *world) attempt(j job, pace int) result {
+func (w *world) attempt(j job) result {
 	began := time.Now()
-	s := newScene(w, j, pace)
+	s := newScene(w, j)
 	failure := s.perform()
 	return result{job: j, failure: failure, transcript: s.journal.transcript(w.verbose), took: time.Since(began), cost: time.Duration(s.cost.Load())}
 }

@@ -48,11 +48,11 @@ type scene struct {
 	cost     atomic.Int64 // the processor time of the adapters that have ended, in nanoseconds
 }
 
-func newScene(w *world, j job, pace int) *scene {
+func newScene(w *world, j job) *scene {
 	number := w.scenes.Add(1)
 	return &scene{
 		job: j, world: w, journal: newJournal(), number: number, key: fmt.Sprintf("scene%d/report", number),
-		lease: baseLease * time.Duration(pace), patience: basePatience * time.Duration(pace),
+		lease: baseLease * time.Duration(w.pace), patience: basePatience * time.Duration(w.pace),
 		dir: filepath.Join(w.dir, fmt.Sprint("scene", number)), env: map[string]string{},
 	}
 }

@@ -28,7 +28,8 @@ func TestEveryCommandOfTheFaultsPageIsFollowed(t *testing.T) {
 
 // newFaultSite has what the page asks for, except for the cluster, and has followed it up to the first run.
 func newFaultSite(t *testing.T) *reader {
-	r := &reader{site: newSite(t, func(*machine) {}), blocks: readBlocks(t, setupPage), runsTicketd: root}
+	seed := fmt.Sprint("TICKETJEPSEN_SEED=", need.Seed(t))
+	r := &reader{site: newSite(t, func(m *machine) { m.env = []string{seed} }), blocks: readBlocks(t, setupPage), runsTicketd: root}
 	for _, program := range []string{"/usr/bin/python3", "/usr/bin/ssh", "/usr/sbin/dropbear", "/usr/sbin/nft", "ss"} {
 		need.Program(t, program)
 	}

@@ -130,8 +130,7 @@ func (n *node) stop(sig syscall.Signal) {
 	n.mustRun()
 	require.NoError(n.t, n.Signal(sig))
 	require.Eventually(n.t, "the node to stop", func() bool { return !n.Running() })
-	// A starved server gives up a graceful stop with 1. A panic exits with 2.
-	if code := n.ExitCode(); code > 1 {
+	if code := n.ExitCode(); code > 0 {
 		n.t.Fatalf("node %d exited with %d", n.number, code)
 	}
 	n.Server = nil
@@ -211,7 +210,7 @@ func (d *deployment) settle() {
 }
 
 // inOneTerm repeats f until the same node has led before and after it, with no election
-// in between.
+// in between. The fixtures record servers with their default election timeout, so these cannot have a longer one.
 func (d *deployment) inOneTerm(f func(leader *node)) {
 	d.t.Helper()
 	require.Eventually(d.t, "a stable leader", func() bool {

@@ -58,25 +58,19 @@ func request(t *testing.T, addr, route string, headers ...string) response {
 func requestWithBody(t *testing.T, addr, route, body string, headers ...string) response {
 	t.Helper()
 	method, path, _ := strings.Cut(route, " ")
-	var r response
-	// A server hangs up on a client that is silent for a second, as a starved one can be.
-	require.Eventually(t, "a response to "+route+" from "+addr, func() bool {
-		req, err := http.NewRequestWithContext(patiently(t), method, "http://"+addr+path, strings.NewReader(body))
-		require.NoError(t, err)
-		for _, header := range headers {
-			name, value, _ := strings.Cut(header, ": ")
-			req.Header.Set(name, value)
-		}
-		resp, err := testhttp.Client.Do(req)
-		if err != nil {
-			return false
-		}
-		defer resp.Body.Close()
-		r.code = resp.StatusCode
-		r.mediaType, _, _ = strings.Cut(resp.Header.Get("Content-Type"), ";")
-		r.body, err = io.ReadAll(resp.Body)
-		return err == nil
-	})
+	req, err := http.NewRequestWithContext(patiently(t), method, "http://"+addr+path, strings.NewReader(body))
+	require.NoError(t, err)
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		req.Header.Set(name, value)
+	}
+	resp, err := testhttp.Client.Do(req)
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	r := response{code: resp.StatusCode}
+	r.mediaType, _, _ = strings.Cut(resp.Header.Get("Content-Type"), ";")
+	r.body, err = io.ReadAll(resp.Body)
+	require.NoError(t, err)
 	return r
 }
 

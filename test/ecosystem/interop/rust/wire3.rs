@@ -123,8 +123,8 @@ async fn wait_zero_is_one_try() {
 }
 
 /// A time-out that comes too late is no time-out to this client, and costs it the
-/// connection with all that waits there. The server is a tenth of a second early, and a
-/// busy machine may be late by more: now and then, but not always.
+/// connection with all that waits there. The client leaves a margin of only a tenth of a
+/// second, which a test cannot widen, and which the tests beside this one can use up.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wait_ends_in_time_and_the_connection_lives() {
     for n in 0..10 {

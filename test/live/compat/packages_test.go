@@ -77,9 +77,12 @@ func TestReleasedClientsKeepTheirContractWithTodaysServer(t *testing.T) {
 	// The suites of several releases run side by side, so each gets fewer scenarios at a time than it would take. The suite of
 	// 1.5.0 kills a server and then queues for a turn to start it again. In a long queue, that outage would outlast a lease.
 	const scenariosAtATime = "24"
-	const releasedSuite = "./test/conformance" // where the releases up to 1.7.0 have it
 	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
-		suite := exec.Command("go", "run", "-buildvcs=false", releasedSuite,
+		driver := "./test/live/conformance"
+		if _, err := os.Stat(filepath.Join(released.source(t), driver)); err != nil {
+			driver = "./test/conformance" // up to release 1.7.0
+		}
+		suite := exec.Command("go", "run", "-buildvcs=false", driver,
 			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java",
 			"-parallel", scenariosAtATime, "-run", need.Size(sample, "."))
 		if released != release120 { // its suite has no random schedules

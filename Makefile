@@ -160,7 +160,8 @@ nightly-programs: test-programs
 	@.ci/install mvn=maven npm gcc /usr/bin/python3-config=python3-dev
 
 # The verdicts of these targets do not depend on the clock, so they may run beside others, at the lowest priority.
-COMPUTED    := lint lint-other actionlint release-check sim explore walks fuzz-go fuzz-clients sim-canary random-mutants
+# lint-other, actionlint and release-check download too much for that: see FIRST_STAGE.
+COMPUTED    := lint sim explore walks fuzz-go fuzz-clients sim-canary random-mutants
 # Sorts targets into two lanes. Those that use the clock run one after the other, and no other lane can starve them.
 lanes        = "$(filter-out $(COMPUTED),$1)" "$(filter $(COMPUTED),$1)"
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.

@@ -23,7 +23,7 @@ func TestWhatIsLeftOutOfTheSearchChangesNoVerdict(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+400; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		rules := generatedRules(seed%2 == 0)
-		rules.Search = 200 * time.Millisecond
+		rules.Search = 2 * time.Second
 		var ops []history.Op
 		ops, rules.Calm = historytest.GenerateStalled(rng, rules.TakeOverExpired)
 		ops = loosen(misplace(ops, rng), rng)

@@ -21,7 +21,10 @@ import ticketlock.Client;
 import ticketlock.Fence;
 import ticketlock.Held;
 
-/** What the fence asks of a connection, and failures that are hard to cause in a database. test/ecosystem/fencing/recipes uses a real one. */
+/**
+ * What the fence asks of a connection, and failures that are hard to cause in a database. test/ecosystem/fencing/recipes uses a
+ * real one.
+ */
 class FenceTest {
     private static final LockServer SERVER = LockServer.start();
 

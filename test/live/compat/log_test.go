@@ -4,6 +4,7 @@ package compat
 
 import (
 	"bytes"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -18,6 +19,10 @@ func observeLog(t *testing.T, v version, f *facts) {
 	addrs := freeAddrs(t, 2)
 	command := v.server(t, "--memory", "--log-format", "json", "--listen", addrs[0], "--http", addrs[1])
 	forceRelease := func() (accepted bool) {
+		require.Eventually(t, "the server to listen", func() bool {
+			c, err := net.Dial("tcp", addrs[1])
+			return err == nil && c.Close() == nil
+		})
 		get(t, addrs[1], "/readyz")
 		connect2(t, addrs[0], "").exchange(acquire2(0, 3600, 1, "held"), 1)
 		return request(t, addrs[1], "POST /locks/release?key=held", adminHeader).code == http.StatusOK

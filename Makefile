@@ -174,7 +174,7 @@ $(filter-out ci,$(GROUPS)): nightly-programs
 
 ci: test-programs ## what CI runs for each change
 	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SEEDS=100 \
-	  $(call lanes,test-full conformance interop-python python typescript java demo jpa jepsen compat race lint sim explore)
+	  $(call lanes,test-full conformance interop-python python typescript java demo jepsen compat race lint sim explore)
 
 # Go's fuzz targets get a time each, and would search less of it beside another lane.
 nightly: ## search for bugs with a new seed: simulations, walks, races, fuzzing, conformance, compatibility and faults

@@ -28,7 +28,7 @@ type gate struct {
 	fullUntil         atomic.Uint64      // a time of Config.Clock; see Server.Full
 
 	descriptors  int           // how many file descriptors conns and lent may use together
-	lent         quota         // descriptors in use by HTTP connections and gateways
+	lent         quota         // descriptors in use by HTTP connections, gateways and the tunnels of relays
 	localGateway chan net.Conn // connections from this server's own HTTP gateway
 
 	log       *slog.Logger
@@ -51,7 +51,7 @@ func (q *quota) acquire(limit int) bool {
 func (q *quota) release() { q.Add(-1) }
 
 // ConnsMax returns how many clients may be connected now. That is less than Config.MaxConns while
-// HTTP connections have borrowed the descriptors. Any goroutine.
+// HTTP connections and relays have borrowed the descriptors. Any goroutine.
 func (s *Server) ConnsMax() int {
 	return min(s.cfg.MaxConns, s.gate.descriptors-int(s.gate.lent.Load()))
 }

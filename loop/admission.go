@@ -143,7 +143,9 @@ func (f *frontend) endSearch(c *conn, hasSlot, mayStay bool) {
 func (f *frontend) refuse(c *conn) {
 	f.metrics.set.GetOrCreateCounter(fmt.Sprintf("ticketd_connections_refused_total{name=%q}", c.account.Name)).Inc()
 	f.gate.logRefused(c.account.Name, c.link.remote())
-	c.link.close()
+	if c.phase == phaseOpen || f.write(c, c.protocol.noSlot) {
+		c.link.close()
+	}
 }
 
 // openClient opens a connection that has authenticated, and has a slot or is in the reserve.
@@ -202,6 +204,7 @@ func (f *frontend) review(c *conn) {
 	f.checkQuota(c)
 	f.keepAlive(c)
 	f.closeIfRevoked(c)
+	f.closeIfFollowerGone(c)
 	switch {
 	case c.phase == phaseClosed:
 	case c.inReserve():

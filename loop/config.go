@@ -26,6 +26,7 @@ type Sequencer interface {
 	Persisted(seq uint64)
 	Drain()
 	HasBoundLock(lock.Conn) bool
+	SilenceOf(consensus.NodeID, consensus.StoreID) (silence consensus.MonotonicTime, isMember bool)
 	EndRound(now consensus.MonotonicTime, out *node.Output)
 	transport.Sequencer
 }
@@ -92,6 +93,14 @@ type Wire3 struct {
 	Mode        wire3.Mode
 	Slot        uint8
 	Fingerprint wire3.Fingerprint
+}
+
+// hasClientPort reports whether clients of wire 2 can connect with TLS, or else without.
+func (c *Config) hasClientPort(overTLS bool) bool {
+	if overTLS {
+		return c.ListenTLS != ""
+	}
+	return c.Listen != ""
 }
 
 func (c *Config) wantsTLS() bool {

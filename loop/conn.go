@@ -85,6 +85,9 @@ type conn struct {
 	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
 	awaited       awaited
 
+	relayable  *relayable   // nil unless its client may ask this member for a relay
+	tunnelFrom tunnelOrigin // zero unless another member has opened it
+
 	// Other goroutines use these three to choose a victim. id is set before entry.IdleAt first changes, and stays 0
 	// if the connection is never opened.
 	entry    admission.Conn
@@ -130,8 +133,12 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	switch c.phase {
 	case phaseRejected, phaseChallenged, phaseQueued:
 	case phaseOpen:
-		if !c.protocol.gateway {
+		if c.protocol.isDirect() {
 			f.heard.inThisTurn = true
+		}
+		refused, mustWait := f.takeRelayRequest(c, b[used:])
+		if used += refused; mustWait {
+			break
 		}
 		f.checkQuota(c)
 		n := f.edge.Receive(c.edge, b[used:])

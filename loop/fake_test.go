@@ -125,6 +125,10 @@ func (f *fakeSequencer) answer(c lock.Command, v lock.Result) {
 	})
 }
 
+func (f *fakeSequencer) SilenceOf(consensus.NodeID, consensus.StoreID) (consensus.MonotonicTime, bool) {
+	return 0, false
+}
+
 func (f *fakeSequencer) HasBoundLock(c lock.Conn) bool {
 	return look(f, func() bool { return slices.Contains(f.bound, c) })
 }

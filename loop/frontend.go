@@ -26,7 +26,9 @@ type frontend struct {
 	drain       *drain
 	driver      *driver
 	traffic     *traffic.Meter
+	relays      *relays
 	takeSlot    func() bool // Server.takeSlot
+	noteFull    func()      // Server.noteFull
 	box         *mailbox
 	// call runs a function on the frontend's loop, and any goroutine may use it. read handles the
 	// bytes that a connection has left unused. The loop sets both.
@@ -46,6 +48,7 @@ type frontend struct {
 	timing    turnTiming
 	closing   closing
 	heard     lastHeard
+	term      leaderTerm
 
 	trafficDue consensus.MonotonicTime // see reportTraffic; 0 while the edge has none
 
@@ -60,7 +63,7 @@ func (s *Server) newFrontend(wake func()) *frontend {
 	f := &frontend{
 		clock: s.cfg.Clock, limits: &s.cfg.Limits, auth: &s.cfg.Auth, log: s.cfg.Log, misdirected: &s.misdirected,
 		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, driver: &s.driver, takeSlot: s.takeSlot,
-		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake), traffic: &s.traffic,
+		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake), traffic: &s.traffic, relays: s.relays, noteFull: s.noteFull,
 	}
 	f.edge.MaxLeaseMillis = uint32(s.cfg.MaxLease.Milliseconds())
 	f.timing.requests.Histogram = s.metrics.requestSeconds
@@ -129,5 +132,8 @@ func (f *frontend) fetchAnswers() {
 		f.driver.request()
 	}
 	f.edge.Now = f.clock() // f.now is old between turns, and would make the leases in the answers end too early
+	if view := f.delivery.View; view != nil {
+		f.followLeader(view.Leader)
+	}
 	f.edge.Deliver(&f.delivery)
 }

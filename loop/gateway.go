@@ -8,6 +8,7 @@ import (
 	"ticketing/loop/internal/socket"
 	"ticketing/node/edge"
 	"ticketing/proto"
+	"ticketing/proto/peer"
 )
 
 // protocolGateway is wire 2 for the HTTP gateway of this node or of an
@@ -43,22 +44,28 @@ func (s *Server) acceptLocalGateway() {
 	for {
 		select {
 		case nc := <-s.gate.localGateway:
-			s.serveGateway(nc, nil)
+			s.serveGateway(nc, nil, peer.Member{})
 		case <-s.life.ctx.Done():
 			return
 		}
 	}
 }
 
-// serveGateway hands nc to an event loop. secure is nil, or the TLS on top of it.
-func (s *Server) serveGateway(nc net.Conn, secure *socket.TLS) {
+// serveGateway hands nc to an event loop. secure is nil, or the TLS on top of it. If it comes from another
+// member, it may turn out to be a relay.
+func (s *Server) serveGateway(nc net.Conn, secure *socket.TLS, from peer.Member) {
 	s.gate.lent.Add(1) // beyond the quota if need be: all HTTP calls depend on it
-	s.enrolClient(nc, newConn(protocolGateway(), secure))
+	c := newConn(protocolGateway(), secure)
+	c.tunnelFrom = tunnelOrigin{from.Node, from.Store}
+	s.enrolClient(nc, c)
 }
 
 // openGateway opens a gateway's connection without checking its response to the challenge: it
 // comes from this process, or from a member that the transport has authenticated.
 func (f *frontend) openGateway(c *conn, b []byte) (used int) {
+	if peer.IntroducesClient(b) {
+		return f.openRelayed(c, b)
+	}
 	switch _, n, ok := proto.ParseChallengeResponse(b); {
 	case !ok:
 		f.finish(c, c.protocol.malformed)
@@ -69,8 +76,8 @@ func (f *frontend) openGateway(c *conn, b []byte) (used int) {
 	return 0
 }
 
-// BorrowDescriptor reserves a file descriptor for an HTTP connection. A third of them, or MaxConns
-// if that is fewer, is never lent, so that HTTP cannot keep other clients out. Any goroutine.
+// BorrowDescriptor reserves a file descriptor for an HTTP connection or a relay. A third of them, or MaxConns
+// if that is fewer, is never lent, so that those cannot keep other clients out. Any goroutine.
 func (s *Server) BorrowDescriptor() bool {
 	g := &s.gate
 	return g.lent.acquire(g.descriptors - max(int(g.conns.Load()), min(s.cfg.MaxConns, g.descriptors/3)))

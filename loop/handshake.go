@@ -51,7 +51,8 @@ func (f *frontend) connOpened(c *conn) {
 
 func (f *frontend) challenge(c *conn) {
 	f.fetchAnswers() // the challenge depends on which rules are active
-	c.handshake = c.protocol.newHandshake(f.edge, c.pending != nil)
+	relays := f.relays.areOffered() && !c.protocol.gateway
+	c.handshake = c.protocol.newHandshake(f.edge, challengeFacts{full: c.pending != nil, relays: relays})
 	if c.protocol.gateway && !f.edge.Extended() {
 		// This member has not yet applied the rules that a gateway needs, so it must try another.
 		f.finish(c, nil)
@@ -113,16 +114,21 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 		f.delayRejection(c)
 		f.metrics.handshakeFailures.Inc()
 	case used > 0:
-		secret := provedSecret(c.handshake, b, secrets)
-		c.client.Address = c.link.remote()
-		if rights := f.auth.Rights; rights != nil {
-			c.client.Rights = rights(secret, c.client.Address)
-		}
-		c.account = f.gate.registry.Identify(&c.entry, secret, hostOf(c.client.Address))
+		f.identify(c, provedSecret(c.handshake, b, secrets))
+		c.keepHandshake(b)
 		c.entry.AsksForReserve = c.entry.AsksForReserve || c.protocol.keepAlive != nil && bytes.HasPrefix(b[used:], c.protocol.keepAlive)
 		f.admit(c)
 	}
 	return used
+}
+
+// identify gives c the rights and the account of the secret that its client has proved to know.
+func (f *frontend) identify(c *conn, secret []byte) {
+	c.client.Address = c.link.remote()
+	if rights := f.auth.Rights; rights != nil {
+		c.client.Rights = rights(secret, c.client.Address)
+	}
+	c.account = f.gate.registry.Identify(&c.entry, secret, hostOf(c.client.Address))
 }
 
 // provedSecret returns the secret with which a client has answered the challenge. h.verify
@@ -147,7 +153,7 @@ func provedSecret(h handshake, response []byte, secrets [][]byte) []byte {
 func (f *frontend) openConn(c *conn, codec edge.Codec, client edge.Client) {
 	c.edge, c.handshake = f.edge.Open(codec, client), nil
 	c.edge.Context = c
-	if !c.protocol.gateway {
+	if c.protocol.isDirect() {
 		f.heard.arrivedAt = f.clock()
 		f.heard.arrivedFrom = client.Address
 	}

@@ -223,7 +223,7 @@ func TestRecordedAnswerIsRefused(t *testing.T) {
 func TestNoncesDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for range 1000 {
-		random := string(protocolWire2(false).newHandshake(edge.New(0), false).challenge())
+		random := string(protocolWire2(false).newHandshake(edge.New(0), challengeFacts{}).challenge())
 		if seen[random] {
 			t.Fatal("a nonce came twice")
 		}

@@ -188,9 +188,11 @@ func (l *ioLoop) OnClose(g gnet.Conn, _ error) gnet.Action {
 // another.
 func (l *ioLoop) unassign(c *conn) {
 	l.load.Add(-1)
-	if c.protocol.gateway {
+	switch {
+	case c.protocol.gateway:
 		l.gate.lent.release()
-	} else {
+	case c.relayable != nil && c.relayable.handedOff: // it keeps its slot until the relay ends
+	default:
 		l.gate.release(c)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"ticketing/consensus"
 	"ticketing/loop/internal/socket"
 	"ticketing/loop/transport"
 )
@@ -28,6 +29,8 @@ type Limits struct {
 	// Silence is longer than a healthy client's machine stays silent. In wire 2 it acknowledges each keep-alive,
 	// and in wire 3 each of the kernel's probes (see clientTimeouts).
 	Silence time.Duration
+	// FollowerSilence is how long a follower may be silent before the leader ends the connections that it relays.
+	FollowerSilence time.Duration
 	// Linger is how long a connection stays for its last answer to be read.
 	Linger time.Duration
 	// OutboundBytes of unread output mark a slow reader, which the next answer disconnects.
@@ -52,6 +55,7 @@ func DefaultLimits() Limits {
 		MaxDelayedRejections: 1024,
 		KeepAlive:            10 * time.Second,
 		Silence:              13 * time.Second,
+		FollowerSilence:      clientTimeouts.User,
 		Linger:               time.Second,
 		OutboundBytes:        4 << 20,
 		Drain:                3 * time.Second,
@@ -141,7 +145,7 @@ const (
 	pendingMax  = 64
 	pendingStay = time.Second
 
-	// queuedBytesMax bounds the requests that a connection may send ahead while it waits for a slot.
+	// queuedBytesMax bounds the requests that a connection may send ahead while it waits for a slot or a tunnel.
 	queuedBytesMax = 1 << 20
 
 	// reserveMax is how many connections a full server keeps open beyond Config.MaxConns for holders. A server
@@ -155,6 +159,29 @@ const (
 
 	// tlsEnrolmentsMax bounds the TLS clients that wait for a loop, with two descriptors each.
 	tlsEnrolmentsMax = 16
+
+	// relaysMax bounds the relays of a follower, with those that wait for a tunnel. Each takes two descriptors and about 100 KB.
+	relaysMax = 2000
+
+	// relayDialsMax bounds the tunnels that a follower opens at a time. The followers of the largest cluster must leave
+	// room among the leader's handshakes for the members' own connections.
+	relayDialsMax = 8
+	_             = uint(transport.HandshakesMax - (consensus.MaxMembers-1)*relayDialsMax - 1)
+
+	// relayPatience is how long a request for a relay waits for its turn to dial, and again for the leader's verdict.
+	relayPatience = 2 * time.Second
+
+	// relayFailurePause keeps a turn from being used again, so that a leader that refuses is not kept busy.
+	relayFailurePause = 100 * time.Millisecond
+
+	// relayRefusalLife is how long a connection gets the same refusal without another dial.
+	relayRefusalLife = time.Second
+
+	// relayGrace is how long a relay stays when another member leads, for the last answers of the former leader.
+	relayGrace = 250 * time.Millisecond
+
+	// relayedHostLife is how long a host is reported after its last relay, so that one with short commands is seen too.
+	relayedHostLife = time.Minute
 
 	// slowWrite is when an unfinished write is logged.
 	slowWrite = time.Second

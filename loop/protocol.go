@@ -12,15 +12,25 @@ import (
 // protocol is what a listener speaks, apart from requests and answers, which are the
 // business of an edge.Codec. A nil frame is one that the protocol does not have.
 type protocol struct {
-	// newHandshake asks the edge which requests the active rules allow. A full server may yet refuse the client.
-	newHandshake func(e *edge.Edge, full bool) handshake
+	// newHandshake asks the edge which requests the active rules allow.
+	newHandshake func(e *edge.Edge, facts challengeFacts) handshake
 	// rejected is sent in place of the challenge.
 	rejected func(why proto.Reason) []byte
 
-	welcome, authFailed, authTimedOut, malformed, keepAlive []byte
+	welcome, authFailed, authTimedOut, malformed, keepAlive, noSlot []byte
 
 	gateway   bool // see protocolGateway
+	relayed   bool // see protocolRelayed
 	hasOwners bool // its clients may send the acquire frame A
+}
+
+// isDirect reports whether its connections show that lock clients reach this member.
+func (p *protocol) isDirect() bool { return !p.gateway && !p.relayed }
+
+// challengeFacts are what a challenge says besides the active rules.
+type challengeFacts struct {
+	full   bool // the server may yet refuse the client
+	relays bool // the client may ask for a relay
 }
 
 // handshake authenticates one connection.
@@ -35,15 +45,15 @@ type handshake interface {
 func protocolWire2(overTLS bool) *protocol {
 	authFailed := proto.AppendError(nil, proto.AuthFailed)
 	return &protocol{
-		newHandshake: func(e *edge.Edge, full bool) handshake {
+		newHandshake: func(e *edge.Edge, facts challengeFacts) handshake {
 			var random [proto.NonceBytes]byte
 			rand.Read(random[:])
 			offer := proto.Capabilities{
 				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Jobs: e.Jobs(),
-				Full: full, MaxLeaseMillis: e.MaxLeaseMillis,
+				Relays: facts.relays && e.Extended(), Full: facts.full, MaxLeaseMillis: e.MaxLeaseMillis,
 			}
 			return &handshakeWire2{
-				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed, Jobs: offer.Jobs},
+				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed, Jobs: offer.Jobs, Relays: offer.Relays},
 				nonce: offer.Nonce(&random),
 			}
 		},
@@ -84,7 +94,7 @@ func (h *handshakeWire2) verify(b []byte, secrets [][]byte) (used int, failure s
 // back after one. For any other reason it closes silently, after which they reconnect.
 func protocolWire3(w *Wire3) *protocol {
 	return &protocol{
-		newHandshake: func(*edge.Edge, bool) handshake {
+		newHandshake: func(*edge.Edge, challengeFacts) handshake {
 			h := &handshakeWire3{fingerprint: &w.Fingerprint, hello: wire3.Hello{Mode: w.Mode, Slot: w.Slot}}
 			rand.Read(h.hello.Nonce[:])
 			return h

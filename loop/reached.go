@@ -19,7 +19,8 @@ import (
 // acknowledges what we send, even while the client is paused. So to ask a client is to send it a keep-alive, and its
 // answer is that acknowledgement.
 //
-// The gateway's connections do not count, because any member serves its HTTP callers.
+// The gateway's connections do not count, because any member serves its HTTP callers. Nor do relayed ones: if they kept
+// this leader in place, the clients that ask for no relay would starve.
 
 // lastHeard is what a frontend remembers of authenticated lock clients, which may have left since. A time of 0 is never.
 type lastHeard struct {
@@ -98,7 +99,7 @@ func (r *roll) note(p node.Presence, address string) {
 // concerns reports whether c is worth a system call, which most of many idle connections are not.
 func (r *roll) concerns(c *conn) bool {
 	switch {
-	case r.Best.HasAnswered(), c.protocol.gateway:
+	case r.Best.HasAnswered(), !c.protocol.isDirect():
 		return false
 	case c.protocol.keepAlive == nil:
 		return r.Best < node.Unaskable

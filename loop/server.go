@@ -23,6 +23,7 @@ type Server struct {
 	gate        gate
 	misdirected misdirectedLog
 	traffic     traffic.Meter
+	relays      *relays
 	driver      driver
 	loops       []*ioLoop
 	transport   *transport.Transport        // nil on a standalone server
@@ -87,6 +88,7 @@ func newServer(cfg Config) *Server {
 	descriptors, _ := ClientDescriptors() // the caller has reported any error
 	s.gate.descriptors, s.gate.localGateway = max(descriptors, cfg.MaxConns), make(chan net.Conn)
 	s.metrics = newLoopMetrics(cfg.Metrics, s)
+	s.relays = newRelays(s)
 	s.misdirected = misdirectedLog{log: cfg.Log, clock: cfg.Clock}
 	s.gate.log, s.gate.metrics = cfg.Log, s.metrics
 	s.driver = driver{
@@ -156,6 +158,7 @@ func (s *Server) shutDown() {
 	for _, l := range s.loops {
 		l.stop()
 	}
+	s.relays.running.Wait() // the loops can begin no more
 	s.driver.disk.stop()
 	close(s.life.done)
 }

@@ -68,6 +68,16 @@ func (n *Node) member(id consensus.NodeID) *member {
 	return nil
 }
 
+// SilenceOf returns how long ago the other member with that number and store has last answered. isMember is false if
+// the list in force has no such member.
+func (n *Node) SilenceOf(id consensus.NodeID, store consensus.StoreID) (silence consensus.MonotonicTime, isMember bool) {
+	m := n.member(id)
+	if m == nil || !m.listed || m.store != store {
+		return 0, false
+	}
+	return n.now - m.watchdog.answeredAt, true
+}
+
 // standalone reports whether this node is no member of a cluster, not even of a cluster of one.
 func (n *Node) standalone() bool {
 	return len(n.list.Members) == 1 && n.cfg.Consensus.Store == consensus.StoreID{}

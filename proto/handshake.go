@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // Before the first frame, one line goes each way:
@@ -37,6 +38,7 @@ const detailedSuffix = ".d" + extendedSuffix
 const (
 	letterInspect = "i"
 	letterJobs    = "j"
+	letterRelays  = "r"
 	letterFull    = "f"
 )
 
@@ -63,6 +65,8 @@ type Capabilities struct {
 	MaxLeaseMillis uint32
 
 	Jobs bool // it accepts S, U and O
+
+	Relays bool // it accepts Y; that is announced only together with Extended
 }
 
 // Nonce returns the nonce that announces c. random must come from a cryptographic source, and be new
@@ -79,6 +83,9 @@ func (c Capabilities) Nonce(random *[NonceBytes]byte) []byte {
 		suffix = detailedSuffix
 	case c.Extended:
 		suffix = extendedSuffix
+	}
+	if c.Relays && suffix != "" {
+		letters += letterRelays
 	}
 	if c.Full {
 		letters += letterFull
@@ -205,6 +212,18 @@ func (c *Challenge) Inspect() bool { return c.Detailed() && c.hasLetter(letterIn
 
 // Jobs reports whether the server accepts S, U and O. It then accepts I too.
 func (c *Challenge) Jobs() bool { return c.Inspect() && c.hasLetter(letterJobs) }
+
+// Relays reports whether the server accepts Y. It then accepts Q, P and W too.
+func (c *Challenge) Relays() bool { return c.Extended() && c.hasLetter(letterRelays) }
+
+// Covers reports whether the server accepts every request that other announces, even those that this package does not know.
+func (c *Challenge) Covers(other *Challenge) bool {
+	isMissing := func(r rune) bool {
+		announcesRequest := !strings.ContainsRune(letterFull+letterMaxLease+"0123456789", r)
+		return announcesRequest && !c.hasLetter(string(r))
+	}
+	return (c.Extended() || !other.Extended()) && (c.Detailed() || !other.Detailed()) && !bytes.ContainsFunc(other.letters(), isMissing)
+}
 
 // Full reports whether the server may still reject the client, by closing after its digest. Otherwise
 // it sends a keep-alive.

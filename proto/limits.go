@@ -32,7 +32,7 @@ const (
 	// HoldersMax is the highest limit of a Q frame. Places are below it.
 	HoldersMax = 1<<16 - 1
 
-	// ReplyMaxBytes is the longest reply other than H, I and G, newline included.
+	// ReplyMaxBytes is the longest reply other than H, I, G and Y, newline included.
 	ReplyMaxBytes = 192
 
 	// RefusedMaxBytes is the longest H or I frame, newline included.
@@ -40,6 +40,9 @@ const (
 
 	// ReceiptMaxBytes is the longest G frame, newline included.
 	ReceiptMaxBytes = 2100
+
+	// RelayReplyMaxBytes is the longest Y frame of a server, newline included.
+	RelayReplyMaxBytes = 512
 
 	// TextMaxBytes is the longest text of a reply without a header: the address
 	// of M and L, the reason of E.
@@ -79,5 +82,5 @@ const (
 	// The challenge fits into the first line (4 characters for 3 bytes).
 	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len("."+letterMaxLease+"4294967295"+detailedSuffix)))
 	// Enough of a nonce stays random when it has every letter.
-	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterFull))*3/4 - nonceMinBytes)
+	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterRelays+letterFull))*3/4 - nonceMinBytes)
 )

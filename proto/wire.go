@@ -54,6 +54,11 @@ import "bytes"
 //	find      | O | request u64 | keys u8 | holder key ... \n
 //	receipt   | G | token u64 | request u64 | remaining u32 | place u16 | pinned u8 | key ... \n
 //
+// A client may ask a follower to relay its connection:
+//
+//	relay     | Y | reserve u8 | key \n                 answered like a probe, or by Y
+//	relay     | Y | address refusal \n                  without a refusal, the leader's frames follow
+//
 // A header may hold 0x0A, which is the newline: so it is stepped over by its
 // length, and only behind it the newline is looked for.
 const (
@@ -78,6 +83,8 @@ const (
 	renewHolderHeaderBytes = 8 + 4 + 1
 	findHolderHeaderBytes  = 8 + 1
 	receiptHeaderBytes     = 8 + 8 + 4 + 2 + 1
+
+	relayHeaderBytes = 1
 
 	acquiredHeaderBytes = 8 + 8
 	echoHeaderBytes     = 8 // T B R N K W echo one owner or token

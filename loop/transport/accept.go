@@ -46,7 +46,7 @@ func (t *Transport) serve(nc net.Conn) error {
 	case who.Visitor:
 		return t.serveVisitor(nc)
 	case who.Tunnel:
-		t.driver.ServeTunnel(nc, secure)
+		t.driver.ServeTunnel(nc, secure, who)
 		return nil
 	}
 	c := &Incoming{t: t, member: t.members[who.Node-1], program: who.Program, remote: nc.RemoteAddr().String()}

@@ -103,7 +103,7 @@ type Driver struct {
 	// round afterwards. It closes nc. secure is nil, or the TLS on top of nc.
 	Poll func(nc net.Conn, secure *socket.TLS, c *Incoming) error
 	// ServeTunnel likewise takes the other end of a DialTunnel.
-	ServeTunnel func(nc net.Conn, secure *socket.TLS)
+	ServeTunnel func(nc net.Conn, secure *socket.TLS, from peer.Member)
 	// ReadChunk reads from a stored snapshot. fs.ErrNotExist says that it was dropped.
 	ReadChunk func(gen uint64, index uint32) ([]byte, error)
 	// Fail ends the server.

@@ -19,6 +19,8 @@ type V2 struct {
 	Detailed bool
 	// Jobs also adds S (acquire), U (renew by holder ID) and O (find by holder ID). It requires Edge.Jobs.
 	Jobs bool
+	// Relays adds Y (ask for a relay). It requires Edge.Extended.
+	Relays bool
 }
 
 // ErrorsNameRequest implements Codec.
@@ -46,6 +48,9 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	case proto.BadLease:
 		r.Invalid = exchange.BadLease
 	default:
+		if v.Relays {
+			return parseRelayRequest(b, r)
+		}
 		return 0, false
 	}
 	r.Keys = append(r.Keys[:0], f.Key)

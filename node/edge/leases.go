@@ -5,6 +5,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/exchange"
+	"ticketing/proto"
 )
 
 // leases tracks the leases that were granted or renewed on one connection, so that a full server does not evict a
@@ -46,7 +47,7 @@ func (l *leases) started(a *exchange.Answer, now consensus.MonotonicTime) {
 func (l *leases) ended(token uint64) {
 	if x := &l.recent[token%4]; x.token == token {
 		x.end = 0
-	} else if token != probeToken {
+	} else if token != proto.ProbeToken {
 		l.older.token -= hashToken(token)
 		if l.older.token == 0 {
 			l.older.end = 0

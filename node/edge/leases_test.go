@@ -9,6 +9,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node/exchange"
+	"ticketing/proto"
 	"ticketing/test/kit/need"
 )
 
@@ -61,7 +62,7 @@ func TestNoLeaseIsLeftWhenAllAreReleasedInAnyOrder(t *testing.T) {
 			tell(e, c, lock.Granted, first+i, 9)
 		}
 		for _, i := range r.Perm(count) {
-			tell(e, c, lock.NotHeld, probeToken, 0)
+			tell(e, c, lock.NotHeld, proto.ProbeToken, 0)
 			if c.LeaseEnd() != 9e9 {
 				t.Fatalf("one of %d leases is forgotten", count)
 			}

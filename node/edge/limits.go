@@ -25,9 +25,6 @@ const (
 	// trafficKeepLen is the most entries of Traffic for which an edge keeps room.
 	trafficKeepLen = 4096
 
-	// probeToken never holds a lock. Our clients release it to find out whether a server still answers.
-	probeToken = 1
-
 	// waitCutMillis is how much earlier than asked a wait ends in wire 3. The third-party
 	// client gives up at the very end of its wait, and would otherwise miss the answer that it
 	// timed out.

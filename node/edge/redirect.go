@@ -104,16 +104,25 @@ func (e *Edge) sendRedirect(c *Conn, id uint64, why refusal) (result lock.Result
 		e.submission.Counts.Redirects++
 	}
 	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway { // a gateway knows every member
-		e.submission.Counts.SentToLeader++
-		e.submission.LastSentToLeader = c.client.Address
-		if !c.probed { // healthy clients probe the followers to which they keep spare connections
-			e.submission.AddRedirected(c.client.Address)
-		} else if c.reprobed {
-			e.submission.AddRepeatedProbes(c.client.Address)
-		}
+		e.countSentToLeader(c)
 	}
 	e.refuse(c, id, result, nil)
 	return result
+}
+
+func (c *Conn) noteTurnedAway(isProbe bool) {
+	c.reprobed = c.probed && isProbe
+	c.probed = isProbe
+}
+
+func (e *Edge) countSentToLeader(c *Conn) {
+	e.submission.Counts.SentToLeader++
+	e.submission.LastSentToLeader = c.client.Address
+	if !c.probed { // healthy clients probe the followers to which they keep spare connections
+		e.submission.AddRedirected(c.client.Address)
+	} else if c.reprobed {
+		e.submission.AddRepeatedProbes(c.client.Address)
+	}
 }
 
 // KnowsLeader reports whether there is a node to send clients to, which may be this one.

@@ -54,7 +54,7 @@ type Request struct {
 }
 
 func (r *Request) isProbe() bool {
-	return r.Token == probeToken && (r.Op == Release || r.Op == ReleaseSet)
+	return r.Token == proto.ProbeToken && (r.Op == Release || r.Op == ReleaseSet)
 }
 
 // Receive handles the whole frames in b, and returns how many bytes it has used. It never
@@ -87,8 +87,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
 	e.countRequest(c, r)
 	if !e.admits(c) {
-		c.reprobed = c.probed && r.isProbe()
-		c.probed = r.isProbe()
+		c.noteTurnedAway(r.isProbe())
 		e.redirect(c, r.ID, notAdmitted)
 		return
 	}

@@ -17,7 +17,7 @@ type Identity struct {
 	// rotation. If there are none, the peer must have none.
 	Secrets [][]byte
 	Program Program
-	// Tunnel announces that requests of the HTTP gateway follow instead of frames.
+	// Tunnel announces that requests of the HTTP gateway or of a relayed client follow instead of frames.
 	Tunnel bool
 }
 

@@ -3,6 +3,7 @@
 package socket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"ticketing/internal/netconn"
 )
 
 const (
@@ -85,26 +88,60 @@ func (l listener) Close() error {
 // Set is the Control of net.ListenConfig and net.Dialer.
 func (t *Timeouts) Set(_, _ string, raw syscall.RawConn) error {
 	var err error
-	set := func(fd uintptr, level, option, value int) {
-		if err == nil {
-			err = unix.SetsockoptInt(int(fd), level, option, value)
-		}
-	}
-	if err := raw.Control(func(fd uintptr) {
-		set(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
-		for option, value := range t.tcpOptions() {
-			set(fd, unix.IPPROTO_TCP, option, value)
-		}
-		if t.Resend > 0 {
-			resendSoon(int(fd), t.Resend)
-		}
-	}); err != nil {
+	closed := raw.Control(func(fd uintptr) { err = t.SetOn(int(fd)) })
+	return cmp.Or(closed, err)
+}
+
+// SetOnConn is Set for a connection, which may have layers such as TLS on top of its socket.
+func (t *Timeouts) SetOnConn(nc net.Conn) error {
+	raw, err := tcpOf(nc).SyscallConn()
+	if err != nil {
 		return err
+	}
+	return t.Set("", "", raw)
+}
+
+// SetOn is Set for a descriptor.
+func (t *Timeouts) SetOn(fd int) error {
+	err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
+	for option, value := range t.tcpOptions() {
+		err = cmp.Or(err, unix.SetsockoptInt(fd, unix.IPPROTO_TCP, option, value))
+	}
+	if t.Resend > 0 {
+		resendSoon(fd, t.Resend)
 	}
 	if err != nil {
 		return fmt.Errorf("set socket options: %w", err)
 	}
 	return nil
+}
+
+// tcpOf returns the socket below all layers of nc.
+func tcpOf(nc net.Conn) *net.TCPConn {
+	tcp, ok := netconn.Find[*net.TCPConn](nc)
+	if !ok {
+		panic(fmt.Sprintf("BUG: a %T has no TCP socket", nc))
+	}
+	return tcp
+}
+
+// Close closes the socket of nc without the last alert of TLS, which could block.
+func Close(nc net.Conn) { _ = tcpOf(nc).Close() }
+
+// Reset is Close that discards what the socket has not sent.
+func Reset(nc net.Conn) {
+	_ = tcpOf(nc).SetLinger(0) // it fails only if the socket is closed already
+	Close(nc)
+}
+
+// IsConnected reports false once nc has been reset, even while the bytes from before can still be read.
+func IsConnected(nc net.Conn) bool {
+	raw, err := tcpOf(nc).SyscallConn()
+	if err != nil {
+		return false
+	}
+	closed := raw.Control(func(fd uintptr) { _, err = unix.Getpeername(int(fd)) })
+	return closed == nil && err == nil
 }
 
 // Accept passes connections to admit until the listener is closed.

@@ -41,6 +41,9 @@ func NewTLS(nc net.Conn, cfg *tls.Config) *TLS {
 // Decrypt must be called once without waiting for more.
 func (t *TLS) Detach() { t.below.Conn = nil }
 
+// Attach undoes Detach. All records that Encrypt has returned must have been sent on nc.
+func (t *TLS) Attach(nc net.Conn) { t.below.Conn = nc }
+
 // Decrypt takes all of records, and appends the plaintext of the complete ones to dst.
 // After an error, which is io.EOF if the other side has ended the stream, dst is still valid.
 func (t *TLS) Decrypt(dst, records []byte) ([]byte, error) {

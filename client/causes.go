@@ -43,9 +43,9 @@ func (p *pool) withCauses(err error) error {
 
 // ownFailure returns nil if e has not failed, or has only said that it does not lead. The caller holds the pool's mu.
 func (e *endpoint) ownFailure() error {
-	_, redirected := e.trouble.(movedError)
+	moved, redirected := e.trouble.(movedError)
 	switch {
-	case e.trouble != nil && e.trouble != ErrNoLeader && !redirected:
+	case e.trouble != nil && e.trouble != ErrNoLeader && (!redirected || moved.relayRefusal != ""):
 		return e.trouble
 	case len(e.dials) > 0:
 		return fmt.Errorf("could not connect to %s", e.server.addr) // as pool.unfinished begins, so it is not said twice

@@ -19,6 +19,9 @@ type request struct {
 	challenges bool          // it is a probe after a member has announced a leader
 	onSpare    bool          // it is a probe that leaves its connection a spare; see spare_probe.go
 
+	asksForRelay bool // it is such a probe, and asks a follower to relay the connection; see relay.go
+	wantsReserve bool // in that case, whether a full leader is asked for its reserve
+
 	deadline time.Duration // when to stop trying, by the client's clock
 	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another
 	// one, and is cleared by whatever takes time.
@@ -88,6 +91,8 @@ type codec interface {
 	salt() uint64
 	// maxLease is the limit on leases that the server has announced, or 0.
 	maxLease() time.Duration
+	// relays reports whether the server accepts a request for a relay.
+	relays() bool
 	// append adds the frame of a call to b, and returns what its answer will echo.
 	append(b []byte, cl *call) ([]byte, replyKey)
 	// parse reads the first frame of b. It returns 0, true if that is incomplete.
@@ -161,8 +166,9 @@ type replyKey struct {
 
 // serverFrame is one decoded frame. A keep-alive leaves it empty.
 type serverFrame struct {
-	fatal  error  // the frame ends the connection
-	leader string // the frame announces this leader
+	fatal  error             // the frame ends the connection
+	leader string            // the frame announces this leader
+	relay  *proto.RelayReply // the frame answers a request for a relay
 
 	isAnswer bool
 	to       replyKey

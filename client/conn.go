@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ticketing/internal/sleep"
 	"ticketing/proto"
 )
 
@@ -64,6 +65,10 @@ type conn struct {
 	probe        *attempt // nil unless it is a spare whose probe is open
 	refusedProbe bool     // its member was not the leader when a probe asked
 
+	// See relay.go.
+	relayedTo atomic.Pointer[string] // the leader's address once a follower relays the connection, and nil otherwise
+	seekAt    time.Duration          // when to look for a direct way again, or 0; the pool's mu guards it
+
 	input      input
 	lastReadAt atomic.Int64  // a time.Duration
 	crowded    atomic.Bool   // the latest read has answered several calls, whose callers may be about to send more
@@ -95,6 +100,7 @@ type conn struct {
 	// reads it without mu.
 	answered     atomic.Bool
 	lastAnswerAt time.Duration
+	readUpTo     uint64        // the highest number of an answered call; the server has read all calls up to that
 	doubt        *doubt        // nil unless an answer is late
 	behindUntil  time.Duration // see isBehind
 	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
@@ -200,6 +206,7 @@ func (c *conn) end(cause error) {
 	}
 	calls, open := c.calls, c.open
 	broke := c.answered.Load() && (cause != errRetired || c.grants.Load() > 0)
+	delaysReset := cause == errSilent && c.mayDelayReset()
 	c.cause, c.calls, c.out = cause, callTable{}, nil
 	closing := c.nc
 	if c.records != nil && (c.writing || c.hasUnsent) {
@@ -209,10 +216,20 @@ func (c *conn) end(cause error) {
 
 	c.pool.client.alarms.cancel(&c.alarm)
 	signal(c.wake)
-	if c.features.extended && open > 0 {
-		reset(c.nc)
+	closeSocket := func() {
+		if c.features.extended && open > 0 {
+			reset(c.nc)
+		}
+		_ = closing.Close()
 	}
-	_ = closing.Close()
+	if client := c.pool.client; delaysReset {
+		client.workers.Go(func() {
+			sleep.For(client.online, resetDelay)
+			closeSocket()
+		})
+	} else {
+		closeSocket()
+	}
 	close(c.ended)
 	// checkLocks and the failed renewals below both queue locks. The renewer must have them all to send the most urgent first.
 	c.pool.renewer.pause()
@@ -249,6 +266,8 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 			return taken, nil
 		case f.fatal != nil:
 			err = c.judgeFatal(f.fatal)
+		case f.relay != nil:
+			err = c.handleRelayReply(f.relay)
 		case f.leader != "":
 			c.pool.followLeader(c, f.leader)
 		case f.isAnswer:
@@ -262,7 +281,7 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 // judgeFatal returns why a redirect or an error frame ends the connection, or nil if it does not.
 func (c *conn) judgeFatal(err error) error {
 	if moved, ok := err.(movedError); ok {
-		err = c.pool.redirect(c.endpoint, moved.addr)
+		err = c.pool.redirect(c.endpoint, moved)
 	}
 	switch {
 	case err == ErrAuth:
@@ -290,6 +309,7 @@ func (c *conn) deliver(f *serverFrame) error {
 		if cl.request.probe && !c.features.renewal {
 			c.probedAt = max(c.probedAt, cl.sentAt)
 		}
+		c.readUpTo = max(c.readUpTo, cl.number)
 		if !c.answered.Load() {
 			c.answered.Store(true)
 			c.pool.forgetFailure()

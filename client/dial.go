@@ -24,9 +24,14 @@ type attempt struct {
 	// socket is set once a dial has its TCP connection, and waits for the handshakes.
 	socket atomic.Pointer[net.Conn]
 	queued atomic.Bool // the dial waits for its turn; see crowd.go
+
+	asksForRelay bool // it is a probe, and was sent as a request for a relay
 }
 
 func (a *attempt) isConnected() bool { return a.socket.Load() != nil }
+
+// isUnderWay reports whether the network is not what holds up the dial: it has its TCP connection, or is queued.
+func (a *attempt) isUnderWay() bool { return a.isConnected() || a.queued.Load() }
 
 // waitsForProcessor reports whether only a lack of processor time holds up the dial: it is queued, or has unread bytes.
 func (a *attempt) waitsForProcessor() bool {
@@ -84,12 +89,17 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	}
 	e.dials, e.server.misconfigured = nil, false
 	if old := p.usableConn(e, p.search.silentSince); old != nil && !cn.features.exceeds(old.features) {
-		return false
+		if old != p.current.Load() || !old.isRelayed() || !cn.takesProbe(p.search.keys) {
+			return false
+		}
+		p.start(cn)
+		p.startProbe(cn, p.search.keys) // see seekDirectWay
+		return true
 	}
 	isOnlyOne := p.usableConn(e, 0) == nil && p.probedConn(e) == nil
 	p.start(cn)
 	switch current, s := p.current.Load(), &p.search; {
-	case current == nil && s.leader != nil && s.leader != e && isOnlyOne && cn.takesProbe(s.keys):
+	case current == nil && s.leader != e && (s.leader != nil || p.asksForRelay(cn)) && isOnlyOne && cn.takesProbe(s.keys):
 		// Another member is said to lead, so a request on cn would probably be redirected, which closes cn. Each round of
 		// the search would then need another handshake. A probe leaves cn open.
 		p.startProbe(cn, s.keys)

@@ -132,17 +132,18 @@ func (e *endpoint) isAnotherMachine(other *endpoint) bool {
 
 func (e *endpoint) isIPv6() bool { return strings.HasPrefix(e.address, "[") }
 
-// redirect returns the error for a redirect from e. The leader is surely missing from a name only when
+// redirect completes the error for a redirect from e. The leader is surely missing from a name only when
 // all its machines have named it, since a leader does not name itself.
-func (p *pool) redirect(e *endpoint, leader string) movedError {
+func (p *pool) redirect(e *endpoint, moved movedError) movedError {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.serverOf(leader) != nil {
-		return movedError{addr: leader, known: true}
+	if moved.known = p.serverOf(moved.addr) != nil; moved.known {
+		return moved
 	}
-	e.named = leader
-	mayLead := func(other *endpoint) bool { return e.isAnotherMachine(other) && other.named != leader }
-	return movedError{addr: leader, mayBeListed: slices.ContainsFunc(e.server.endpoints, mayLead)}
+	e.named = moved.addr
+	mayLead := func(other *endpoint) bool { return e.isAnotherMachine(other) && other.named != moved.addr }
+	moved.mayBeListed = slices.ContainsFunc(e.server.endpoints, mayLead)
+	return moved
 }
 
 // lookUp looks up all names in the background, unless it has done so within life. It returns until

@@ -103,17 +103,22 @@ type movedError struct {
 	addr  string
 	known bool // it is one of the Client's addresses
 	// mayBeListed means that one of them is a name for several members, which may include this one.
-	mayBeListed bool
+	mayBeListed  bool
+	relayRefusal string // why the server has refused to relay; empty if it was not asked
 }
 
 func (e movedError) Error() string {
 	if e.addr == "" {
 		return "the leader is another node"
 	}
-	if e.known || e.mayBeListed {
-		return "the leader is " + e.addr
+	text := "the leader is " + e.addr
+	if !e.known && !e.mayBeListed {
+		text += ", which is not among this client's addresses"
 	}
-	return "the leader is " + e.addr + ", which is not among this client's addresses"
+	if e.relayRefusal != "" {
+		text += ", and a relay was refused: " + e.relayRefusal
+	}
+	return text
 }
 
 // abortedError is the result of a try that no server decided.

@@ -100,14 +100,17 @@ type session struct {
 	detailed bool          // the same for X and D too
 	inspects bool          // the same for I too
 	jobs     bool          // the same for S, U and O too
+	relays   bool          // the same for Y
 	nonce    byte          // set before handshake; the challenge repeats it
 	maxLease time.Duration // set before handshake to announce that limit
 	wasReset atomic.Bool
+
+	wantsReserve bool // as the last Y has said
 }
 
 func (s *session) handshake() bool {
 	random := [proto.NonceBytes]byte(bytes.Repeat([]byte{s.nonce}, proto.NonceBytes))
-	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, Jobs: s.jobs, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
+	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, Jobs: s.jobs, Relays: s.relays, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
 	nonce := offered.Nonce(&random)
 	if _, err := s.nc.Write(proto.AppendNonceChallenge(nil, nonce)); err != nil {
 		return false
@@ -140,6 +143,11 @@ func (s *session) next() (r proto.Request, ok bool) {
 	}
 	ok = s.frame(func(b []byte) (int, error) {
 		n, reason := parse(b, &r)
+		if s.relays && proto.Op(b[0]) == proto.OpRelay {
+			var relay proto.RelayRequest
+			n, reason = proto.ParseRelayRequest(b, &relay)
+			r, s.wantsReserve = proto.Request{Op: proto.OpRelay, Token: noToken, Key: relay.Key}, relay.WantsReserve
+		}
 		if reason != "" {
 			return 0, errors.New(string(reason))
 		}

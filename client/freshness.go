@@ -7,7 +7,7 @@ import (
 )
 
 // noToken never holds a lock: tokens start far above it.
-const noToken = 1
+const noToken = proto.ProbeToken
 
 // probe is a request that has no effect, and that only a leader answers.
 func probe(keys []string) request {

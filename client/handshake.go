@@ -52,7 +52,7 @@ func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool, greeted func
 			_, _ = nc.Write(proto.AppendKeepAlive(nil)) // a server without a reserve has closed, which the next read shows
 			continue
 		case ch.Rejected != nil:
-			return nil, fmt.Errorf("connection rejected: %s", ch.Rejected)
+			return nil, fmt.Errorf("%w: %s", errTurnedAway, ch.Rejected)
 		case taken != len(line) && line[taken] == proto.ReplyError:
 			// The challenge was held up for so long that the server has given up on the answer.
 			return nil, errors.New("handshake: it stalled until the server gave up")
@@ -70,7 +70,10 @@ func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool, greeted func
 	}
 }
 
-var errServerFull = fmt.Errorf("connection rejected: %s", proto.TooManyConnections)
+var (
+	errTurnedAway = errors.New("connection rejected")
+	errServerFull = fmt.Errorf("%w: %s", errTurnedAway, proto.TooManyConnections)
+)
 
 // awaitAdmission reads the keep-alive with which a full server lets a client in.
 func awaitAdmission(nc net.Conn) error {
@@ -153,8 +156,7 @@ func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, 
 		}
 		nc = secure
 	}
-	wantsReserve := p.current.Load() == nil && (p.holders.Load() > 0 || p.client.alarms.watchesLocks())
-	codec, err := p.negotiate(nc, e.server.addr, secret, wantsReserve, p.client.greetings.greeted)
+	codec, err := p.negotiate(nc, e.server.addr, secret, p.wantsReserve(), p.client.greetings.greeted)
 	if errors.Is(err, ErrAuth) && p.client.keyring.refuse(secret) { // only wire 3 refuses this early
 		err = errAnotherSecret
 	}
@@ -164,6 +166,11 @@ func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, 
 	cn := newConn(p, e, nc, codec)
 	cn.secret, cn.dialledAt = secret, began
 	return cn, nil
+}
+
+// wantsReserve reports whether a held lock depends on the next connection.
+func (p *pool) wantsReserve() bool {
+	return p.current.Load() == nil && (p.holders.Load() > 0 || p.client.alarms.watchesLocks())
 }
 
 func tlsError(err error) error {

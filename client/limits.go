@@ -107,6 +107,15 @@ const (
 	// A connection that has not been used for idleTime is closed, at most idleCheckEvery later.
 	idleTime       = 20 * time.Second
 	idleCheckEvery = 5 * time.Second
+	// relayAfter is how long a search lasts before it asks for a relay. A balancer that takes the members in turn, or a
+	// list of mapped ports, has led to the leader by then.
+	relayAfter = 500 * time.Millisecond
+	// A relayed client looks for a direct way again after a random time in this range. Followers would take more
+	// frequent probes for those of a stranded client.
+	relayCheckMin = 15 * time.Second
+	relayCheckMax = 45 * time.Second
+	// resetDelay is how long the retries of waiters get to arrive before their silent connection is reset.
+	resetDelay = 2 * time.Second
 	// upgradeCheckEvery is how often a server that lacks features is redialled.
 	upgradeCheckEvery = time.Minute
 	// probesPerLease is the rate of freshnessInterval. A wait costs one such part of the lease.

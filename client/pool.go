@@ -112,7 +112,7 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 		p.conns[cn] = false
 	}
 	if cn.probe != nil {
-		p.endProbe(cn, nil)
+		p.abortProbe(cn, cause)
 	}
 	if !p.current.CompareAndSwap(cn, nil) {
 		if moved, isMoved := cause.(movedError); isMoved && p.current.Load() == nil { // a connection in doubt has come back to life
@@ -156,9 +156,7 @@ func (p *pool) reinstate(cn *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.conns[cn] = true
-	if p.current.Load() == nil {
-		p.use(cn)
-	}
+	p.offer(cn)
 }
 
 // recordFailure logs why s cannot be used. The caller holds mu.

@@ -33,6 +33,10 @@ type search struct {
 	listed string    // the last name of a leader that a lookup has resolved to one of the endpoints, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
 
+	// These two decide about a relay. Unlike leader, sought is kept after it has failed.
+	hasHeardOfLeader bool      // a server has named one
+	sought           *endpoint // that leader; nil if it is none of the endpoints
+
 	dial   *attempt // the dial or probe that the search waits for before it tries the next endpoint, or nil
 	dialAt time.Duration
 	usedAt time.Duration // when the current connection became that
@@ -245,6 +249,9 @@ func (p *pool) headStart(pace pace) time.Duration {
 	if s.dial.isConnected() && (toLeader || !hasSpare) {
 		return max(pace.headStart, pace.handshake)
 	}
+	if toLeader && !s.dial.isUnderWay() { // the leader may be cut off, and a relay takes time too
+		return min(pace.headStart, relayAfter)
+	}
 	return pace.headStart
 }
 
@@ -314,6 +321,9 @@ func (p *pool) followRedirect(leader string) {
 func (p *pool) aimAt(leader string) {
 	s := &p.search
 	defer s.tell(nil)
+	if leader != "" {
+		s.hasHeardOfLeader, s.sought = true, nil
+	}
 	if e := p.endpointOf(leader); e != nil {
 		p.prefer(e)
 		return
@@ -346,6 +356,7 @@ func (p *pool) aimAt(leader string) {
 func (p *pool) prefer(e *endpoint) {
 	s := &p.search
 	s.first, s.named, s.leader = e, e, e
+	s.sought = e
 	if p.youngestAttempt(e) != nil {
 		s.tried = slices.DeleteFunc(s.tried, func(tried *endpoint) bool { return tried == e })
 	}
@@ -356,7 +367,12 @@ func (p *pool) prefer(e *endpoint) {
 func (p *pool) followLeader(from *conn, addr string) {
 	p.mu.Lock()
 	named := p.endpointOf(addr)
-	isNamed := func(cn *conn) bool { return named != nil && cn.endpoint.server == named.server }
+	isNamed := func(cn *conn) bool {
+		if leader := cn.relayedTo.Load(); leader != nil {
+			return *leader == addr
+		}
+		return named != nil && cn.endpoint.server == named.server
+	}
 	if cn := p.current.Load(); cn == nil || named != nil && !isNamed(cn) {
 		p.current.Store(nil)
 		p.search.restart()

@@ -34,6 +34,7 @@ func (p *pool) tendSoon() {
 // so that nothing keeps the Client from being collected.
 func (p *pool) ring() {
 	now := p.client.now()
+	p.retireNeedlessRelays()
 	p.closeIdle(now)
 	var keys []string
 	if current := p.current.Load(); current != nil {
@@ -43,9 +44,14 @@ func (p *pool) ring() {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.conns) > 0 && !p.client.closing.Load() {
-		p.client.alarms.set(&p.alarm, min(p.tendSpares(now, keys), now+idleCheckEvery), now)
+	if len(p.conns) == 0 || p.client.closing.Load() {
+		return
 	}
+	next := now + idleCheckEvery
+	if current := p.current.Load(); current != nil && current.isRelayed() {
+		next = min(next, p.seekDirectWay(now, current))
+	}
+	p.client.alarms.set(&p.alarm, min(next, p.tendSpares(now, keys)), now)
 }
 
 func (p *pool) closeIdle(now time.Duration) {
@@ -57,7 +63,10 @@ func (p *pool) closeIdle(now time.Duration) {
 			conns = nil
 		} else {
 			kept, _ := p.otherMembers(current)
-			conns = slices.DeleteFunc(conns, func(cn *conn) bool { return cn == current || slices.Contains(kept, cn) })
+			conns = slices.DeleteFunc(conns, func(cn *conn) bool {
+				mayReplaceRelay := current.isRelayed() && cn.probe != nil
+				return cn == current || mayReplaceRelay || slices.Contains(kept, cn)
+			})
 		}
 		p.mu.Unlock()
 	}

@@ -13,9 +13,11 @@ func (c *conn) takesProbe(keys []string) bool {
 
 // startProbe sends a probe on the spare cn, which takes no requests while the probe is open. The caller holds mu.
 func (p *pool) startProbe(cn *conn, keys []string) *attempt {
-	cn.probe = &attempt{beganAt: p.client.now(), done: make(chan struct{})}
 	r := probe(keys)
 	r.onSpare = true
+	r.asksForRelay = p.asksForRelay(cn)
+	r.wantsReserve = p.wantsReserve()
+	cn.probe = &attempt{beganAt: p.client.now(), done: make(chan struct{}), asksForRelay: r.asksForRelay}
 	p.client.workers.Go(func() { cn.send(r) }) // send takes the connection's mu, which must come before the pool's
 	return cn.probe
 }
@@ -39,6 +41,18 @@ func (p *pool) endProbe(cn *conn, failure error) {
 	p.tendSoon()
 }
 
+// abortProbe ends the probe of a connection that is given up. The caller holds mu.
+func (p *pool) abortProbe(cn *conn, cause error) {
+	// If the leader is none of the endpoints as far as the client knows, a request for a relay may have gone to the
+	// leader itself, in place of the waiting requests. They must learn of its failure as if they had been sent.
+	if cn.probe.asksForRelay && p.current.Load() == nil && p.search.sought == nil && cause != errRetired {
+		p.endProbe(cn, cause)
+		p.noteFailure(cn.endpoint, cause)
+		return
+	}
+	p.endProbe(cn, nil)
+}
+
 // probeAnswered records that the spare cn leads to the leader.
 func (p *pool) probeAnswered(cn *conn) {
 	p.mu.Lock()
@@ -47,9 +61,7 @@ func (p *pool) probeAnswered(cn *conn) {
 		return
 	}
 	p.endProbe(cn, nil)
-	if p.current.Load() == nil {
-		p.use(cn)
-	}
+	p.offer(cn)
 }
 
 // survives handles a frame that normally ends the connection with cause. It reports whether the connection stays
@@ -72,7 +84,7 @@ func (p *pool) probeRefused(cn *conn, cause error) (kept bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	moved, isMoved := cause.(movedError)
-	if cn.probe == nil || !isMoved && cause != ErrNoLeader {
+	if cn.probe == nil || !isMoved && cause != ErrNoLeader || cn.isRelayed() { // a relay to a former leader is of no use
 		return false
 	}
 	cn.refusedProbe = true

@@ -52,6 +52,11 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"FURTHER_SPARE_DELAY_MAX":   furtherSpareDelayMax,
 		"SPARE_DELAY_AFTER_REFUSAL": spareDelayAfterRefusal,
 		"SPARE_LOOKUP_EVERY":        spareLookupEvery,
+
+		"RELAY_AFTER":     relayAfter,
+		"RELAY_CHECK_MIN": relayCheckMin,
+		"RELAY_CHECK_MAX": relayCheckMax,
+		"RESET_DELAY":     resetDelay,
 	}
 	if !maps.Equal(own, shared) {
 		t.Errorf("the client has the timers\n%v\nbut testdata/timers.txt has\n%v", own, shared)

@@ -15,7 +15,8 @@ type wire2Codec struct {
 	offered   *features
 	nonceHash uint64
 	limit     time.Duration // see codec.maxLease
-	keys      []byte        // a buffer for append
+	mayRelay  bool
+	keys      []byte // a buffer for append
 }
 
 var (
@@ -51,7 +52,7 @@ func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool, gre
 	hash := fnv.New64a()
 	_, _ = hash.Write(challenge.Nonce) // it never fails
 	limit := time.Duration(challenge.MaxLeaseMillis()) * time.Millisecond
-	return &wire2Codec{offered: featuresOf(challenge), nonceHash: hash.Sum64(), limit: limit}, nil
+	return &wire2Codec{offered: featuresOf(challenge), nonceHash: hash.Sum64(), limit: limit, mayRelay: challenge.Relays()}, nil
 }
 
 func featuresOf(ch *proto.Challenge) *features {
@@ -74,6 +75,8 @@ func (c *wire2Codec) salt() uint64 { return c.nonceHash }
 
 func (c *wire2Codec) maxLease() time.Duration { return c.limit }
 
+func (c *wire2Codec) relays() bool { return c.mayRelay }
+
 func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	r := &cl.request
 	c.keys = append(c.keys[:0], r.keys[0]...)
@@ -85,6 +88,8 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 		b = proto.AppendCaller(b, r.caller)
 	}
 	switch {
+	case r.asksForRelay:
+		return proto.AppendRelayRequest(b, proto.RelayRequest{Key: key, WantsReserve: r.wantsReserve}), echo
 	case r.op == proto.OpRelease:
 		return proto.AppendRelease(b, r.id, key), echo
 	case r.op == proto.OpReleaseLater:
@@ -138,6 +143,8 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 	var found proto.Inspection
 	var receipt proto.Receipt
 	switch {
+	case c.mayRelay && len(b) > 0 && b[0] == proto.ReplyRelay:
+		return parseRelayReply(b, f)
 	case c.offered.jobs:
 		n, ok = proto.ParseJobReply(b, &r, &found, &receipt)
 	case c.offered.detailed:
@@ -175,6 +182,11 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpRelease), r.Token}
 	}
 	return n, true
+}
+
+func parseRelayReply(b []byte, f *serverFrame) (n int, ok bool) {
+	f.relay = new(proto.RelayReply)
+	return proto.ParseRelayReply(b, f.relay)
 }
 
 // serverReceiptOf copies what the frame has, whose buffer is about to be reused.

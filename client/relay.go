@@ -1,0 +1,104 @@
+package client
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"ticketing/proto"
+)
+
+// This file has a follower relay the connection if the search does not reach the leader, and later finds the way back
+// to a direct connection. The request for a relay takes the place of a spare's probe. A follower that relays is then
+// like one that has become the leader: the probe is answered. docs/internals/RECOVERY.md describes the design.
+
+// asksForRelay reports whether a probe on cn should ask for a relay. It does not while some server may be a leader that is
+// only slow or full, because a relay would add to its load. The caller holds mu.
+func (p *pool) asksForRelay(cn *conn) bool {
+	s := &p.search
+	if p.current.Load() != nil || !cn.codec.relays() || cn.isRelayed() {
+		return false
+	}
+	if !s.begun || !s.hasHeardOfLeader || p.client.now()-s.beganAt < relayAfter {
+		return false
+	}
+	if s.sought != nil {
+		return !s.sought.isReached()
+	}
+	return !slices.ContainsFunc(p.endpoints(), (*endpoint).isReached)
+}
+
+// isReached reports whether e has turned the client away, or a dial to it waits only for the handshakes or a processor.
+// The caller holds the pool's mu.
+func (e *endpoint) isReached() bool {
+	return errors.Is(e.trouble, errTurnedAway) || slices.ContainsFunc(e.dials, (*attempt).isUnderWay)
+}
+
+// handleRelayReply treats a refusal as a redirect. Otherwise the connection leads to the leader from now on.
+func (c *conn) handleRelayReply(reply *proto.RelayReply) error {
+	if reply.Refusal != "" {
+		return c.judgeFatal(movedError{addr: reply.Leader, relayRefusal: reply.Refusal})
+	}
+	c.relayedTo.Store(&reply.Leader)
+	return nil
+}
+
+func (c *conn) isRelayed() bool { return c.relayedTo.Load() != nil }
+
+// offer makes cn, which leads to the leader, the current connection if there is none, or if cn is more direct.
+// The caller holds mu.
+func (p *pool) offer(cn *conn) {
+	if current := p.current.Load(); current == nil || current.isRelayed() && !cn.isRelayed() {
+		p.use(cn)
+	}
+}
+
+// seekDirectWay probes the spares while current is relayed, since one of them may lead to the leader. tendSpares dials
+// the members that have no spare. It returns when to call it again. The caller holds mu.
+func (p *pool) seekDirectWay(now time.Duration, current *conn) (next time.Duration) {
+	spares, missing := p.otherMembers(current)
+	if isFirst := current.seekAt == 0; isFirst || now >= current.seekAt {
+		current.seekAt = now + relayCheckMin + rand.N(relayCheckMax-relayCheckMin)
+		for _, cn := range spares {
+			cn.refusedProbe = false // that may have been before its member was elected
+		}
+		if !isFirst && len(missing) == 0 && len(current.endpoint.dials) == 0 { // a balancer may pick the leader this time
+			p.startDial(current.endpoint)
+		}
+	}
+	for _, cn := range spares {
+		if cn.takesProbe(p.search.keys) && cn.probe == nil && !cn.refusedProbe {
+			p.startProbe(cn, p.search.keys)
+		}
+	}
+	return current.seekAt
+}
+
+// retireNeedlessRelays ends the relays that are not the current connection, each once no caller waits for an answer on it.
+// That frees no lock, because a leader that releases locks on a disconnect takes no relays.
+func (p *pool) retireNeedlessRelays() {
+	for _, cn := range p.openConns() {
+		if current := p.current.Load(); cn.isRelayed() && current != nil && current != cn {
+			cn.mu.Lock()
+			cn.retire(errRetired)
+			cn.closeWriteIfIdle()
+			cn.mu.Unlock()
+		}
+	}
+}
+
+// mayDelayReset reports whether the connection has waiters, and nothing on its way that could do harm by arriving late.
+//
+// If only the leader's answers are lost, a reset still reaches it, and would take the waiters out of their queues before
+// their retries arrive through a relay. The caller holds mu.
+func (c *conn) mayDelayReset() (hasWaiters bool) {
+	for cl := range c.calls.all() {
+		isHarmless := cl.request.op == proto.OpKeep || cl.request.op == proto.OpRelease || cl.request.op == proto.OpInspect
+		if cl.number > c.readUpTo && !isHarmless {
+			return false
+		}
+		hasWaiters = hasWaiters || c.repeatable(&cl.request)
+	}
+	return hasWaiters
+}

@@ -1,0 +1,373 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ticketing/proto"
+)
+
+// relayingCluster plays three members that offer relays. Member 0 leads at first.
+type relayingCluster struct {
+	env *testEnv
+
+	mu       sync.Mutex
+	leader   int
+	cut      map[int]bool // the client's packets to these members are dropped
+	refusal  string       // of every relay, unless it is empty
+	balanced []int        // the members at which the next connections to the balancer arrive; the last one stays
+	sessions map[*session]*playedSession
+	asked    []askedRelay
+}
+
+type playedSession struct {
+	member  int
+	relayed bool
+}
+
+type askedRelay struct {
+	at           time.Duration
+	wantsReserve bool
+}
+
+const balancerAddr = "127.0.0.9:1"
+
+var memberAddrs = []string{"127.0.0.1:1", "127.0.0.2:1", "127.0.0.3:1"}
+
+func withRelayingCluster(t *testing.T, given []string, test func(t *testing.T, c *relayingCluster)) {
+	withEnv(t, given, func(t *testing.T, env *testEnv) {
+		c := &relayingCluster{env: env, cut: map[int]bool{}, sessions: map[*session]*playedSession{}}
+		env.greet = func(s *session, _ string) bool {
+			s.detailed, s.relays = true, true
+			return s.handshake()
+		}
+		for member, addr := range memberAddrs {
+			env.serve(addr, func(s *session) { c.serve(s, member) })
+		}
+		env.serve(balancerAddr, func(s *session) { c.serve(s, c.pick()) })
+		env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+			if c.isCut(slices.Index(memberAddrs, addr)) {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return env.dial(ctx, addr)
+		}
+		test(t, c)
+	})
+}
+
+func (c *relayingCluster) change(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+func (c *relayingCluster) isCut(member int) (cut bool) {
+	c.change(func() { cut = c.cut[member] })
+	return cut
+}
+
+func (c *relayingCluster) setCut(member int, cut bool) { c.change(func() { c.cut[member] = cut }) }
+
+func (c *relayingCluster) pick() (member int) {
+	c.change(func() {
+		member = c.balanced[0]
+		c.balanced = c.balanced[min(1, len(c.balanced)-1):]
+	})
+	return member
+}
+
+func (c *relayingCluster) serve(s *session, member int) {
+	played := &playedSession{member: member}
+	c.change(func() { c.sessions[s] = played })
+	defer c.change(func() { delete(c.sessions, s) })
+	send := func(b []byte) error {
+		if c.isCut(member) {
+			b = nil
+		}
+		_, err := s.nc.Write(b)
+		return err
+	}
+	ended := make(chan struct{})
+	defer close(ended)
+	s.running(func() {
+		for !isClosed(ended) && send(proto.AppendKeepAlive(nil)) == nil {
+			pass(10 * time.Second)
+		}
+	})
+	for r, ok := s.next(); ok; r, ok = s.next() {
+		if r.Op != 0 {
+			_ = send(c.answer(s, played, r))
+		}
+	}
+}
+
+// answer grants every key but "held", for which an acquire waits.
+func (c *relayingCluster) answer(s *session, played *playedSession, r proto.Request) (b []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	leader := memberAddrs[c.leader]
+	isServed := played.relayed || played.member == c.leader
+	if r.Op == proto.OpRelay {
+		c.asked = append(c.asked, askedRelay{c.env.elapsed(), s.wantsReserve})
+		if !isServed {
+			b = proto.AppendRelayReply(nil, proto.RelayReply{Leader: leader, Refusal: c.refusal})
+			if played.relayed = c.refusal == ""; !played.relayed {
+				return b
+			}
+		}
+		return append(b, notHeld(r)...)
+	}
+	switch {
+	case !isServed:
+		return proto.AppendMoved(nil, leader)
+	case r.Op == opX && string(r.Key) == "held":
+		return nil
+	}
+	return map[proto.Op][]byte{opX: granted(r, 5), proto.OpRenew: kept(r), proto.OpRelease: released(r), proto.OpWithdraw: withdrawn(r)}[r.Op]
+}
+
+// elect announces a leader, and ends the relays to the former one.
+func (c *relayingCluster) elect(leader int) {
+	c.change(func() {
+		c.leader = leader
+		for s, played := range c.sessions {
+			switch {
+			case played.relayed:
+				s.nc.Close()
+			case !c.cut[played.member]:
+				s.send(proto.AppendLeader(nil, memberAddrs[leader]))
+			}
+		}
+	})
+}
+
+func (c *relayingCluster) wantRelays(want int) {
+	c.env.t.Helper()
+	relays := 0
+	c.change(func() {
+		for _, played := range c.sessions {
+			if played.relayed {
+				relays++
+			}
+		}
+	})
+	if relays != want {
+		c.env.t.Errorf("%d relays after %v, want %d", relays, c.env.elapsed(), want)
+	}
+}
+
+func (c *relayingCluster) askedRelays() (asked []askedRelay) {
+	c.change(func() { asked = slices.Clone(c.asked) })
+	return asked
+}
+
+func (c *relayingCluster) tryFreeKey(within time.Duration) {
+	c.env.t.Helper()
+	began := c.env.elapsed()
+	lock, err := c.env.client.TryAcquire(c.env.t.Context(), "free")
+	if err != nil || c.env.elapsed()-began > within {
+		c.env.t.Fatalf("a free key has taken %v: %v", c.env.elapsed()-began, err)
+	}
+	wantErrors(c.env.t, lock.Release(c.env.t.Context()))
+}
+
+func TestOneAddressOfAFollowerServesWhileTheLeaderMoves(t *testing.T) {
+	withRelayingCluster(t, memberAddrs[1:2], func(t *testing.T, c *relayingCluster) {
+		c.tryFreeKey(1500 * time.Millisecond)
+		if asked := c.askedRelays(); len(asked) != 1 || asked[0].at < relayAfter || asked[0].wantsReserve {
+			t.Errorf("it has asked %v", asked)
+		}
+		defer c.env.holdInBackground()()
+		for _, leader := range []int{2, 0, 1, 2} {
+			c.elect(leader)
+			pass(time.Minute)
+			c.wantRelays(map[bool]int{true: 1}[leader != 1])
+		}
+		if asked := c.askedRelays(); !asked[len(asked)-1].wantsReserve {
+			t.Errorf("a holder has asked %v", asked)
+		}
+	})
+}
+
+func TestAHolderThatIsCutFromTheLeaderIsRelayedUntilTheRepair(t *testing.T) {
+	for _, age := range []time.Duration{time.Second, allConnected} {
+		t.Run(fmt.Sprint("at the age of ", age), func(t *testing.T) {
+			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+				defer c.env.holdInBackground()()
+				pass(age)
+				c.setCut(0, true)
+				pass(5 * time.Minute)
+				c.wantRelays(1)
+				c.tryFreeKey(0)
+				c.setCut(0, false)
+				pass(dialLimit + furtherSpareDelayMax + lingerTime)
+				c.wantRelays(0)
+				c.tryFreeKey(0)
+			})
+		})
+	}
+}
+
+func TestACallerThatIsCutFromTheLeaderIsServedAlthoughAFollowerIsFrozen(t *testing.T) {
+	for _, how := range []string{"dropped", "refused"} {
+		t.Run(how, func(t *testing.T) {
+			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+				if c.setCut(0, how == "dropped"); how == "refused" {
+					c.env.serve(memberAddrs[0], nil)
+				}
+				greet := c.env.greet
+				c.env.greet = func(s *session, addr string) bool {
+					if addr == memberAddrs[1] {
+						s.swallow()
+						return false
+					}
+					return greet(s, addr)
+				}
+				c.tryFreeKey(2 * time.Second)
+			})
+		})
+	}
+}
+
+func TestALeaderThatIsFullOrSlowGetsNoRelayedClients(t *testing.T) {
+	for name, greetAsLeader := range map[string]func(*session){
+		"full": func(s *session) { s.send(proto.AppendRejected(nil, proto.TooManyConnections)) },
+		"slow": (*session).swallow,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+				greet := c.env.greet
+				c.env.greet = func(s *session, addr string) bool {
+					if addr == memberAddrs[0] {
+						greetAsLeader(s)
+						return false
+					}
+					return greet(s, addr)
+				}
+				_, err := c.env.client.TryAcquire(t.Context(), "free")
+				wantErrors(t, err, ErrUnavailable)
+				if asked := c.askedRelays(); len(asked) > 0 {
+					t.Errorf("it has asked %v", asked)
+				}
+			})
+		})
+	}
+}
+
+func TestTheErrorSaysWhyARelayWasRefused(t *testing.T) {
+	for _, given := range [][]string{memberAddrs, memberAddrs[1:], memberAddrs[1:2]} {
+		withRelayingCluster(t, given, func(t *testing.T, c *relayingCluster) {
+			c.refusal = "it is Monday"
+			c.setCut(0, true)
+			_, err := c.env.client.TryAcquire(t.Context(), "free")
+			wantErrors(t, err, ErrUnavailable)
+			if text := fmt.Sprint(err); strings.Count(text, "a relay was refused: it is Monday") != 1 {
+				t.Errorf("with %v, the error is: %v", given, err)
+			}
+			if text := fmt.Sprint(err); len(given) == 3 && !strings.Contains(text, "could not connect to "+memberAddrs[0]) {
+				t.Errorf("the error hides the leader's own failure: %v", err)
+			}
+		})
+	}
+}
+
+func TestAHealthyClientAsksForNoRelayInAChangeOfLeader(t *testing.T) {
+	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+		defer c.env.holdInBackground()()
+		for _, leader := range []int{1, 2, 0} {
+			pass(allConnected)
+			c.elect(leader)
+			c.tryFreeKey(0)
+		}
+		if asked := c.askedRelays(); len(asked) > 0 {
+			t.Errorf("it has asked %v", asked)
+		}
+	})
+}
+
+// The client may have probed the new leader's spare just before the election, and have been relayed just after it.
+func TestARelayEndsIfASpareThatHasRefusedAProbeLeads(t *testing.T) {
+	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+		defer c.env.holdInBackground()()
+		c.setCut(0, true)
+		pass(3 * time.Minute)
+		c.change(func() {
+			for _, played := range c.sessions {
+				if played.member != 0 && !played.relayed {
+					c.leader = played.member
+				}
+			}
+		})
+		pass(relayCheckMax + lingerTime)
+		c.wantRelays(0)
+	})
+}
+
+func TestARelayEndsWhenABalancerPicksTheLeader(t *testing.T) {
+	withRelayingCluster(t, []string{balancerAddr}, func(t *testing.T, c *relayingCluster) {
+		c.balanced = []int{1}
+		defer c.env.holdInBackground()()
+		pass(10 * relayCheckMax)
+		c.wantRelays(1)
+		if open := len(c.sessions); open > 2 {
+			t.Errorf("%d connections are open", open)
+		}
+		c.change(func() { c.balanced = []int{2, 0} })
+		pass(2*relayCheckMax + lingerTime)
+		c.wantRelays(0)
+	})
+}
+
+func TestAWaiterKeepsItsRelayWhenTheClientFindsTheLeader(t *testing.T) {
+	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+		c.setCut(0, true)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			_, _ = c.env.client.Acquire(ctx, "held")
+		}()
+		pass(time.Minute)
+		c.setCut(0, false)
+		pass(5 * time.Minute)
+		c.wantRelays(1)
+		cancel()
+		<-ended
+		pass(idleCheckEvery + lingerTime)
+		c.wantRelays(0)
+	})
+}
+
+// A reset still reaches a leader whose answers are lost, and would cost the waiter its position.
+func TestASilentConnectionIsResetAfterTheRetryOfAWaiterThatTheLeaderHasRead(t *testing.T) {
+	for _, isKnownToBeRead := range []bool{true, false} {
+		t.Run(fmt.Sprint(isKnownToBeRead), func(t *testing.T) {
+			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+				defer c.env.holdInBackground()()
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				go c.env.client.Acquire(ctx, "held")
+				if pass(time.Second); isKnownToBeRead {
+					c.tryFreeKey(0)
+				}
+				first := c.env.client.main.current.Load()
+				c.setCut(0, true)
+				<-first.ended
+				pass(resetDelay / 2)
+				if wasReset := first.nc.(resettable).wasReset.Load(); wasReset == isKnownToBeRead {
+					t.Errorf("soon after the retry, reset: %v", wasReset)
+				}
+				if pass(resetDelay); !first.nc.(resettable).wasReset.Load() {
+					t.Error("it is never reset")
+				}
+			})
+		})
+	}
+}

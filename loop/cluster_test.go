@@ -91,6 +91,8 @@ type cluster struct {
 	procs  [3]*process             // nil: down
 	change func(*Config)
 
+	changeNode []func(*node.Config)
+
 	electionTimeout time.Duration
 }
 
@@ -178,6 +180,9 @@ func (c *cluster) nodeConfig(i int) node.Config {
 		if link := c.links[i][j]; link != nil {
 			cfg.Consensus.List.Members[j].Peer = link.Addr()
 		}
+	}
+	for _, change := range c.changeNode {
+		change(&cfg)
 	}
 	return cfg
 }

@@ -120,8 +120,7 @@ func judgeFaultTrial(r record, conditions faultConditions) error {
 
 func mustKeepLocks(r record, conditions faultConditions) bool {
 	conditions.spareClients = false
-	// A leader that other clients reach stays, so a machine that alone is cut off from it loses its locks.
-	return r.Variant == "disk" && r.Load != "one-machine" && conditions == tableConditions
+	return r.Variant == "disk" && conditions == tableConditions
 }
 
 // lostByChance allows for the holders whose own links lose so many packets in a row that no renewal gets through.

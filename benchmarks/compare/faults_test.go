@@ -19,7 +19,7 @@ func TestFaultsAreJudgedByOurPromisesAndTheControl(t *testing.T) {
 		"an overlap on disk":                 {faultRecord("ticketd", "disk", "kill", 1, 0, 1), true},
 		"an overlap in memory":               {faultRecord("ticketd", "memory", "restart", 1, 0, 1), true},
 		"a loss on disk beside the majority": {faultRecord("ticketd", "disk", "partition", 0, 1, 1), true},
-		"losses on one cut-off machine":      {faultRecord("ticketd", "disk", "one-machine", 0, 10, 25), false},
+		"losses on one cut-off machine":      {faultRecord("ticketd", "disk", "one-machine", 0, 10, 25), true},
 		"losses in memory":                   {faultRecord("ticketd", "memory", "restart", 0, 20, 1), false},
 		"harm to a rival":                    {faultRecord("etcd", "etcd", "freeze", 5, 5, 1), false},
 		"the control overlaps":               {faultRecord("redis", "redis-defaults", "partition", 10, 0, 1), false},

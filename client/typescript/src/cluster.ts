@@ -5,6 +5,7 @@ import { Failures } from "./failures.js";
 import type { Log } from "./log.js";
 import { type Endpoint, Server } from "./servers.js";
 import { LOOKUP_LIFE } from "./timers.js";
+import { TurnedAway } from "./wire.js";
 
 /** What the client knows of the servers: their endpoints, its connections to them, and what has gone wrong. */
 export class Cluster {
@@ -94,6 +95,16 @@ export class Cluster {
   /** Returns the dials that are under way, the latest at the end. */
   dialsTo(endpoint: Endpoint): Connection[] {
     return [...this.connections].filter((each) => each.endpoint === endpoint && each.phase === "dialling");
+  }
+
+  /** Whether the endpoint has turned the client away, or a dial to it waits only for the handshakes. */
+  isFullOrSlow(endpoint: Endpoint): boolean {
+    return endpoint.failure instanceof TurnedAway || this.dialsTo(endpoint).some(({ isConnecting }) => !isConnecting);
+  }
+
+  /** Whether a connection is known to lead to the server that has this address. */
+  leadsTo(connection: Connection, address: string): boolean {
+    return connection.isRelayed ? connection.relayedTo === address : this.endpointsOf(address).includes(connection.endpoint);
   }
 
   /** Returns the latest dial or probe of a spare that is under way to one of the endpoints. */

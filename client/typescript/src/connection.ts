@@ -4,15 +4,18 @@ import type { Credentials } from "./credentials.js";
 import { asError, AuthenticationError, ProtocolError } from "./errors.js";
 import type { Greetings } from "./greetings.js";
 import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
+import type { DelayedResets } from "./resets.js";
 import type { Endpoint } from "./servers.js";
 import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
-import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
+import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply, TurnedAway } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
 
 const KEEP_ALIVE_EVERY = 6250;
 /** How often a slow TCP connect checks whether it is all that keeps the process alive. */
 const EXIT_CHECK_EVERY = 100;
+/** These do no harm if they reach the server after their connection was given up. */
+const HARMLESS_WHEN_LATE: readonly Operation[] = ["renew", "release", "inspect"];
 
 /** A request, as its connection sees it. */
 export interface Sender extends RequestFrame {
@@ -31,6 +34,7 @@ export interface Owner {
   readonly alarms: Alarms;
   readonly credentials: Credentials;
   readonly greetings: Greetings;
+  readonly resets: DelayedResets;
   /** Whether to ask a full server for the reserve that it keeps for holders. */
   wantsReserve(): boolean;
   opened(connection: Connection): void;
@@ -64,15 +68,20 @@ export interface Call {
   next: Call | undefined;
 }
 
-/** The server does not lead, but the one at `address` does. */
+/** The server does not lead, but the one at `address` does. `relayRefusal` is empty unless it has refused a relay. */
 export class Redirect extends Error {
-  constructor(readonly address: string) {
+  constructor(
+    readonly address: string,
+    readonly relayRefusal = "",
+  ) {
     super(`it says that the leader is ${address}`);
   }
 }
 
 /** The server decides no requests, which says more against it than a connection that merely breaks. */
 export class NoService extends Error {}
+
+class Silence extends NoService {}
 
 /**
  * One connection to one server. It matches answers to calls and repeats nothing. It goes through these phases, never
@@ -88,6 +97,9 @@ export class Connection extends Alarm implements Receiver {
   salt: Salt = [0, 0];
   /** The server's limit on leases. */
   maxLease = Infinity;
+  offersRelay = false;
+  /** The leader's address, once a follower relays the connection. */
+  relayedTo: string | undefined;
   phase: "dialling" | "open" | "lingering" | "ended" = "dialling";
   /** Set while an answer is late. The connection then takes no new requests, but its answers count. */
   inDoubt = false;
@@ -112,6 +124,8 @@ export class Connection extends Alarm implements Receiver {
   private readonly inspections = new Map<bigint, Call>();
   private readonly tables = [this.byToken, this.withdrawals, this.inspections, this.acquires];
   private nextSerial = 0;
+  /** The highest serial of an answered call. The server has read all calls up to that. */
+  private readUpTo = -1;
   private unanswered = 0;
   /** The calls that are open. */
   private awaited = 0;
@@ -152,12 +166,25 @@ export class Connection extends Alarm implements Receiver {
     return !this.wasCurrent && this.byToken.has(PROBE_TOKEN);
   }
 
+  get isRelayed(): boolean {
+    return this.relayedTo !== undefined;
+  }
+
+  /** Whether it has asked for a relay, which has neither begun nor been refused. */
+  get awaitsRelay(): boolean {
+    return !this.isRelayed && this.byToken.get(PROBE_TOKEN)?.request.operation === "relay";
+  }
+
   /** When its dial, or its probe as a spare, began. It is undefined unless one is under way. */
   get triedSince(): number | undefined {
     if (this.phase === "dialling") {
       return this.dialledAt;
     }
     return this.isProbed ? this.byToken.get(PROBE_TOKEN)?.request.sentAt : undefined;
+  }
+
+  get hasOpenCall(): boolean {
+    return this.awaited > 0;
   }
 
   /** Whether a call is open, or a grant unreleased. */
@@ -212,12 +239,18 @@ export class Connection extends Alarm implements Receiver {
 
   /** Lists the requests that wait for an answer here. */
   *requests(): Generator<Sender> {
+    for (const call of this.calls()) {
+      if (!call.abandoned) {
+        yield call.request;
+      }
+    }
+  }
+
+  private *calls(): Generator<Call> {
     for (const calls of this.tables) {
       for (let call of calls.values() as Iterable<Call | undefined>) {
         for (; call; call = call.next) {
-          if (!call.abandoned) {
-            yield call.request;
-          }
+          yield call;
         }
       }
     }
@@ -363,12 +396,13 @@ export class Connection extends Alarm implements Receiver {
       this.transport.writeLine("\n");
       return text.length;
     }
-    const { answer, level, salt, full, maxLease } = answerChallenge(text.slice(0, length), this.secret);
+    const { answer, level, salt, full, maxLease, offersRelay } = answerChallenge(text.slice(0, length), this.secret);
     this.transport.writeLine(full && this.owner.wantsReserve() ? `${answer}\n` : answer);
     this.awaitsReserve = false;
     this.level = level;
     this.salt = salt;
     this.maxLease = maxLease;
+    this.offersRelay = offersRelay;
     this.awaitsAdmission = full && text.length === length + 1;
     if (!this.awaitsAdmission) {
       this.open();
@@ -396,6 +430,9 @@ export class Connection extends Alarm implements Receiver {
       case Reply.Moved:
         this.notLeader(new Redirect(frame.text));
         return;
+      case Reply.Relay:
+        this.handleRelay(frame);
+        return;
       case Reply.Error:
         if (frame.text === "no_leader") {
           this.notLeader(new NoService("the cluster has no leader"));
@@ -419,9 +456,24 @@ export class Connection extends Alarm implements Receiver {
     }
   }
 
-  /** A refusal does not say which request it answers. So it ends the connection, unless only a spare's probe is open. */
+  /** If the relay begins, the request stays open, since the leader answers it as a probe. */
+  private handleRelay({ text, refusal }: ReplyFrame): void {
+    if (!this.awaitsRelay) {
+      throw new ProtocolError("the server sent Y, which answers no request");
+    }
+    if (refusal) {
+      this.notLeader(new Redirect(text, refusal));
+    } else {
+      this.relayedTo = text;
+    }
+  }
+
+  /**
+   * A refusal does not say which request it answers. So it ends the connection, unless only a spare's probe is open.
+   * It ends a relay in any case, since one to a former leader is of no use.
+   */
   private notLeader(refusal: Error): void {
-    if (!this.isProbed || !this.owner.keepsSpare(this, refusal)) {
+    if (!this.isProbed || this.isRelayed || !this.owner.keepsSpare(this, refusal)) {
       this.end(refusal);
       return;
     }
@@ -458,6 +510,7 @@ export class Connection extends Alarm implements Receiver {
       calls.delete(frame.id);
     }
     this.unanswered--;
+    this.readUpTo = Math.max(this.readUpTo, call.serial);
     this.decidedAt = this.heardAt;
     this.owner.decided(this, call.request.sentAt);
     if (!call.abandoned) {
@@ -479,9 +532,13 @@ export class Connection extends Alarm implements Receiver {
     }
     this.phase = "ended";
     this.owner.alarms.cancel(this);
-    this.transport.close(this.unanswered > 0);
+    if (cause instanceof Silence && this.mayDelayReset()) {
+      this.owner.resets.add(this.transport);
+    } else {
+      this.transport.close(this.unanswered > 0);
+    }
     const wasFull = this.awaitsAdmission || this.awaitsReserve;
-    this.owner.ended(this, cause && wasFull ? new Error("the server rejected the connection: too_many_connections") : cause);
+    this.owner.ended(this, cause && wasFull ? new TurnedAway("too_many_connections") : cause);
     // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
     // connection when it redirects a probe, so it may have become the leader and carried out the others.
     const allRedirected = cause instanceof Redirect && !this.oldestIsProbe();
@@ -496,14 +553,20 @@ export class Connection extends Alarm implements Receiver {
     }
     this.countStrays(-this.strays);
   }
+
+  /** Whether it has waiters whose retries keep their positions, and nothing on its way that a reset must discard. */
+  private mayDelayReset(): boolean {
+    const hasWaiters = this.level > Level.Basic && [...this.requests()].some(({ operation }) => operation === "acquire");
+    return hasWaiters && [...this.calls()].every(({ serial, request }) => serial <= this.readUpTo || HARMLESS_WHEN_LATE.includes(request.operation));
+  }
 }
 
 export function isProbe({ operation, id }: RequestFrame): boolean {
-  return operation === "release" && id === PROBE_TOKEN;
+  return (operation === "release" || operation === "relay") && id === PROBE_TOKEN;
 }
 
 export function silence(): Error {
-  return new NoService("the server stopped responding");
+  return new Silence("the server stopped responding");
 }
 
 export function slowDial({ dialledAt }: Connection, time: number): Error {

@@ -36,7 +36,7 @@ export class Failures {
         slowDials.set(dial.endpoint, slowDial(dial, time));
       }
     }
-    const details = this.servers.flatMap((server) => this.describe(server, slowDials));
+    const details = this.servers.flatMap((server) => this.describe(server, slowDials)).concat(this.relayRefusals());
     const message = details.length > 0 ? `no server answered (${details.join("; ")})` : "no server answered";
     const cause = [...this.redirects.values(), ...slowDials.values(), ...this.own.values()].pop();
     return new UnavailableError(this.greetings.addAdvice(message), cause && { cause });
@@ -53,6 +53,12 @@ export class Failures {
       const text = slowDials.get(endpoint)?.message ?? this.textsOf(endpoint).join(", and on another try: ");
       return text ? [`${where}: ${text}`] : [];
     });
+  }
+
+  /** Followers mostly give the same reason, so each is named once and without its endpoint. */
+  private relayRefusals(): string[] {
+    const reasons = [...this.redirects.values()].flatMap((each) => (each instanceof Redirect && each.relayRefusal ? [each.relayRefusal] : []));
+    return [...new Set(reasons)].map((reason) => `a relay was refused: ${reason}`);
   }
 
   private textsOf(endpoint: Endpoint): string[] {

@@ -12,6 +12,7 @@ import { LINGER_TIME } from "./limits.js";
 import type { Log } from "./log.js";
 import { type Claim, Nesting } from "./nesting.js";
 import { type Dispatcher, type Request, take } from "./request.js";
+import { DelayedResets } from "./resets.js";
 import { Search } from "./search.js";
 import type { Server } from "./servers.js";
 import { Spares } from "./spare.js";
@@ -37,6 +38,7 @@ export class Pool implements Dispatcher, Owner {
   readonly detached = new DetachedGrants();
   readonly greetings = new Greetings();
   readonly nesting: Nesting;
+  readonly resets = new DelayedResets(this.alarms);
   breaks = 0;
   /** Set when a server refuses the secret, until one answers a request. */
   refusal: AuthenticationError | undefined;
@@ -141,6 +143,9 @@ export class Pool implements Dispatcher, Owner {
     this.doubts.outdo(sentAt);
     this.refusal = undefined;
     this.search.found(connection);
+    if (connection.isRelayed && connection === this.search.current) {
+      this.spares.catchUp();
+    }
   }
 
   keptAlive(connection: Connection): void {
@@ -160,10 +165,10 @@ export class Pool implements Dispatcher, Owner {
 
   announced(member: Connection, leader: string): void {
     const { current } = this.search;
-    const named = this.search.announced(member.endpoint, leader);
+    this.search.announced(member.endpoint, leader);
     // The announcement may be out of date, and leaving a live leader would cost waiters their positions.
     for (const connection of this.cluster.connections) {
-      if ((connection === current || connection.isInUse) && !named.includes(connection.endpoint)) {
+      if ((connection === current || connection.isInUse) && !this.cluster.leadsTo(connection, leader)) {
         this.doubts.challenge(connection);
       }
     }
@@ -186,6 +191,11 @@ export class Pool implements Dispatcher, Owner {
   ended(connection: Connection, cause: Error | undefined): void {
     if (connection === this.search.current && cause instanceof AuthenticationError) {
       this.refusal = cause;
+    } else if (cause instanceof AuthenticationError && this.search.standsInForWaiting(connection)) {
+      this.refusal = cause;
+      for (const request of [...this.search.waiting]) {
+        request.refuse(cause);
+      }
     }
     this.cluster.connections.delete(connection);
     this.doubts.settle(connection);
@@ -234,6 +244,7 @@ export class Pool implements Dispatcher, Owner {
         for (const connection of this.cluster.connections) {
           connection.end();
         }
+        this.resets.flush();
         for (const request of [...take(this.search.waiting), ...take(this.upgrade.waiting)]) {
           request.fail(new ClientClosedError());
         }

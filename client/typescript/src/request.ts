@@ -19,6 +19,8 @@ export interface Requester {
   late?(request: Request): void;
 }
 
+const NOBODY: Requester = { answered: () => undefined, failed: () => undefined };
+
 /** What a request needs from its client. */
 export interface Dispatcher {
   readonly alarms: Alarms;
@@ -34,6 +36,8 @@ export interface Dispatcher {
   withdraw(terms: Terms, requestNumber: bigint, connection: Connection | undefined): void;
   /** Returns the error for a request that no server has answered. */
   unavailable(): Error;
+  /** Whether to ask a full server for the reserve that it keeps for holders. */
+  wantsReserve(): boolean;
 }
 
 /** Something to ask of the leader. It is sent again until a server decides it or its deadline passes. */
@@ -57,6 +61,7 @@ export class Request extends Alarm implements Sender {
   delayFrom = 0;
   /** For an acquire: when the caller's wait ends. It is undefined for a single try. */
   waitUntil: number | undefined;
+  wantsReserve = false;
   ended = false;
   /** An earlier try may have taken effect. */
   repeated = false;
@@ -270,9 +275,17 @@ export function newProbe(dispatcher: Dispatcher, terms: Terms, deadline: number,
 
 /** Returns a probe that no caller waits for. */
 export function backgroundProbe(dispatcher: Dispatcher, terms: Terms, late?: () => void): Request {
-  const probe = newProbe(dispatcher, terms, Infinity, { answered: () => undefined, failed: () => undefined, late });
+  const probe = newProbe(dispatcher, terms, Infinity, { ...NOBODY, late });
   probe.background = true;
   return probe;
+}
+
+/** Returns a probe that a follower may pass on to the leader, with all that comes after it. No caller waits for it. */
+export function relayRequest(dispatcher: Dispatcher, terms: Terms): Request {
+  const request = new Request(dispatcher, "relay", terms, PROBE_TOKEN, Infinity, NOBODY);
+  request.background = true;
+  request.wantsReserve = dispatcher.wantsReserve();
+  return request;
 }
 
 /** Empties a set of waiting requests, and returns them. */

@@ -5,9 +5,9 @@ import { type Connection, NoService, Redirect } from "./connection.js";
 import { ProtocolError } from "./errors.js";
 import { jitter, type Pace, pace } from "./limits.js";
 import type { Log } from "./log.js";
-import { backgroundProbe, type Dispatcher, type Request, take } from "./request.js";
+import { backgroundProbe, type Dispatcher, relayRequest, type Request, take } from "./request.js";
 import type { Endpoint } from "./servers.js";
-import { ANSWER_TIME, QUIET_SEARCH_TIME, SECOND_DIAL_TIME } from "./timers.js";
+import { ANSWER_TIME, QUIET_SEARCH_TIME, RELAY_AFTER, SECOND_DIAL_TIME } from "./timers.js";
 import type { Terms } from "./wire.js";
 
 /** Separates the dials and lookups of the backlog, so that the process finds a moment in which it can exit. */
@@ -24,6 +24,8 @@ export class Search {
   private named: string | undefined;
   /** The latest `named`, also once it has been tried. */
   private leader: string | undefined;
+  /** The latest `named`, also once it has failed. It decides about a relay. */
+  private sought: string | undefined;
   /** Where the first try goes if `named` stands for no endpoint. */
   private presumed: Endpoint | undefined;
   /** False while there is nothing that `found` would have to forget. */
@@ -167,8 +169,12 @@ export class Search {
     if (ahead?.triedSince === undefined) {
       return 0;
     }
+    const isToLeader = cluster.endpointsOf(this.leader).includes(ahead.endpoint);
+    if (isToLeader && ahead.isConnecting) {
+      return this.headStartFrom + Math.min(pace.headStart(false), RELAY_AFTER); // the leader may be cut off, and a relay takes time too
+    }
     // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
-    const isBestHope = cluster.endpointsOf(this.leader).includes(ahead.endpoint) || !cluster.endpoints.some((each) => this.openTo(each));
+    const isBestHope = isToLeader || !cluster.endpoints.some((each) => this.openTo(each));
     return this.headStartFrom + pace.headStart(ahead.phase === "dialling" && !ahead.isConnecting && isBestHope);
   }
 
@@ -188,12 +194,27 @@ export class Search {
     return open && (open.hasAnswered || open.heardAt >= this.heardSince) ? open : undefined;
   }
 
-  /** Asks whether a spare leads to the leader. Like a dial, this probe is never late. */
+  /** Asks whether a spare leads to the leader, or whether it will as a relay. Like a dial, this probe is never late. */
   probe(spare: Connection, terms: Terms): void {
-    const probe = backgroundProbe(this.dispatcher, terms);
+    const probe = this.asksForRelay(spare) ? relayRequest(this.dispatcher, terms) : backgroundProbe(this.dispatcher, terms);
     probe.answerTime = Infinity;
     probe.repeats = false;
     probe.sendOn(spare);
+  }
+
+  /** It does not while some server may be a leader that is only full or slow, because a relay would add to its load. */
+  private asksForRelay(spare: Connection): boolean {
+    const { cluster } = this;
+    if (this.current || !spare.offersRelay || spare.isRelayed || this.sought === undefined || now() < (this.beganAt ?? Infinity) + RELAY_AFTER) {
+      return false;
+    }
+    const leader = cluster.endpointsOf(this.sought);
+    return !(leader.length > 0 ? leader : cluster.endpoints).some((each) => cluster.isFullOrSlow(each));
+  }
+
+  /** Whether a request for a relay may have gone to the leader itself, in place of the waiting requests. */
+  standsInForWaiting(connection: Connection): boolean {
+    return !this.current && connection.awaitsRelay && this.cluster.endpointsOf(this.sought).length === 0;
   }
 
   /** Takes note that a spare's probe was refused, and returns whether the spare stays open. */
@@ -252,12 +273,17 @@ export class Search {
     this.onUse();
   }
 
-  /** Takes a connection that has opened, is out of doubt or has answered a probe. If there is a current one, it waits its turn. */
+  /**
+   * Takes a connection that has opened, is out of doubt or has answered a probe. If there is a current one, it waits its turn,
+   * unless it can replace a relay.
+   */
   offer(connection: Connection): void {
     const [request] = this.waiting;
-    if (this.current) {
+    if (this.current?.isRelayed && !connection.isRelayed && connection.hasAnswered) {
+      this.use(connection);
+    } else if (this.current) {
       this.tried.delete(connection.endpoint);
-    } else if (request && !connection.hasAnswered && this.isOnlyOneToFollower(connection)) {
+    } else if (request && !connection.hasAnswered && (this.isOnlyOneToFollower(connection) || this.mayBecomeRelay(connection))) {
       this.probe(connection, request.terms); // a redirect would close it, and each round would need another handshake
     } else if (this.waiting.size > 0 || connection.hasAnswered) {
       this.use(connection);
@@ -271,11 +297,15 @@ export class Search {
     return leader.length > 0 && !leader.includes(endpoint) && !hasAnother;
   }
 
+  private mayBecomeRelay(connection: Connection): boolean {
+    return this.asksForRelay(connection) && !this.cluster.endpointsOf(this.sought).includes(connection.endpoint);
+  }
+
   /** Ends the search if this is the current connection, whose server has shown that it leads. */
   found(connection: Connection): void {
     if (this.hasBegun && connection === this.current) {
       this.hasBegun = false;
-      this.named = this.leader = this.waitingSince = undefined;
+      this.named = this.leader = this.sought = this.waitingSince = undefined;
       this.presumed = connection.endpoint;
       this.startAnew();
       this.cluster.answered(connection.endpoint);
@@ -328,21 +358,19 @@ export class Search {
   }
 
   private name(leader: string): void {
-    this.named = this.leader = leader;
+    this.named = this.leader = this.sought = leader;
     this.cluster.learn(leader, now());
   }
 
-  /** Takes note that a member has announced a leader. Returns the endpoints that are known to be that leader's. */
-  announced(member: Endpoint, leader: string): Endpoint[] {
+  /** Takes note that a member has announced a leader. */
+  announced(member: Endpoint, leader: string): void {
     this.hasBegun = true;
     this.presumed = member;
     this.name(leader);
     this.startAnew();
-    const named = this.cluster.endpointsOf(leader);
-    if (this.current && named.length > 0 && !named.includes(this.current.endpoint)) {
+    if (this.current && this.cluster.endpointsOf(leader).length > 0 && !this.cluster.leadsTo(this.current, leader)) {
       this.current = undefined;
     }
     this.goOn();
-    return named;
   }
 }

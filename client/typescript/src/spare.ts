@@ -3,6 +3,7 @@ import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection } from "./connection.js";
 import { AuthenticationError } from "./errors.js";
+import { Relays } from "./relays.js";
 import type { Search } from "./search.js";
 import type { Endpoint } from "./servers.js";
 import { FIRST_SPARE_DELAY, FURTHER_SPARE_DELAY_MAX, FURTHER_SPARE_DELAY_MIN } from "./timers.js";
@@ -25,12 +26,17 @@ export class Spares {
   /** Whether there was a connection to another member when `dialAt` was drawn. */
   private hadSome = false;
   private refusedUntil = 0;
+  /** Whether the client was between two calls when the alarm last rang. */
+  private wasIdle = false;
+  private readonly relays: Relays;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly search: Search,
     private readonly alarms: Alarms,
-  ) {}
+  ) {
+    this.relays = new Relays(cluster, search, alarms);
+  }
 
   /** The newest connection to each other member. These stay open for as long as the current one. */
   get kept(): Connection[] {
@@ -54,6 +60,13 @@ export class Spares {
       this.alarms.set(this.alarm, Math.min(dueAt, time + CHECK_EVERY));
     } else {
       this.alarms.cancel(this.alarm); // an idle or closed client must keep no timer
+    }
+  }
+
+  /** Called for each answer through the current relay. The alarm hardly ever rings during a short call, so such a client would stay relayed. */
+  catchUp(): void {
+    if (this.wasIdle && this.alarms.keepsAlive) {
+      this.ring(now());
     }
   }
 
@@ -88,17 +101,22 @@ export class Spares {
 
   /** Returns the endpoints of the members that lack a connection. There are none during a search, or while one is being dialled. */
   private missing(): Endpoint[] {
-    const { cluster, kept } = this;
     const { current } = this.search;
-    if (!current) {
-      return [];
-    }
-    const missing = cluster.endpoints.filter((each) => [current, ...kept].every(({ endpoint }) => cluster.areTwoMembers(endpoint, each)));
-    return missing.some((each) => cluster.dialsTo(each).length > 0) ? [] : missing;
+    const missing = current ? this.unconnected(current) : [];
+    return missing.some((each) => this.cluster.dialsTo(each).length > 0) ? [] : missing;
+  }
+
+  private unconnected(current: Connection): Endpoint[] {
+    const { cluster, kept } = this;
+    return cluster.endpoints.filter((each) => [current, ...kept].every(({ endpoint }) => cluster.areTwoMembers(endpoint, each)));
   }
 
   private ring(time: number): void {
     const { current } = this.search;
+    this.wasIdle = !this.alarms.keepsAlive;
+    if (current) {
+      this.relays.check(time, current, this.unconnected(current).length > 0);
+    }
     // A lookup or a connect keeps the process alive, so an idle client starts neither.
     if (current && this.alarms.keepsAlive) {
       // Members come and go without breaking the connection to the leader, so no search would look for them.

@@ -32,3 +32,8 @@ export const FURTHER_SPARE_DELAY_MIN = 5000;
 export const FURTHER_SPARE_DELAY_MAX = 60_000;
 export const SPARE_DELAY_AFTER_REFUSAL = 60_000;
 export const SPARE_LOOKUP_EVERY = 60_000;
+
+export const RELAY_AFTER = 500;
+export const RELAY_CHECK_MIN = 15_000;
+export const RELAY_CHECK_MAX = 45_000;
+export const RESET_DELAY = 2000;

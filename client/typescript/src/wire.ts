@@ -15,7 +15,7 @@ export enum Level {
   Jobs,
 }
 
-export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw" | "inspect" | "renew by ID" | "find by ID";
+export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw" | "inspect" | "renew by ID" | "find by ID" | "relay";
 
 /** The opcodes of a server's frames. */
 export enum Reply {
@@ -33,6 +33,7 @@ export enum Reply {
   Released = 0x52,
   TimedOut = 0x54,
   Withdrawn = 0x57,
+  Relay = 0x59,
 }
 
 /** What an acquire asks for, apart from its wait. */
@@ -73,6 +74,8 @@ export interface RequestFrame {
   readonly delay: number;
   /** How often the acquire has been sent as an extended request before. */
   readonly tries: number;
+  /** Whether a request for a relay asks a full leader for its reserve. */
+  readonly wantsReserve: boolean;
 }
 
 /** What a Receipt says about a grant, besides its token. */
@@ -99,8 +102,10 @@ export interface ReplyFrame {
   /** Only for Acquired. */
   place: number;
   receipt: ReceiptFields | undefined;
-  /** The address or reason of Moved, Leader and Error; the key of Refused and Inspected. */
+  /** The address or reason of Moved, Leader, Relay and Error; the key of Refused and Inspected. */
   text: string;
+  /** Only for Relay: why the follower does not relay. It is empty if the relay begins. */
+  refusal: string;
   /** Only for Refused and Inspected. */
   denied: boolean;
   /** The rest of the waiting period, if the servers are in one. */
@@ -179,7 +184,7 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
   let note = "";
   let opcode: string;
   let next = at + 1;
-  if (request.operation !== "acquire") {
+  if (request.operation !== "acquire" && request.operation !== "relay") {
     next = writeUint64(out, id, next);
   }
   switch (request.operation) {
@@ -234,6 +239,10 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       next = out.writeUInt8(terms.keys.length, next);
       text = holderIdAndKeys(terms);
       break;
+    case "relay":
+      opcode = "Y";
+      next = out.writeUInt8(request.wantsReserve ? 1 : 0, next);
+      break;
     case "withdraw":
       opcode = "W";
   }
@@ -249,7 +258,7 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
 
 /** The size of each reply's header, between its opcode and its text. */
 const HEADER_BYTES: [number, Reply[]][] = [
-  [0, [Reply.KeepAlive, Reply.Moved, Reply.Leader, Reply.Error]],
+  [0, [Reply.KeepAlive, Reply.Moved, Reply.Leader, Reply.Relay, Reply.Error]],
   [8, [Reply.TimedOut, Reply.Busy, Reply.Released, Reply.NotHeld, Reply.Renewed, Reply.Withdrawn]],
   [16, [Reply.Acquired]],
   [23, [Reply.Receipt]],
@@ -268,7 +277,7 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   }
   const { reply, header } = layout;
   const frame: ReplyFrame = {
-    reply, id: 0n, token: 0n, place: 0, receipt: undefined, text: "", denied: false, grantsInMs: undefined, holder: undefined,
+    reply, id: 0n, token: 0n, place: 0, receipt: undefined, text: "", refusal: "", denied: false, grantsInMs: undefined, holder: undefined,
     holderObstacle: undefined, waiters: 0, end: at + 1,
   };
   if (reply === Reply.KeepAlive) {
@@ -287,7 +296,10 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
     return undefined;
   }
   frame.end = textEnd + 1;
-  if (header === 0) {
+  if (reply === Reply.Relay && spaceAt >= 0) {
+    frame.text = data.toString("utf8", textAt, spaceAt);
+    frame.refusal = data.toString("utf8", spaceAt + 1, textEnd);
+  } else if (header === 0) {
     frame.text = data.toString("utf8", textAt, textEnd);
   } else if (reply === Reply.Acquired) {
     frame.token = readUint64(data, at + 1);
@@ -370,6 +382,14 @@ interface Handshake {
   full: boolean;
   /** Infinity if the server has no limit on leases. */
   maxLease: number;
+  offersRelay: boolean;
+}
+
+/** The server was reached, but is full or shutting down. */
+export class TurnedAway extends Error {
+  constructor(reason: string) {
+    super(`the server rejected the connection: ${reason}`);
+  }
 }
 
 /** Takes the server's first line without its newline, one character for each byte. */
@@ -377,7 +397,7 @@ export function answerChallenge(line: string, secret: Uint8Array): Handshake {
   const nonce = /^sha256 (.+)$/.exec(line)?.[1];
   if (nonce === undefined) {
     throw /^\w+$/.test(line)
-      ? new Error(`the server rejected the connection: ${line}`)
+      ? new TurnedAway(line)
       : new ProtocolError(`unexpected greeting ${JSON.stringify(line)}; is this the lock server's port?`);
   }
   const hash = createHash("sha256").update(nonce, "latin1").digest();
@@ -390,6 +410,7 @@ export function answerChallenge(line: string, secret: Uint8Array): Handshake {
     salt: [hash.readInt32LE(0), hash.readInt32LE(4)],
     full: letters.includes("f"),
     maxLease: Number(/m(\d+)/.exec(letters)?.[1]) || Infinity,
+    offersRelay: nonce.endsWith(".q") && letters.includes("r"),
   };
 }
 

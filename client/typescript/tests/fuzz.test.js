@@ -52,7 +52,7 @@ function read(data, piece) {
 }
 
 // The replies of docs/PROTOCOL.md, stated once more.
-const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*\n)/s;
+const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLEY])[^\n]*\n)/s;
 
 /** Checks what REPLY cannot state. */
 function isValid(reply) {
@@ -70,13 +70,14 @@ test("replies are read as the protocol says, however they are split", () => {
   const largest = [..."abcdefghijklmnop"].map((letter) => letter.repeat(128)).join(" ");
   const keySets = [largest, "z \xc3\xa4", "", "a ", "b a", "a a", "a\r", "\xff", "k".repeat(129), [..."abcdefghijklmnopq"].join(" ")];
   const receipts = keySets.map((keys) => `G${"\0".repeat(23)}${keys}\n`);
-  fuzz([...vectors, ...badPlaces, ...receipts], (text) => {
+  const relays = ["", " ", " it is Monday", ` ${"x".repeat(506)}`, ` ${"x".repeat(507)}`].map((refusal) => `Ya:1${refusal}\n`);
+  fuzz([...vectors, ...badPlaces, ...receipts, ...relays], (text) => {
     const data = Buffer.from(text, "latin1");
     const whole = read(data, data.length + 1);
     assert.deepEqual(read(data, 1), whole);
     assert.deepEqual(read(data, 7), whole);
     let at = 0;
-    for (const { reply, end, place, token, id, receipt } of whole.frames) {
+    for (const { reply, end, place, token, id, receipt, text: address, refusal } of whole.frames) {
       const match = REPLY.exec(text.slice(at));
       assert.ok(match && isValid(match[0]), "a malformed reply was accepted");
       assert.deepEqual([reply, end, place], [data[at], at + match[0].length, Number(match[1] ?? 0)]);
@@ -85,6 +86,10 @@ test("replies are read as the protocol says, however they are split", () => {
       }
       if (reply === Reply.Receipt) {
         assert.deepEqual([receipt.remainingMs, receipt.keys.join(" ")], [data.readUInt32BE(at + 17), data.toString("utf8", at + 24, end - 1)]);
+      }
+      if (reply === Reply.Relay) {
+        const [leader, ...words] = data.toString("utf8", at + 1, end - 1).split(" ");
+        assert.deepEqual([address, refusal], [leader, words.join(" ")]);
       }
       at = end;
     }

@@ -24,6 +24,8 @@ class Link {
   isConnecting = true;
   /** While it is set, nothing passes in either direction. */
   silent = false;
+  /** The leader to which its member relays it. */
+  relayedTo;
   /** The client's requests. A probe has the operation "probe". */
   requests = [];
   openedAt;
@@ -70,10 +72,11 @@ class Link {
     this.receiver.end(new Error("connection reset"));
   }
 
-  writeFrame({ operation, terms, id, lease, delay }) {
+  writeFrame({ operation, terms, id, lease, delay, wantsReserve }) {
     const { world, member } = this;
     const [key] = terms.keys;
-    const request = { operation: id === PROBE_TOKEN ? "probe" : operation, key, lease, id, delay, at: world.time, link: this };
+    const isProbe = id === PROBE_TOKEN && operation !== "relay";
+    const request = { operation: isProbe ? "probe" : operation, key, lease, id, delay, wantsReserve, at: world.time, link: this };
     this.requests.push(request);
     world.requests.push(request);
     const answer = this.#answer(request, terms);
@@ -87,7 +90,14 @@ class Link {
     if (member.state === "refusing") {
       return "Eauth_failed\n";
     }
-    if (member !== world.leader && !world.isBalanced) {
+    if (operation === "relay" && world.leader && member !== world.leader) {
+      if (world.relayRefusal) {
+        return `Y${world.leader.address} ${world.relayRefusal}\n`;
+      }
+      this.relayedTo = world.leader;
+      return `Y${world.leader.address}\n${frame("N", id)}`;
+    }
+    if ((this.relayedTo ?? member) !== world.leader && !world.isBalanced) {
       return world.leader ? `M${world.leader.address}\n` : "Eno_leader\n";
     }
     const findsById = operation.endsWith("by ID");
@@ -111,12 +121,13 @@ class Link {
       header.writeUInt32BE(world.inspectedRemainingMs, 13);
       return frame("I", id).replace(/k\n$/, () => `${header.toString("latin1")}k\n`);
     }
-    return frame(operation === "probe" || world.forgotten.has(key) ? "N" : ({ renew: "K", withdraw: "W" }[operation] ?? "R"), id);
+    return frame(id === PROBE_TOKEN || world.forgotten.has(key) ? "N" : ({ renew: "K", withdraw: "W" }[operation] ?? "R"), id);
   }
 
   writeLine() {}
 
-  close() {
+  close(reset) {
+    this.wasReset = reset;
     this.isConnecting = false;
     this.closedAt = this.world.time;
   }
@@ -144,6 +155,8 @@ class World {
   inspectedRemainingMs = 0;
   /** Every address leads to the leader. */
   isBalanced = false;
+  /** Unless it is empty, followers refuse every relay with this reason. */
+  relayRefusal = "";
   /** No answer leaves before this time. */
   stalledUntil = 0;
   /** The IP addresses of each name. */
@@ -164,13 +177,17 @@ class World {
     replace(t, clock, "setImmediate", (callback, argument) => this.after(0, () => callback(argument)));
     replace(t, transport, "Transport", function (endpoint, _, receiver) {
       world.beforeDial?.();
-      return new Link(world, world.members.find(({ ip }) => ip === endpoint.ip), receiver);
+      return new Link(world, world.memberAt(endpoint.ip), receiver);
     });
     replace(t, dns, "lookup", async (host) => {
       this.lookups.push(this.time);
       await new Promise((resolve) => this.after(this.lookupMs, resolve));
       return this.hosts[host].map((address) => ({ address }));
     });
+  }
+
+  memberAt(ip) {
+    return this.members.find((member) => member.ip === ip);
   }
 
   client(addresses = this.members.map(({ address }) => address), options = {}) {

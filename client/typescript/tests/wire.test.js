@@ -121,12 +121,25 @@ test("replies are read, but only once they are complete", () => {
   for (const [name, fields] of Object.entries(replies)) {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
-    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0 };
+    const empty = { id: 0n, token: 0n, place: 0, text: "", refusal: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0 };
     assert.deepEqual(readReply(data, 1, data.length), { ...empty, receipt: undefined, holderObstacle: undefined, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
     }
   }
+});
+
+test("a request for a relay says whether it wants the reserve", () => {
+  for (const [wantsReserve, bytes] of [[false, "Y\x00k\n"], [true, "Y\x01k\n"]]) {
+    const out = Buffer.alloc(100);
+    const end = writeRequest(out, 0, { operation: "relay", id: 1n, terms: { keys: ["k", "l"], note: "a" }, wantsReserve }, Level.Extended);
+    assert.equal(out.toString("latin1", 0, end), bytes);
+  }
+});
+
+test("only the letter r under the extended rules offers a relay", () => {
+  const offers = (nonce) => answerChallenge(`sha256 ${nonce}`, Buffer.alloc(0)).offersRelay;
+  assert.deepEqual(["n.r.q", "n.ijrm60000.d.q", "n.r", "r.q", "r.d.q", "r.ij.d.q"].filter(offers), ["n.r.q", "n.ijrm60000.d.q"]);
 });
 
 test("a refusal can name the waiting period", () => {

@@ -215,6 +215,18 @@ func TestAHolderThatIsCutFromTheLeaderIsRelayedUntilTheRepair(t *testing.T) {
 	}
 }
 
+// After a late answer the search passes over the spares, until their next keep-alive.
+func TestACallerIsRelayedSoonAfterACutWheneverThatComes(t *testing.T) {
+	for second := range 10 {
+		withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+			defer c.env.holdInBackground()()
+			pass(allConnected + time.Duration(second)*time.Second)
+			c.setCut(0, true)
+			c.tryFreeKey(answerTime + answerTimeAfterStall + 2*relayAfter)
+		})
+	}
+}
+
 func TestACallerThatIsCutFromTheLeaderIsServedAlthoughAFollowerIsFrozen(t *testing.T) {
 	for _, how := range []string{"dropped", "refused"} {
 		t.Run(how, func(t *testing.T) {

@@ -16,7 +16,8 @@ import ticketlock
 from ticketlock._system import READABLE, WRITABLE, look_up
 
 A, B, C = "192.0.2.1", "192.0.2.2", "192.0.2.3"
-HEADER_SIZES = {"X": 21, "P": 12, "D": 12, "R": 8, "W": 8}
+BALANCER = "192.0.2.9"
+HEADER_SIZES = {"X": 21, "P": 12, "D": 12, "R": 8, "W": 8, "Y": 1}
 PROBE_TOKEN = (1).to_bytes(8)
 TRIP = 0.001
 TURNS_MAX = 100  # at one instant; any more are a busy loop
@@ -32,6 +33,7 @@ class Member:
     def __init__(self):
         self.down = False  # it refuses connections
         self.silent = False  # it sends nothing
+        self.unreachable = False  # the client's dials get no TCP connection
         self.refuses_secret = False
         self.rejection = b""  # the line that it sends in place of a challenge
         self.handshake_time = 0
@@ -48,15 +50,21 @@ class Link:
         self.silent = False
         self.swallows = ""  # the op of the next request that gets lost
         self.greeted = False
+        self.relayed_to = None  # the leader to which its member passes it on
         world.links.append(self)
 
     def connect_ex(self, address):
-        self.ip = address[0]
+        self.ip = self.world.balance() if address[0] == BALANCER else address[0]
         self.member = self.world.members[self.ip]
         if self.member.down:
             return errno.ECONNREFUSED
-        limit = b".m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
-        self.say(self.member.rejection or b"sha256 nonce%b.d.q\n" % limit, self.member.handshake_time)
+        self.connects = not self.member.unreachable
+        if not self.connects:
+            return errno.EINPROGRESS
+        letters = b"r" if self.world.offers_relays else b""
+        letters += b"m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
+        challenge = b"sha256 nonce%b.d.q\n" % (letters and b"." + letters)
+        self.say(self.member.rejection or challenge, self.member.handshake_time)
         self.world.after(10, self.keep_alive)
         return errno.EINPROGRESS
 
@@ -132,7 +140,7 @@ class Poller:
 
     def is_ready(self, fd, events):
         link = self.world.links[fd] if fd < len(self.world.links) else None
-        return link and (events & WRITABLE or (events & READABLE and link.arrived) or link.hung_up)
+        return link and link.connects and (events & WRITABLE or (events & READABLE and link.arrived) or link.hung_up)
 
 
 class World:
@@ -143,6 +151,8 @@ class World:
         self.members = {ip: Member() for ip in (A, B, C)}
         self.leader, self.leader_name = A, None
         self.is_balanced = False  # every address leads to the leader
+        self.picks = []  # the members at which the next dials to BALANCER arrive; the last one stays
+        self.offers_relays, self.relay_refusal = False, b""
         self.stalled_until = 0
         self.hosts, self.lookup_time, self.lookups = {}, 0, []
         self.has_threads = True
@@ -164,8 +174,13 @@ class World:
             self.after(self.stalled_until - self.time, lambda: link.is_open and self.serve(link, op, header, key))
         elif not self.leader:
             link.say(b"Eno_leader\n")
-        elif link.ip != self.leader and not self.is_balanced:
-            link.say(b"M%b\n" % self.address_of_leader())
+        elif (link.relayed_to or link.ip) != self.leader and not self.is_balanced:
+            if op == "Y":
+                self.relay(link, key)
+            else:
+                link.say(b"M%b\n" % self.address_of_leader())
+        elif op == "Y":
+            self.serve(link, "R", PROBE_TOKEN, key)
         elif op == "X":
             self.forget(key, header[8:16])
             self.queues[key].append((link, header[8:16]))
@@ -179,6 +194,17 @@ class World:
             if answer in b"RW":
                 self.forget(key, header[:8])
                 self.hand_on(key)
+
+    def relay(self, link, key):
+        if self.relay_refusal:
+            link.say(b"Y%b %b\n" % (self.address_of_leader(), self.relay_refusal))
+        else:
+            link.relayed_to = self.leader
+            link.say(b"Y%b\n" % self.address_of_leader())
+            self.serve(link, "R", PROBE_TOKEN, key)
+
+    def balance(self):
+        return self.picks.pop(0) if len(self.picks) > 1 else self.picks[0]
 
     def forget(self, key, token_or_number):
         self.queues[key] = [each for each in self.queues[key] if each[1] != token_or_number]
@@ -198,7 +224,9 @@ class World:
     def elect(self, ip, name=None):
         self.leader, self.leader_name = ip, name
         for link in self.open_links():
-            if link.greeted:
+            if link.relayed_to not in (None, ip):
+                link.hung_up = True
+            elif link.greeted:
                 link.say(b"L%b\n" % self.address_of_leader())
 
     def cut(self, ip=None):

@@ -23,7 +23,7 @@ CERTIFICATE = ssl.DER_cert_to_PEM_cert(ssl.create_default_context().get_ca_certs
 # The responses of docs/PROTOCOL.md, stated once more.
 RESPONSE = re.compile(
     rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|(I)(.{29})([^\n]*)"
-    rb"|(G)(.{23})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*))\n",
+    rb"|(G)(.{23})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*)|(Y)()([^\n ][^\n]*))\n",
     re.S,
 )
 
@@ -33,6 +33,7 @@ def receipt(keys: bytes) -> bytes:
 
 
 LARGEST_RECEIPT = receipt(b" ".join(bytes([letter]) * 128 for letter in b"abcdefghijklmnop"))
+RELAY_REPLIES = [b"Ylocks-0.locks:5225\n", b"Y[::1]:5225 the follower has no room for another relay\n"]
 
 
 def is_valid(response: bytes) -> bool:
@@ -119,7 +120,14 @@ class Fuzz(unittest.TestCase):
             self.assertEqual(read(receipt(keys), 1), ([], True), keys)
         self.assertEqual(read(b"G" * _wire.MAX_RECEIPT_BYTES, 1), ([], True))
 
-    @fuzz(damaged([*VECTORS, LARGEST_RECEIPT, receipt("z ä 주".encode())]), st.integers(1, 40))
+    def test_the_reply_to_a_request_for_a_relay(self):
+        longest = b"Ya:1 ".ljust(_wire.MAX_RESPONSE_BYTES - 1, b"x") + b"\n"
+        for reply in *RELAY_REPLIES, longest:
+            self.check_responses(reply, 1)
+        for reply in b"Y\n", b"Y no address\n", b"Ya" + longest[1:]:
+            self.assertEqual(read(reply, 1), ([], True), reply)
+
+    @fuzz(damaged([*VECTORS, *RELAY_REPLIES, LARGEST_RECEIPT, receipt("z ä 주".encode())]), st.integers(1, 40))
     def test_responses(self, data, piece):
         self.check_responses(data, piece)
 

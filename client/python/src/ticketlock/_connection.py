@@ -16,7 +16,7 @@ from ._request import Origin, Request
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
-from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
+from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, RESET_DELAY, SILENCE_LIMIT
 
 STALLED_REASON = "the handshake took too long"
 
@@ -31,10 +31,13 @@ class Disconnected(Exception):
     wrong_secret: bool = False
     untrusted: bool = False  # the client has rejected the server's certificate
     broken: bool = False  # nothing speaks against the server
+    silent: bool = False  # the server's answers are missing, but it may still hear the client
+    turned_away: bool = False  # the server was reached, and has rejected the connection
+    relay_refusal: str = ""  # why the follower that redirects does not relay
 
 
-SILENT = Disconnected("no response (is it the right port, and does it need TLS?)")
-FULL = Disconnected("too many connections (--max-conns)")
+SILENT = Disconnected("no response (is it the right port, and does it need TLS?)", silent=True)
+FULL = Disconnected("too many connections (--max-conns)", turned_away=True)
 
 
 class Owner(Protocol):
@@ -43,6 +46,7 @@ class Owner(Protocol):
     sessions: Sessions
     greetings: Greetings
     connections: list["Connection"]  # each adds and removes itself
+    delayed_resets: dict[Socket, float]  # the sockets of connections that have ended, and when to close each
 
     def wants_reserve(self) -> bool: ...
     def on_ready(self, connection: "Connection") -> None: ...
@@ -67,6 +71,9 @@ class Connection:
         self.grants: set[object] = set()  # any thread may change it
         self.was_current = False
         self.has_refused_probe = False  # as a spare, which shows that it does not lead to the leader
+        self.offers_relay = False
+        self.asked_for_relay = False  # its latest probe as a spare has done so
+        self.relayed_to: str | None = None  # the leader's address, once a follower passes the connection on
         self.suspected = False  # it is to get a probe
         self.deposed = False  # another leader has been announced since the server last answered
         self.in_doubt = False
@@ -86,6 +93,7 @@ class Connection:
         self._awaits_reserve = False  # a full server has rejected it, and may still send a challenge for its reserve
         self._batch: list[bytes] = []
         self._serials = itertools.count()
+        self._read_up_to = -1  # the highest serial that has been answered; the server has read all tries up to that
         self._socket: Socket | None = None
         owner.connections.append(self)
         try:
@@ -138,8 +146,11 @@ class Connection:
         """Return the requests that somebody still needs an answer to."""
         return (each for each in self._requests() if each.is_open and each.origin is not Origin.PROBE)
 
+    def is_awaited(self) -> bool:
+        return any(self.calls()) or any(each.awaited for each in self._requests())
+
     def is_idle(self, time: float, idle_time: float) -> bool:
-        if self.grants or any(self.calls()) or any(each.awaited for each in self._requests()):
+        if self.grants or self.is_awaited():
             self._used_at = time
             return False
         return time >= max(self._used_at, self.decided_at) + idle_time
@@ -188,7 +199,7 @@ class Connection:
     def close(self, why: Disconnected) -> None:
         if self.ended:
             return
-        self._close_socket()
+        self._close_socket(delays_reset=why.silent and self._may_delay_reset())
         self._owner.connections.remove(self)
         if self.probe:
             self.probe.over = True
@@ -206,11 +217,26 @@ class Connection:
         oldest = min(self._requests(), key=lambda request: request.serial, default=None)
         return oldest in self.pending.get(wire.PROBE_TAG, [])
 
-    def _close_socket(self) -> None:
+    def _may_delay_reset(self) -> bool:
+        """Report whether it has waiters, and nothing on its way that could do harm by arriving late.
+
+        If only the leader's answers are lost, a reset still reaches it. That would take the waiters out of their queues
+        before their retries arrive through a relay.
+        """
+        tries = [(kind, each) for (kind, _), requests in self.pending.items() for each in requests]
+        if any(kind in ("acquire", "withdraw") and each.serial > self._read_up_to for kind, each in tries):
+            return False
+        return any(kind == "acquire" and each.is_open for kind, each in tries)
+
+    def _close_socket(self, delays_reset: bool = False) -> None:
         self.ended = self.retired = True
         if self._socket:
             Stream(self._socket).discard_on_close()
-            self._keeper.close(self._socket)
+            if delays_reset:
+                self._keeper.unwatch(self._socket)
+                self._owner.delayed_resets[self._socket] = now() + RESET_DELAY
+            else:
+                self._keeper.close(self._socket)
             self._socket = None
 
     def _dial(self) -> None:
@@ -270,6 +296,7 @@ class Connection:
             self.stream.keep_session()
             self.received, self.rules, self.salt = rest, wire.rules_of(nonce), wire.salt_of(nonce)
             self._awaits_admission, self.max_lease = wire.is_full(nonce), wire.max_lease_of(nonce)
+            self.offers_relay = wire.offers_relay(nonce)
         if self._awaits_admission and not self.received:
             return False
         self.ready, self._awaits_admission = True, False
@@ -291,6 +318,7 @@ class Connection:
             if not requests:
                 del self.pending[response.tag]
             self.decided_at, request.connection = self.heard_at, None
+            self._read_up_to = max(self._read_up_to, request.serial)
             self._owner.on_decided(self, request)
             if not request.over:
                 request.over = True
@@ -301,13 +329,26 @@ class Connection:
             self._owner.on_leader(self, text)
         elif response.op == wire.MOVED:
             self._on_not_leader(Disconnected(f"the leader is {text}", redirect=text))
+        elif response.op == wire.RELAY:
+            self._on_relay_reply(text)
         elif response.op == wire.ERROR and text == "no_leader":
             self._on_not_leader(self._refusal(text))
         elif response.op == wire.ERROR:
             raise self._refusal(text)
 
+    def _on_relay_reply(self, text: str) -> None:
+        if not self.asked_for_relay:
+            raise ValueError("the server has answered a request for a relay that was not sent")
+        leader, _, refusal = text.partition(" ")
+        if refusal:
+            self._on_not_leader(Disconnected(f"the leader is {leader}", redirect=leader, relay_refusal=refusal))
+        else:
+            self.relayed_to = leader
+
     def _on_not_leader(self, why: Disconnected) -> None:
         """A refusal names no request. So it ends the connection, unless all that is open is the probe of a spare."""
+        if self.relayed_to:  # a relay to a former leader is of no use
+            raise why
         if not (self.is_spare and self.probe and self.probe.is_open and self._owner.keeps_spare(self, why)):
             raise why
         self.probe.over, self.pending, self.has_refused_probe = True, {}, True
@@ -327,9 +368,10 @@ def _nonce(greeting: bytes) -> bytes:
         case [b"sha256", nonce]:
             return nonce
         case [b"too_many_connections"]:
-            raise Disconnected(FULL.reason)
+            raise Disconnected(FULL.reason, turned_away=True)
         case [word] if word.replace(b"_", b"").isalpha():
-            raise Disconnected(word.decode().replace("_", " "), misconfigured=word == b"this_is_the_http_port")
+            is_http = word == b"this_is_the_http_port"
+            raise Disconnected(word.decode().replace("_", " "), misconfigured=is_http, turned_away=not is_http)
     raise Disconnected(f"not a lock server: it sent {greeting[:40]!r}", misconfigured=True)
 
 

@@ -4,12 +4,13 @@ import math
 from collections.abc import Iterator
 from typing import Protocol
 
+from . import _wire as wire
 from ._connection import Connection, Disconnected
 from ._lanes import Lane
 from ._request import Origin, Request, new_probe
 from ._timers import ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN, KEEP_ALIVE_MISSED
 
-_OUTDONE = Disconnected("no response in time")
+_OUTDONE = Disconnected("no response in time", silent=True)
 
 
 class Routing(Protocol):
@@ -105,7 +106,7 @@ class Doubts:
             self._router.replace(probe)
             self.probe = None
         if needed:
-            self.probe = new_probe(self._router.probe_key)
+            self.probe = new_probe(wire.probe(self._router.probe_key))
             self._router.submit(self.probe)
 
     def _begin(self, connection: Connection, time: float) -> None:

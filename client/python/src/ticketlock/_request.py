@@ -73,6 +73,6 @@ class Request:
         return min(self.deadline, self.late_at) if self.is_open else math.inf
 
 
-def new_probe(key: bytes, answer_time: float = ANSWER_TIME) -> Request:
-    try_ = wire.probe(key), 0
+def new_probe(frame: wire.Frame, answer_time: float = ANSWER_TIME) -> Request:
+    try_ = frame, 0
     return Request(lambda _: try_, origin=Origin.PROBE, answer_time=answer_time, rules=0)

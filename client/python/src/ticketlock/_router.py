@@ -21,13 +21,14 @@ from ._lanes import Lane, Lanes
 from ._log import Callbacks
 from ._max_lease import ShortenedLeaseWarning
 from ._nesting import warn_of_nesting
+from ._relay import WayBack
 from ._request import Carrier, Origin, Request, new_probe
 from ._roles import ActiveHold, Renewing, Resumable
 from ._search import Search, refused_secret
 from ._settings import Settings
 from ._spare import Spare
 from ._stream import Sessions
-from ._system import now
+from ._system import Socket, now
 from ._timers import ANSWER_TIME, IDLE_TIME, SILENCE_LIMIT
 from ._typos import TypoWarnings
 
@@ -61,6 +62,7 @@ class Router:
         self.next_tick = math.inf
         self.broke_at = -math.inf  # when a connection that had worked last ended
         self.connections: list[Connection] = []
+        self.delayed_resets: dict[Socket, float] = {}
         self._directory = Directory(settings.addresses, keeper, self._on_lookup)
         self._current_since = self._idle_since = self._nesting_due_at = -math.inf
         self._forget_requests()
@@ -75,6 +77,7 @@ class Router:
         self._search = Search(self._directory, self.greetings)
         self._doubts = Doubts(self)
         self._spare = Spare(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_spare)
+        self._way_back = WayBack(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_spare)
 
     @property
     def lingers(self) -> bool:
@@ -156,7 +159,8 @@ class Router:
             connection.grants.discard((key, token))
 
     def add_lane(self) -> None:
-        if self.lingers and (leader := self.current) and leader.proven:
+        # A relay's endpoint would redirect the lane, and a relay for each lane would use up the follower's room.
+        if self.lingers and (leader := self.current) and leader.proven and not leader.relayed_to:
             self.lanes.add(leader.endpoint, now())
 
     # For the keeper.
@@ -184,8 +188,10 @@ class Router:
         self._doubts.compare()
         self._find_leader()
         self._check_search(time)
+        self.tick_by(self._way_back.check(self.current, self.connections, time))
         spare_due_at = self._spare.check(self.current, self.connections, time)
         self.tick_by(min(self._alarms.next_due(), self.renewals.next_due(), spare_due_at))
+        self._reset_sockets(time)
 
     def start_over(self) -> None:
         """Build everything anew from the holds and the backlog, after an error that may have struck anywhere."""
@@ -220,7 +226,8 @@ class Router:
             self._on_second_opinion(connection)
         elif self._unsent and not self.current:
             spares = [each for each in self.connections if each.is_spare and each.endpoint == connection.endpoint]
-            if spares == [connection] and self._search.is_said_to_follow(connection.endpoint):
+            is_only_spare_of_follower = spares == [connection] and self._search.is_said_to_follow(connection.endpoint)
+            if is_only_spare_of_follower or self._may_ask_for_relay(connection):
                 self._probe_spare(connection)  # a redirect would close it, and each round would need another handshake
             else:
                 self._use(connection)
@@ -230,7 +237,7 @@ class Router:
         if self._doubts.connections or connection.doubt_at < math.inf or connection.deposed:
             was_in_doubt = connection.in_doubt
             self._doubts.on_decided(connection, request, connection.decided_at)
-            if was_in_doubt and not self.current and connection.is_available:
+            if was_in_doubt and connection.is_available and self._is_better(connection):
                 self._use(connection)
         if connection is self.current and (self._search.is_on or request.origin is Origin.PROBE):
             self._end_search()
@@ -239,17 +246,23 @@ class Router:
         """Ask first: the announcement may be stale, and leaving a live leader costs waiters their positions."""
         named = self._directory.endpoints_called(address)
         leader = [each for each in named if each.is_only_machine(named)]
-        if self._search.is_on or not (self.current and self.current.endpoint in leader):
+
+        def leads_there(other: Connection) -> bool:
+            return other.relayed_to == address if other.relayed_to else other.endpoint in leader
+
+        if self._search.is_on or not (self.current and leads_there(self.current)):
             self._search.on_announcement(address, connection.endpoint)
         for other in self.connections:
             in_use = other is self.current or isinstance(other, Lane) or any(other.calls())
-            if in_use and other.endpoint not in leader:
+            if in_use and not leads_there(other):
                 other.deposed = True
                 self._doubts.suspect(other)
         self.tick_by(-math.inf)
 
     def keeps_spare(self, spare: Connection, why: Disconnected) -> bool:
         """Take note that a spare's probe was refused, and report whether the spare stays open."""
+        if self.current and self.current.relayed_to and spare.endpoint == self.current.endpoint:
+            return False  # it was dialled in case a balancer picks the leader
         if self._search.is_on and not self.current:
             if self._search.needs_new_dial(why, self.connections, now()):
                 return False
@@ -281,6 +294,8 @@ class Router:
         if isinstance(connection, Lane):
             self.lanes.forget_retired(None if connection.proven or why is _NOT_NEEDED else time)
         elif why is not _NOT_NEEDED and (was_current or self._search.is_on):
+            if connection.asked_for_relay and not (connection.proven or self.current or self._search.sought_leader()):
+                unanswered = list(self._unsent)  # the request may have gone to the leader itself, in place of these
             self._on_failed_try(connection.endpoint, why, unanswered, time)
         if why.wrong_secret:
             self._spare.on_refused_secret(time)
@@ -296,7 +311,7 @@ class Router:
         """Send a probe that belongs to this connection, and is not repeated on another."""
         if connection.probe:
             connection.probe.replaced = True
-        probe = connection.probe = new_probe(self.probe_key, answer_time)
+        probe = connection.probe = new_probe(wire.probe(self.probe_key), answer_time)
         connection.send(probe, now())
         self.watch(probe)
         return probe
@@ -328,16 +343,27 @@ class Router:
                 self._use(opened[-1])
 
     def _probe_spare(self, spare: Connection) -> None:
-        """Ask whether a spare leads to the leader. Like a dial, this probe is never late."""
+        """Ask whether a spare leads to the leader, or have it relayed there. Like a dial, this probe is never late."""
 
         def on_answer(*_: object) -> None:
-            if not self.current:
+            if self._is_better(spare):
                 self._use(spare)
                 self._end_search()
 
-        spare.probe = new_probe(self.probe_key, math.inf)
+        key = self.probe_key
+        spare.asked_for_relay = self._may_ask_for_relay(spare)
+        frame = wire.ask_for_relay(key, self.wants_reserve()) if spare.asked_for_relay else wire.probe(key)
+        spare.probe = new_probe(frame, math.inf)
         spare.probe.on_answer = on_answer
         spare.send(spare.probe, now())
+
+    def _may_ask_for_relay(self, spare: Connection) -> bool:
+        can_ask = spare.offers_relay and not (spare.relayed_to or spare.pending)
+        return can_ask and not self.current and self._search.wants_relay(spare.endpoint, self.connections, now())
+
+    def _is_better(self, connection: Connection) -> bool:
+        """Report whether a connection that leads to the leader should become the current one."""
+        return not self.current or bool(self.current.relayed_to and not connection.relayed_to)
 
     def _use(self, connection: Connection) -> None:
         connection.was_current = True
@@ -420,10 +446,20 @@ class Router:
             self.tick_by(connection.silent_at)
         elif connection not in (self.current, *self._spare.kept) and connection.is_idle(time, IDLE_TIME):
             connection.close(_NOT_NEEDED)
+        elif connection.relayed_to and self.current not in (None, connection) and not connection.is_awaited():
+            connection.close(_NOT_NEEDED)  # this frees no lock: --release-on-disconnect rules out relays
         elif not connection.retired:
             self.tick_by(min(self._doubts.check(connection, time), connection.silent_at))
             if is_lane and not connection.ended:
                 connection.watch()  # this lets callers have it again
+
+    def _reset_sockets(self, time: float) -> None:
+        for sock, due_at in self.delayed_resets.copy().items():
+            if time >= due_at:
+                self.keeper.close(sock)
+                del self.delayed_resets[sock]
+            else:
+                self.tick_by(due_at)
 
     def _on_due(self, request: Request, time: float) -> None:
         if time >= request.deadline:
@@ -459,6 +495,7 @@ class Router:
         self._end_search()  # this remembers the leader
         for connection in self.connections.copy():
             connection.close(_NOT_NEEDED)
+        self._reset_sockets(math.inf)
         self.backlog = Backlog()
         self._forget_requests()
         self.next_tick = math.inf

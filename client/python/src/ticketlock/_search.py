@@ -21,6 +21,7 @@ from ._timers import (
     PATIENT_SECOND_DIAL_MAX,
     PAUSE_MIN,
     QUIET_SEARCH_TIME,
+    RELAY_AFTER,
     SECOND_DIAL_TIME,
 )
 
@@ -80,6 +81,8 @@ class Search:
         self._own_failures: dict[Endpoint, Disconnected] = {}
         self._hint: str | None = None  # who is said to lead
         self._leader: str | None = None  # the latest hint, also once it has been tried
+        self._sought: str | None = None  # the same, also once it has failed; it decides about a relay
+        self._relay_refusal = ""  # the latest; it outlasts the failure, since a follower may close after it
         self._announcer: Endpoint | None = None
         self._left_at: dict[Endpoint, float] = {}  # when each was last tried or given up
         self._heard_since = -math.inf  # a spare is passed over if nothing has arrived on it since then
@@ -115,7 +118,10 @@ class Search:
                 ahead, since = self._ahead
                 # A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
                 awaits_handshake = ahead in connected and (ahead in self._named_leader() or not opened)
-                self.due_at = max(self.due_at, since + self._pace.head_start(time, awaits_handshake))
+                head_start = self._pace.head_start(time, awaits_handshake)
+                if ahead not in connected and ahead in self._named_leader():  # it may be cut off from this client
+                    head_start = min(head_start, RELAY_AFTER)
+                self.due_at = max(self.due_at, since + head_start)
             if time < self.due_at or not (candidates := self._candidates(known, named, waiting, time)):
                 return None
             endpoint = min(candidates, key=lambda e: (e not in named, e not in opened, self._left_at.get(e, -math.inf)))
@@ -137,12 +143,29 @@ class Search:
         leader = self._named_leader()
         return bool(leader) and endpoint not in leader
 
+    def wants_relay(self, follower: Endpoint, connections: list[Connection], time: float) -> bool:
+        """Report whether to ask for a relay there. A leader that is only full or slow must get no more load."""
+        sought = self.sought_leader()
+        if not self._sought or follower in sought or time < self._began_at + RELAY_AFTER:
+            return False
+        reached = {each.endpoint for each in connections if each.has_connected and not each.ready}
+        reached |= {endpoint for endpoint, why in self._failures.items() if why.turned_away}
+        return reached.isdisjoint(sought or self._directory.endpoints())
+
+    def sought_leader(self) -> list[Endpoint]:
+        """Return the endpoints of the leader that was last named, even if it has failed since."""
+        return self._machine_called(self._sought)
+
     def _named_leader(self) -> list[Endpoint]:
-        named = self._directory.endpoints_called(self._leader)
+        return self._machine_called(self._leader)
+
+    def _machine_called(self, address: str | None) -> list[Endpoint]:
+        named = self._directory.endpoints_called(address)
         return [each for each in named if each.is_only_machine(named)]
 
     def on_announcement(self, address: str, announcer: Endpoint) -> None:
-        self._hint, self._leader, self._announcer = address, address, announcer
+        self._hint = self._leader = self._sought = address
+        self._announcer = announcer
         self._round, self._caller_rounds, self._ahead, self._began_at = -1, 0, None, math.inf
 
     def may_use(self, connection: Connection) -> bool:
@@ -175,7 +198,8 @@ class Search:
             self._left_at[endpoint] = time
         if why.redirect:
             named = self._directory.endpoints_called(why.redirect)
-            self._hint = self._leader = why.redirect
+            self._hint = self._leader = self._sought = why.redirect
+            self._relay_refusal = why.relay_refusal or self._relay_refusal
             self._ahead = (named[0], time) if named else None
             if self._round == 0:
                 self._round_began = -math.inf
@@ -208,6 +232,8 @@ class Search:
                 reason = f"{own.reason}, and on another try: {reason}"
             reasons[str(endpoint)] = reason
         listed = "; ".join(f"{where}: {reason}" for where, reason in (reasons | self._directory.errors()).items())
+        if self._relay_refusal:
+            listed += f"; a relay was refused: {self._relay_refusal}"
         return Unavailable(self._greetings.add_advice(f"no lock server is available ({listed or 'no response'})"))
 
     def _candidates(

@@ -32,6 +32,7 @@ RULES_JOBS = RULES_AND_INSPECT + 1  # S, U and O, which come with the rules that
 ACQUIRED, TIMED_OUT, HELD, BUSY, RELEASED, RENEWED, NOT_HELD, WITHDRAWN, MOVED, LEADER, ERROR = b"ATHBRKNWMLE"
 INSPECTED = ord("I")
 RECEIPT = ord("G")
+RELAY = ord("Y")
 _KEEP_ALIVE = ord("\n")
 _MAX_PLACE_DIGITS = 5
 _NO_PLACE = 65535  # in a receipt
@@ -58,7 +59,7 @@ _LAYOUTS = {
     WITHDRAWN: (8, "withdraw", 0),
     **dict.fromkeys((TIMED_OUT, BUSY), (8, "acquire", 0)),
     **dict.fromkeys((RELEASED, RENEWED, NOT_HELD), (8, "token", 0)),
-    **dict.fromkeys((MOVED, LEADER, ERROR), (0, "", 0)),
+    **dict.fromkeys((MOVED, LEADER, ERROR, RELAY), (0, "", 0)),
 }
 _ACQUIRE = struct.Struct(">cII8sHHB")
 _HELD = struct.Struct(">8xBIQI")
@@ -136,6 +137,10 @@ def is_lock_greeting(line: bytes) -> bool:
 
 def is_full(nonce: bytes) -> bool:
     return b"f" in _capabilities(nonce)
+
+
+def offers_relay(nonce: bytes) -> bool:
+    return nonce.endswith(b".q") and b"r" in _capabilities(nonce)
 
 
 def max_lease_of(nonce: bytes) -> float:
@@ -228,6 +233,11 @@ def probe(key: bytes) -> Frame:
     return release(key, _PROBE_TOKEN)
 
 
+def ask_for_relay(key: bytes, wants_reserve: bool) -> Frame:
+    """The leader answers it as a probe, and so does a member that neither relays nor refuses."""
+    return PROBE_TAG, b"Y%c%b\n" % (wants_reserve, key)
+
+
 def parse(data: bytes, start: int) -> tuple[Response | None, int]:
     """Return the response at start, if it is complete, and where the rest begins. Raise ValueError if it is bad."""
     size = len(data)
@@ -251,6 +261,8 @@ def parse(data: bytes, start: int) -> tuple[Response | None, int]:
         raise ValueError("the server sent a grant with a malformed place")
     if op == RECEIPT and not _is_key_set(data[text:end]):
         raise ValueError("the server sent a receipt with malformed keys")
+    if op == RELAY and data[text] in b" \n":
+        raise ValueError("the server has answered a request for a relay without naming the leader")
     header = data[start + 1 : text]
     return Response(op, (kind, header[at : at + 8]), header, data[text:end]), end + 1
 

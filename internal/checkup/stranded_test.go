@@ -21,6 +21,8 @@ func TestStrandedClientsAreNamedWithAMemberThatTheyReach(t *testing.T) {
 		"a follower is behind":   {"a", "a", func(v views) { v[0].Members[1].Condition = api.ConditionBehind }, "a", "3"},
 		"only a spare sees it":   {"a", "", func(v views) { v[0].Members[1].Kind = api.KindSpare }, "a", ""},
 		"the leader is down":     {"a", "a", func(v views) { v[0].Members[0].Up = false }, "", ""},
+		"the leader is full":     {"a", "a", func(v views) { v[0].Members[0].RefusesClients = true }, "", ""},
+		"a follower is full":     {"a", "a", func(v views) { v[0].Members[2].RefusesClients = true }, "a", "2"},
 		"the leader has changed": {"a", "", func(v views) { v[1].Leader = "former:5225" }, "", ""},
 	} {
 		v := healthy()

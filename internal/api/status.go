@@ -67,8 +67,10 @@ type Status struct {
 	Redirected []Redirected `json:"redirected"`
 	// StrandedHosts have a client that reaches this node, and keeps searching for the leader in vain.
 	StrandedHosts []string `json:"stranded_hosts"`
-	Rules         Rules    `json:"rules"`
-	Places        Places   `json:"places"`
+	// RelayedHosts have a client that this node relays to the leader, or has relayed in the last minute.
+	RelayedHosts []string `json:"relayed_hosts"`
+	Rules        Rules    `json:"rules"`
+	Places       Places   `json:"places"`
 	// SurvivesLoss is true if this node is ready, and knows that its cluster would go on
 	// serving without any one member.
 	SurvivesLoss bool `json:"survives_loss"`

@@ -38,6 +38,7 @@ const (
 	LeaseTooLong    = "lease_too_long"
 	Redirects       = "redirects"
 	StrandedClients = "stranded_clients"
+	RelayedClients  = "relayed_clients"
 	NoSpareVote     = "no_spare_vote"
 	StopHeldBack    = "stop_held_back"
 	RepairBlocked   = "repair_blocked"
@@ -50,9 +51,11 @@ const (
 // cluster's health is judged by the first status, and the others add what only they know.
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
 	found := slices.Concat(health(views), inMemory(views), staleStores(views), addresses(views), roundTrips(views),
-		fullDisks(views[0]), refusedClients(views), strandedClients(views), slowLeader(views), settings(views), maxLeases(views), certificates(now, views))
+		fullDisks(views[0]), refusedClients(views), strandedClients(views), Relays(views), slowLeader(views), settings(views), maxLeases(views),
+		certificates(now, views))
+	relayed := relayedHosts(views)
 	for _, s := range views {
-		found = slices.Concat(found, claim(s, name(s)), redirects(s))
+		found = slices.Concat(found, claim(s, name(s)), redirects(s, relayed))
 		if s.Vitals != nil {
 			found = slices.Concat(found, disk(s), limits(s), Quotas(s), outdatedFiles(s))
 		}

@@ -175,11 +175,15 @@ func UnreachableFromHere(s *api.Status, node int, kind, address string, why erro
 }
 
 // redirects can only guess: a host that starts many short-lived clients looks the same, and is served.
-func redirects(s *api.Status) (found []api.Finding) {
+// It leaves out the relayed hosts, whose clients are redirected before they ask for a relay.
+func redirects(s *api.Status, relayed []string) (found []api.Finding) {
 	for _, r := range s.Redirected {
+		if isAmong(relayed, r.Host) {
+			continue
+		}
 		found = append(found, finding(Redirects, api.Note, []int{s.Node},
 			fmt.Sprintf("clients on %s keep being redirected: %d times in %s by %s", r.Host, r.Count, api.Seconds(r.ForS), name(s)),
-			fmt.Sprintf(`If they do not know the leader, %s, they have no service: add it to their settings, or use "ticket member lead"`, s.Leader)))
+			fmt.Sprintf(`If they do not know the leader, %s, and get no relay, they have no service: add it to their settings, or use "ticket member lead"`, s.Leader)))
 	}
 	return found
 }

@@ -24,6 +24,16 @@ func growing() *fakeServer {
 	return s
 }
 
+func TestRelayedHostsAreACalmNoteInABrowser(t *testing.T) {
+	s := growing()
+	s.status.RelayedHosts = []string{"192.0.2.12", "192.0.2.13"}
+	p, server := open(t, s, wide)
+	awaitText(p, "#findings .calm", "Clients on 192.0.2.12, 192.0.2.13 have been served through a follower")
+	awaitText(p, "#pulse", "live")
+	picture(p, "relayed")
+	quiet(t, p, server, "")
+}
+
 func TestAChangeOfMembersInABrowser(t *testing.T) {
 	s := growing()
 	p, server := open(t, s, wide)

@@ -150,11 +150,13 @@ func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 	s.Digests, s.Members, s.Redirected = notNil(s.Digests), notNil(s.Members), notNil(s.Redirected)
 	if callerOf(r).session != nil {
 		s.Redirected = s.Redirected[:0] // they may be the hosts of other teams
-		s.StrandedHosts = nil
-		s.Findings = slices.DeleteFunc(s.Findings, func(f api.Finding) bool { return f.Check == checkup.Redirects || f.Check == checkup.StrandedClients })
+		s.StrandedHosts, s.RelayedHosts = nil, nil
+		s.Findings = slices.DeleteFunc(s.Findings, func(f api.Finding) bool {
+			return f.Check == checkup.Redirects || f.Check == checkup.StrandedClients || f.Check == checkup.RelayedClients
+		})
 		hideOtherQuotas(&s, Query{Caller: callerOf(r).identity()})
 	}
-	s.Findings, s.StrandedHosts = notNil(s.Findings), notNil(s.StrandedHosts)
+	s.Findings, s.StrandedHosts, s.RelayedHosts = notNil(s.Findings), notNil(s.StrandedHosts), notNil(s.RelayedHosts)
 	writeJSON(w, s)
 }
 

@@ -150,6 +150,9 @@ func (b *Backend) status(ctx context.Context) (api.Status, error) {
 		return api.Status{}, cmp.Or(b.store().fault(), err)
 	}
 	status := b.describe(&v)
+	if r := b.attached.Load(); r != nil {
+		status.RelayedHosts = r.Loop.RelayedHosts() // not in the snapshot, so that the event loop does not sort them
+	}
 	quotas, err := b.quotas(ctx)
 	if err != nil {
 		return api.Status{}, err

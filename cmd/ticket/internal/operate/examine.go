@@ -84,10 +84,10 @@ func examine(a *remote.AdminClient, n remote.Network, trusted []*x509.Certificat
 	e.checkLongestQueue(mostInformed(e.patients))
 	e.checkLongestLease(mostInformed(e.patients), checkup.LowestMaxLease(views))
 	e.compareCredentials()
-	// A healthy cluster can have a note, so those of Examine are left to "ticket status".
+	// A healthy cluster can have a note, so that is no finding. Most of Examine's are left to "ticket status".
 	e.Findings = slices.DeleteFunc(append([]api.Finding{}, e.Findings...), func(f api.Finding) bool { return f.Severity == api.Note })
 	checkup.Sort(e.Findings)
-	e.Notes = checkup.MissingWaitingPeriod(views)
+	e.Notes = slices.Concat(checkup.Relays(views), checkup.MissingWaitingPeriod(views))
 	return e, nil
 }
 

@@ -61,7 +61,9 @@ func (f *SecretsFolder) adviceOnOutage(err error) string {
 		ifFull       = "a server is at its limit on connections: stop some of its clients, or raise its --max-conns"
 		ifLeaderless = "check that a majority of its members is running"
 	)
-	full := strings.Contains(err.Error(), string(proto.TooManyConnections)) // the client has no error value for this
+	// The client has no error values for a full server or a refused relay.
+	_, refusal, relayRefused := strings.Cut(err.Error(), "a relay was refused: ")
+	full := strings.Contains(err.Error(), string(proto.TooManyConnections)) || strings.Contains(refusal, "--max-conns")
 	leaderless := errors.Is(err, client.ErrNoLeader)
 	switch {
 	case full && leaderless:
@@ -70,6 +72,8 @@ func (f *SecretsFolder) adviceOnOutage(err error) string {
 		return ifFull
 	case leaderless:
 		return ifLeaderless
+	case relayRefused:
+		return "check that " + f.addressSource() + " leads to all members, and that this machine reaches the leader"
 	case f.HTTPS:
 		return "check " + f.addressSource() + ", and that the server is running"
 	}

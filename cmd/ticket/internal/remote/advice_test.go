@@ -14,3 +14,10 @@ func TestAFullMemberDoesNotHideTheAdviceOnAMissingLeader(t *testing.T) {
 		t.Errorf("advice: %s", advice)
 	}
 }
+
+func TestARelayThatAFullLeaderRefusesGetsTheAdviceOnTheLimit(t *testing.T) {
+	err := fmt.Errorf("%w: the leader is a:5225, and a relay was refused: the leader has reached --max-conns", client.ErrUnavailable)
+	if advice := new(SecretsFolder).adviceOn(err); !strings.Contains(advice, "raise its --max-conns") {
+		t.Errorf("advice: %s", advice)
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -43,6 +42,10 @@ func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 	t.Parallel()
 	s := stageCluster(t, func(_ int, cfg *server.Config) { cfg.GrantAfter = time.Millisecond }) // without one, --json has a note
 	s.wantSilence("just started")
+	// This comes before the clients, because a slow change of leader may have one relayed for a moment, which is a note.
+	if code, stdout, stderr := s.ticket("doctor", "--json", "--settle", "1m"); code != 0 || stdout+stderr != `{"findings":[],"unchecked":[]}`+"\n" {
+		t.Errorf("exit code %d, and\n%s%s", code, stdout, stderr)
+	}
 	s.keepBusy(8)
 	s.wantSilence("busy")
 	for _, node := range []int{2, 3} { // at least one is a change
@@ -57,9 +60,6 @@ func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 		})
 	})
 	s.wantSilence("measured")
-	if code, stdout, stderr := s.ticket("doctor", "--json", "--settle", "1m"); code != 0 || stdout+stderr != `{"findings":[],"unchecked":[]}`+"\n" {
-		t.Errorf("exit code %d, and\n%s%s", code, stdout, stderr)
-	}
 }
 
 func TestDoctorSaysNothingAboutAHealthyServer(t *testing.T) {
@@ -235,20 +235,8 @@ func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
 func TestDoctorFindsAClientThatAloneIsCutOffFromTheLeader(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	s := stageCluster(t, steadyLeader)
-	s.awaitFormed()
-	s.lead(1)
-	s.keepBusy(1)
-	cutOff := require.Value(client.New(s.lockAddrs(), client.WithLeaderTimeout(patience),
-		client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-			if addr == s.configs[0].Addresses.Listen {
-				<-ctx.Done()
-				return nil, ctx.Err()
-			}
-			dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}}
-			return dialer.DialContext(ctx, "tcp", addr)
-		})))
-	defer cutOff.Close()
+	s := stageWithLeaderOne(t, refusingRelays)
+	cutOff := s.cutOffClient()
 	granted := make(chan error, 1)
 	go func() {
 		_, err := cutOff.Acquire(t.Context(), "job")

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,8 +12,11 @@ import (
 	"testing"
 
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/proto"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/need"
+	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // secureTrio is three members on loopback that were set up with "ticketd certs".
@@ -45,6 +50,17 @@ func startSecureTrio(t *testing.T) (c secureTrio) {
 		cluster.StartServer(t, exec.Command(server, append([]string{"serve"}, common...)...))
 	}
 	return c
+}
+
+// probe returns a member's answer to a probe over TLS.
+func (c secureTrio) probe(t *testing.T, node int) rawclient.Reply {
+	read := func(name string) []byte { return require.Value(os.ReadFile(filepath.Join(c.dir, "clients", name))) }
+	trust := x509.NewCertPool()
+	trust.AppendCertsFromPEM(read("ca.crt"))
+	nc := require.Value(tls.Dial("tcp", c.client[node-1], &tls.Config{RootCAs: trust}))
+	defer nc.Close()
+	conn := require.Result[*rawclient.Conn](t)(rawclient.Open(nc, strings.TrimSpace(string(read("client-secret")))))
+	return require.Result[rawclient.Reply](t)(conn.Ask(proto.AppendRelease(nil, proto.ProbeToken, []byte("k"))))
 }
 
 func TestOneFolderServesLocksAndAdministration(t *testing.T) {
@@ -117,10 +133,13 @@ func TestWithAFolderCommandsFollowTheLeaderOverTLS(t *testing.T) {
 		{"127.0.0.1", "locks", 0, "\nk "},
 		{"127.0.0.1", "force-release k", 0, "answered by https://" + c.http[1]},
 		{"clients", "run k --addr " + strings.Join(c.client[:], ",") + " -- true", 0, ""},
-		{"clients", "acquire k --wait 0", exit.NotAcquired, c.client[1]}, // the redirect names the port for TLS
+		{"clients", "acquire k --wait 0", 0, ""}, // the folder names only node 1, which relays
 	} {
 		if stdout, stderr := wantCode(t, with(step.folder, step.args), step.code); !strings.Contains(stdout+stderr, step.want) {
 			t.Errorf("%+v:\n%s%s", step, stdout, stderr)
 		}
+	}
+	if redirect := c.probe(t, 1); redirect.Text != c.client[1] {
+		t.Errorf("a client that asks for no relay gets %v, and not the leader's port for TLS", redirect)
 	}
 }

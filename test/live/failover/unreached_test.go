@@ -31,8 +31,9 @@ type calmCluster struct {
 	ballot           string
 }
 
-func startCalmCluster(t *testing.T) *calmCluster {
-	nodes := cluster.ForTest(t, cluster.Options{Program: serverProgram(t), Nodes: 3, Wire3: true, Args: []string{"--election-timeout", "4s"}})
+func startCalmCluster(t *testing.T, flags ...string) *calmCluster {
+	flags = append([]string{"--election-timeout", "4s"}, flags...)
+	nodes := cluster.ForTest(t, cluster.Options{Program: serverProgram(t), Nodes: 3, Wire3: true, Args: flags})
 	require.NoError(t, nodes.StartAll())
 	require.NoError(t, nodes.AwaitSettled(t.Context()))
 	c := &calmCluster{Cluster: nodes, t: t}
@@ -68,11 +69,11 @@ func (c *calmCluster) newClient(addresses ...string) *client.Client {
 	return locks
 }
 
-// runSideBySide runs all cases at once, whatever -parallel says, because they only wait.
-func runSideBySide(t *testing.T, cases map[string]func(*calmCluster)) {
+// runSideBySide runs all cases at once, whatever -parallel says, because they only wait. The flags are the servers'.
+func runSideBySide(t *testing.T, cases map[string]func(*calmCluster), flags ...string) {
 	var running sync.WaitGroup
 	for name, play := range cases {
-		running.Go(func() { t.Run(name, func(t *testing.T) { play(startCalmCluster(t)) }) })
+		running.Go(func() { t.Run(name, func(t *testing.T) { play(startCalmCluster(t, flags...)) }) })
 	}
 	running.Wait()
 }
@@ -116,7 +117,7 @@ func TestASilentClientPreventsAHandOverUntilItLeaves(t *testing.T) {
 			require.NoError(c.t, client.HandshakeWire3(silent, nil, &fingerprint, func(*wire3.Hello) error { return nil }))
 			play(c, silent)
 		},
-	})
+	}, "--release-on-disconnect") // so that the follower's client gets no relay
 }
 
 func TestAHealthyClusterHasNoHandOver(t *testing.T) {

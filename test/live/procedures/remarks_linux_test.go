@@ -34,11 +34,9 @@ func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 		r.await("ticket status", "^OK.* 3 voters")
 
 		r.follow([]string{"$ ticket member lead 2"})
-		stuck := r.network.command(r.t.Context(), operator, asClient+"ticket run stuck --addr a.example:5225 --wait 3m -- true")
-		r.must(stuck.Start())
-		r.await("ticket status", "^Clients on "+nameServerIP+" keep being redirected.* by node 1")
+		r.must(r.network.command(r.t.Context(), operator, asClient+"ticket run relayed --addr a.example:5225 --wait 3m -- true").Run())
+		r.await("ticket status", "^Clients on .*"+nameServerIP+".* have been served through a follower")
 		r.follow([]string{"$ ticket member lead 1"})
-		r.must(stuck.Wait())
 
 		// The leader is the only server that the command knows. It is killed at ever later moments.
 		remove := "ticket member remove 1 --http a.example:5280"

@@ -103,7 +103,7 @@ func (c *conn) readReplies(server net.Conn, frames codec) {
 		if c.enqueue(c.replies, arrival{f, err}); err != nil {
 			return
 		}
-		if f.Kind != Challenge && f.Kind != Other {
+		if f.Kind != Challenge && f.Kind != Relayed && f.Kind != Other {
 			c.unanswered.Add(-1)
 		}
 	}

@@ -34,11 +34,13 @@ const (
 	Withdrawn Kind = "withdrawn"
 	Inspected Kind = "inspected"
 	Found     Kind = "found"
-	Redirect  Kind = "redirect"
+	Redirect  Kind = "redirect" // also the refusal of a relay
+	Relayed   Kind = "relayed"  // from here on, a follower passes the connection on to the leader
 )
 
 // Probe is the release of a token that was never granted, or the answer to it. Clients use that
-// to find the leader or to test a connection, and it says nothing about any lock.
+// to find the leader or to test a connection, and it says nothing about any lock. A request for a
+// relay is a probe too, since that is how a leader answers it.
 const Probe Kind = "probe"
 
 // Closed is no frame either: the client has closed its connection. Rules are not asked about it.
@@ -58,7 +60,9 @@ type Frame struct {
 	Text               string // the first key, an address or a reason
 	Token              uint64
 	Wait, Lease, Delay time.Duration
-	Resumed            bool // of a Digest: its connection has resumed a TLS session
+	Resumed            bool   // of a Digest: its connection has resumed a TLS session
+	AsksForRelay       bool   // of a Probe
+	Refusal            string // of a Redirect: why the follower does not relay, if it was asked
 
 	bytes []byte
 }
@@ -74,6 +78,12 @@ func (f Frame) String() string {
 	}
 	if f.Resumed {
 		text += " in a resumed session"
+	}
+	if f.AsksForRelay {
+		text += ", asking for a relay"
+	}
+	if f.Refusal != "" {
+		text += ", refusing a relay: " + f.Refusal
 	}
 	switch f.Kind {
 	case Acquire:

@@ -30,6 +30,9 @@ type Config struct {
 	Secret string
 	// OlderAtFirst limits Older to the first connection.
 	OlderAtFirst bool
+	// NoRelays turns each request for a relay into a plain probe. The client then meets followers
+	// whose leader takes no relays.
+	NoRelays bool
 	// Observe is told of each frame before the action is taken, one frame at a time.
 	Observe func(Frame, Action)
 }
@@ -62,8 +65,10 @@ type codec interface {
 func Start(config Config) (*Proxy, error) {
 	p := &Proxy{config: config, granted: map[uint64]bool{}}
 	p.closed, p.close = context.WithCancel(context.Background())
+	var plainTCP net.ListenConfig
+	plainTCP.SetMultipathTCP(false) // such a socket would not take the filter of DropDials
 	for _, front := range config.Fronts {
-		listener, err := net.Listen("tcp", front.Listen)
+		listener, err := plainTCP.Listen(p.closed, "tcp", front.Listen)
 		if err != nil {
 			p.Close()
 			return nil, err

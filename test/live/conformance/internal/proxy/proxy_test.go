@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -139,6 +140,64 @@ func TestInspectPassesUnlessTheServerIsOlder(t *testing.T) {
 			t.Errorf("got %v and %v", asked, answered)
 		}
 	}
+}
+
+func TestARequestForARelayIsAProbe(t *testing.T) {
+	request := proto.AppendRelayRequest(nil, proto.RelayRequest{Key: []byte("k"), WantsReserve: true})
+	for want, config := range map[string]Config{
+		string(request): {},
+		string(proto.AppendRelease(nil, proto.ProbeToken, []byte("k"))): {NoRelays: true},
+		badFrame: {Older: map[int]*Version{0: Version150}},
+	} {
+		_, frames, client, server := connect(t, config)
+		require.Value(client.Write(request))
+		got := make([]byte, len(want))
+		if require.Value(io.ReadFull(server, got)); string(got) != want {
+			t.Errorf("the server got %q, want %q", got, want)
+		}
+		if f := next(frames, Probe); !f.AsksForRelay || f.Text != "k" {
+			t.Errorf("got %v", f)
+		}
+	}
+}
+
+func TestTheAnswersToARequestForARelayNameTheProxy(t *testing.T) {
+	p, frames, client, server := connect(t, Config{})
+	for kind, refusal := range map[Kind]string{Relayed: "", Redirect: "there is no room"} {
+		require.Value(server.Write(proto.AppendRelayReply(nil, proto.RelayReply{Leader: server.LocalAddr().String(), Refusal: refusal})))
+		want := proto.AppendRelayReply(nil, proto.RelayReply{Leader: p.Addrs()[0], Refusal: refusal})
+		if got := require.Value(bufio.NewReader(client).ReadString('\n')); got != string(want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if f := next(frames, kind); f.Refusal != refusal {
+			t.Errorf("got %v", f)
+		}
+	}
+}
+
+func TestAnAnnouncedLimitKeepsTheOfferOfRelays(t *testing.T) {
+	w := wire2{limit: time.Second}
+	for own, want := range map[string]string{"r.ij.d.q": ".ijm1000.d.q", "x.ijr.d.q": ".ijrm1000.d.q"} {
+		if got := w.nonceSuffix(&proto.Challenge{Nonce: []byte(own)}); got != want {
+			t.Errorf("%s: got %s, want %s", own, got, want)
+		}
+	}
+}
+
+func TestADroppedDialHangs(t *testing.T) {
+	p, _, _, _ := connect(t, Config{})
+	if err := p.DropDials(0); err != nil {
+		t.Fatal(err)
+	}
+	_, err := net.DialTimeout("tcp", p.Addrs()[0], 100*time.Millisecond)
+	if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() {
+		t.Errorf("got %v, want a timeout", err)
+	}
+	if err := p.AcceptDials(0); err != nil {
+		t.Fatal(err)
+	}
+	p.SetRule(Outage) // the server no longer listens, and a reset could fail the dial
+	require.Value(net.Dial("tcp", p.Addrs()[0])).Close()
 }
 
 func TestAJoinedFrameArrivesWithTheNext(t *testing.T) {

@@ -72,6 +72,11 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 		}
 		return Frame{Kind: Digest, bytes: line}, err
 	}
+	if op, err := in.Peek(1); err != nil {
+		return Frame{}, err
+	} else if proto.Op(op[0]) == proto.OpRelay {
+		return w.readRelayRequest(in)
+	}
 	var r proto.Request
 	raw, err := readFrame(in, func(b []byte) (int, bool) {
 		n, reason := proto.ParseJobRequest(b, &r)
@@ -93,6 +98,21 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	}, err
 }
 
+func (w *wire2) readRelayRequest(in *bufio.Reader) (Frame, error) {
+	var r proto.RelayRequest
+	raw, err := readFrame(in, func(b []byte) (int, bool) {
+		n, reason := proto.ParseRelayRequest(b, &r)
+		return n, reason != proto.BadFrame
+	})
+	switch {
+	case w.older != nil:
+		raw = []byte(badFrame)
+	case w.proxy.config.NoRelays && r.Key != nil:
+		raw = proto.AppendRelease(nil, proto.ProbeToken, r.Key)
+	}
+	return Frame{Kind: Probe, AsksForRelay: true, Text: string(r.Key), bytes: raw}, err
+}
+
 func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if !w.challenged {
 		line, err := in.ReadBytes('\n')
@@ -101,9 +121,14 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 			w.realDigest.Store(new(append(proto.Digest([]byte(w.proxy.config.Secret), nonce), '\n')))
 			plain, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte("."))
-			line = fmt.Appendf(nil, "%s%s\n", plain, w.nonceSuffix())
+			line = fmt.Appendf(nil, "%s%s\n", plain, w.nonceSuffix(&proto.Challenge{Nonce: nonce}))
 		}
 		return Frame{Kind: Challenge, bytes: line}, err
+	}
+	if op, err := in.Peek(1); err != nil {
+		return Frame{}, err
+	} else if op[0] == proto.ReplyRelay {
+		return w.readRelayReply(in)
 	}
 	var r proto.Reply
 	raw, err := readFrame(in, func(b []byte) (int, bool) {
@@ -113,21 +138,45 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if kind, known := w.receipts.Load(r.Owner); known && r.Op == proto.ReplyReceipt {
 		f.Kind = kind.(Kind)
 	}
-	if f.Kind == Redirect && !w.proxy.config.MappedPorts {
-		if front := slices.IndexFunc(w.proxy.config.Fronts, func(front Front) bool { return front.Server == f.Text }); front >= 0 {
-			f.Text = w.proxy.Addrs()[front]
-			f.bytes = fmt.Appendf(nil, "%c%s\n", r.Op, f.Text)
-		}
+	if f.Kind == Redirect {
+		f.Text = w.addressForClient(f.Text)
+		f.bytes = fmt.Appendf(nil, "%c%s\n", r.Op, f.Text)
 	}
 	return f, err
 }
 
-// nonceSuffix returns what the proxy announces in place of the server.
-func (w *wire2) nonceSuffix() string {
+func (w *wire2) readRelayReply(in *bufio.Reader) (Frame, error) {
+	var r proto.RelayReply
+	if _, err := readFrame(in, func(b []byte) (int, bool) { return proto.ParseRelayReply(b, &r) }); err != nil {
+		return Frame{}, err
+	}
+	r.Leader = w.addressForClient(r.Leader)
+	f := Frame{Kind: Relayed, Text: r.Leader, Refusal: r.Refusal, bytes: proto.AppendRelayReply(nil, r)}
+	if r.Refusal != "" {
+		f.Kind = Redirect
+	}
+	return f, nil
+}
+
+// addressForClient returns how the client is told of a server; see Config.MappedPorts.
+func (w *wire2) addressForClient(server string) string {
+	front := slices.IndexFunc(w.proxy.config.Fronts, func(front Front) bool { return front.Server == server })
+	if front < 0 || w.proxy.config.MappedPorts {
+		return server
+	}
+	return w.proxy.Addrs()[front]
+}
+
+// nonceSuffix returns what the proxy announces in place of the server's own challenge.
+func (w *wire2) nonceSuffix(own *proto.Challenge) string {
 	if w.older != nil {
 		return w.older.nonceSuffix
 	}
-	return fmt.Sprintf(".ijm%d.d.q", w.limit.Milliseconds())
+	letters := "ij"
+	if own.Relays() {
+		letters += "r"
+	}
+	return fmt.Sprintf(".%sm%d.d.q", letters, w.limit.Milliseconds())
 }
 
 // announcement is the frame in which a member names a new leader.

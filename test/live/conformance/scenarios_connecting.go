@@ -30,22 +30,24 @@ const (
 	slowAnswer = time.Second
 )
 
+// Where a scenario is about the way to the leader, it has NoRelays. A relay would serve a client that never finds that way.
 var findsTheCluster = []scenario{
 	{name: "a silent member", play: func(s *scene) {
 		silenceFirstContact(s)
 		s.start().hold(ask{lease: longLease}).succeed()
 	}},
 	{name: "followers come first in the list", only: threeNodes, play: func(s *scene) {
+		s.startProxy(proxy.Config{NoRelays: true}, s.targets())
 		s.start().hold(ask{once: true, lease: longLease}).succeed()
 	}},
 	{name: "mapped ports", only: threeNodes, play: func(s *scene) {
-		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
+		s.startProxy(proxy.Config{MappedPorts: true, NoRelays: true}, s.targets())
 		c := s.start().hold(ask{lease: 2 * s.lease})
 		c.surviveCut() // also shows that the client has not gone to an address that it was not given
 		c.succeed()
 	}},
 	{name: "one name for all members", only: threeNodes, play: func(s *scene) {
-		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
+		s.startProxy(proxy.Config{MappedPorts: true, NoRelays: true}, s.targets())
 		s.giveName()
 		s.resolveTo(0, 0, 1, 2)
 		c := s.start().hold(ask{lease: 2 * s.lease})
@@ -123,12 +125,12 @@ var findsTheCluster = []scenario{
 	{name: restartedInMemory, needs: needs(lockProtocol), only: threeNodes, play: restartMembersInMemory},
 	{name: "the leader vanishes behind mapped ports", only: threeNodes, play: func(s *scene) {
 		s.ownCluster()
-		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
+		s.startProxy(proxy.Config{MappedPorts: true, NoRelays: true}, s.targets())
 		loseLeader(s, s.makeLeaderVanish)
 	}},
 	{name: "the leader vanishes behind one name", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
 		s.ownCluster()
-		s.startProxy(proxy.Config{MappedPorts: true}, s.targets()) // as when members name each other by names of their own
+		s.startProxy(proxy.Config{MappedPorts: true, NoRelays: true}, s.targets()) // as when members name each other by names of their own
 		s.giveName()
 		s.resolveTo(0, 0, 1, 2)
 		loseLeader(s, s.makeLeaderVanish)

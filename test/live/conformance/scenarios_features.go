@@ -132,7 +132,7 @@ var keySets = []scenario{
 
 var environment = []scenario{
 	{name: "addresses are separated by commas or white space", needs: needs(lockProtocol), play: func(s *scene) {
-		s.startProxy(proxy.Config{MappedPorts: true}, slices.Concat(s.targets()[:1], s.targets()))
+		s.startProxy(proxy.Config{MappedPorts: true, NoRelays: true}, slices.Concat(s.targets()[:1], s.targets()))
 		s.proxy.CloseFront(0)
 		addrs := s.proxy.Addrs()
 		s.env["TICKET_ADDR"] = addrs[0] + " " + strings.Join(addrs[1:], ", ") + ",\r\n"

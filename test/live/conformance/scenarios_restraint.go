@@ -259,6 +259,7 @@ var idleIsFree = []scenario{
 		s.require(s.framesAfter(last, proxy.Connect)[0].Front == leader, "the client has forgotten the leader")
 	}},
 	{name: "keeps the connection of a grant that is not released", needs: needs(lockProtocol), play: func(s *scene) {
+		s.startProxy(proxy.Config{NoRelays: true}, s.targets()) // a client may leave a relay on which its grant has arrived
 		c := s.start().hold(ask{lease: longLease})
 		s.letPass(idleMax)
 		s.require(!s.sawOn(s.awaitFrame(proxy.Granted).Conn, proxy.Closed), "the client has closed the connection on which its grant arrived")

@@ -137,7 +137,7 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
 		r := worldForTests(t).runJob(job{client: old, scenario: s})
 		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":7.*"cannot"`).MatchString(got) {
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":8.*"cannot"`).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 		if excuse := current.excuse(s); excuse != "" {
@@ -183,17 +183,29 @@ func TestAnAdapterOfRelease150MissesOnlyWhatCameLater(t *testing.T) {
 	}
 }
 
-func TestAnAdapterOfVersion5MissesOnlyPoolsAndHolderIDs(t *testing.T) {
+func TestAnAdapterOfVersion5MissesOnlyWhatCameLater(t *testing.T) {
 	old := &client{version: 5}
 	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); (excuse != "") != isAboutJobs(s) {
+		if excuse := old.excuse(s); (excuse != "") != (isAboutJobs(s) || s.group == anyMemberServes) {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}
 }
 
+func TestOnlyNewAdaptersOfTheLockProtocolMustAskForRelays(t *testing.T) {
+	old, example := &client{version: 7}, &client{version: adapterVersion, cannot: map[string]string{string(lockProtocol): "it uses HTTP"}}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.7.0") != (s.group == anyMemberServes) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+		if s.group == anyMemberServes && example.excuse(s) == "" {
+			t.Errorf("%v is given to a client of the HTTP API", s)
+		}
+	}
+}
+
 func cameAfterRelease150(s scenario) bool {
-	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s)
+	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s) || s.group == anyMemberServes
 }
 
 func isAboutJobs(s scenario) bool {

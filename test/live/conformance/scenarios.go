@@ -22,6 +22,7 @@ var rules = []group{
 // recovery are the rules that keep a client from losing a lock without need.
 var recovery = []group{
 	{"Kept if it can be", keptIfItCanBe},
+	{anyMemberServes, servedByAnyMember},
 	{"Silence is noticed", silenceIsNoticed},
 	{"Released in the end", releasedInTheEnd},
 	{"No stampede", noStampede},
@@ -152,6 +153,8 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
+	case s.group == anyMemberServes:
+		return 8
 	case s.group == noSilentLeftover, s.group == noSilentTypo:
 		return 7
 	case slices.Contains(s.needs, hasPools), slices.Contains(s.needs, hasHolderIDs):

@@ -74,7 +74,7 @@ func startNodes(w *world, opt cluster.Options, electionTimeout time.Duration) (*
 	}
 	done := w.takeTurnToStart()
 	opt.Program, opt.Dir = w.ticketd, dir
-	opt.Args = []string{"--auth-token-file", s.secretFile, "--election-timeout", electionTimeout.String()}
+	opt.Args = append(opt.Args, "--auth-token-file", s.secretFile, "--election-timeout", electionTimeout.String())
 	s.nodes, err = cluster.New(opt)
 	if err == nil {
 		err = s.nodes.StartAll()

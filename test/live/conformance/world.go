@@ -40,11 +40,13 @@ func newWorld(o options, dir string) (*world, error) {
 	w := &world{options: o, dir: dir, names: names, starting: make(chan struct{}, runtime.NumCPU())}
 	w.shared = map[topology]func() (*servers, error){
 		standalone: sync.OnceValues(func() (*servers, error) { return startStandalone(w) }),
-		// No scenario expects an election here, so a busy machine must not cause one.
-		threeNodes: sync.OnceValues(func() (*servers, error) { return startCluster(w, time.Duration(o.pace)*3*time.Second) }),
+		threeNodes: sync.OnceValues(func() (*servers, error) { return startCluster(w, w.calmElectionTimeout()) }),
 	}
 	return w, nil
 }
+
+// calmElectionTimeout is for a cluster in which no scenario expects an election, so that a busy machine causes none.
+func (w *world) calmElectionTimeout() time.Duration { return time.Duration(w.pace) * 3 * time.Second }
 
 // close leaves the shared servers to the kernel, which ends them with the PID namespace.
 func (w *world) close() { w.names.Close() }

@@ -25,6 +25,9 @@ const (
 	RenewalsByID   = "renewals by holder ID"
 	ReleasesByID   = "releases by holder ID" // that found a grant
 	Supersessions  = "superseded waiters"
+	Relayed        = "relayed requests"
+	RelayedGrants  = "relayed grants"
+	RelayedCutBy   = "relayed requests cut by " // and "kill" or "pause", of their follower
 	LaterReleases  = "releases with a delay"
 	Inspections    = "inspections"
 	Withdrawals    = "withdrawals"
@@ -46,6 +49,7 @@ const (
 func count(r *record.Run, least map[string]int) []record.Count {
 	of := map[string]int{}
 	countOps(r, of)
+	countRelayed(r, of)
 	for _, f := range r.Facts {
 		if f.Kind == record.FactWritten {
 			of[RegisterWrites]++

@@ -64,7 +64,7 @@ type traffic struct {
 	ops     []record.Op
 	byCall  []int   // indexes in ops
 	granted []int64 // sorted
-	served  []int64 // sorted
+	served  []int64 // without a relay, which does not show that redirects lead anywhere; sorted
 }
 
 func newTraffic(ops []record.Op) *traffic {
@@ -72,7 +72,7 @@ func newTraffic(ops []record.Op) *traffic {
 	for i := range ops {
 		if ops[i].Kind != history.Gone {
 			t.byCall = append(t.byCall, i)
-			if wasServed(&ops[i]) {
+			if wasServed(&ops[i]) && ops[i].RelayedTo == 0 {
 				t.served = append(t.served, ops[i].Return)
 			}
 		}

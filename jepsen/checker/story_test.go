@@ -38,7 +38,8 @@ import (
 //
 // and requests as historytest.Line reads them, those in wire 3 behind "wire3": there I
 // is an answer too, and no_leader is one on both. Only the stories in serves.txt have
-// enough traffic for the check "serves in calm".
+// enough traffic for the check "serves in calm". Behind a request, "relayed 2 1" names its
+// follower and its leader.
 type story struct {
 	name    string
 	bad     []string // "check result"
@@ -127,6 +128,9 @@ func (s *story) read(line string) (err error) {
 		s.options.Least[strings.Join(strings.Fields(rest)[1:], " ")] = int(historytest.Number(f[0], &err))
 	case "tells":
 		s.tells = append(s.tells, rest)
+	case "relayed":
+		o := &s.run.Ops[len(s.run.Ops)-1]
+		o.Node, o.RelayedTo = int(historytest.Number(f[0], &err)), int(historytest.Number(f[1], &err))
 	case "wire3":
 		err = s.op(rest, 3)
 	default:

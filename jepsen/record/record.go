@@ -88,6 +88,8 @@ type Op struct {
 	Node     int    `json:"node"`           // that was asked last; 0 if none could be reached
 	Wire     int    `json:"wire"`           // that the client speaks: 2 or 3
 	HTTP     bool   `json:"http,omitempty"` // it was a call of the HTTP API, and Wire is 0
+	// RelayedTo, if not 0, is the leader to which Node has relayed the connection.
+	RelayedTo int `json:"relayed_to,omitempty"`
 	// Indeterminate means that the node reported an unknown outcome, as wire 2
 	// cannot.
 	Indeterminate bool `json:"indeterminate,omitempty"`

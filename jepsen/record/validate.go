@@ -38,6 +38,8 @@ func (o *Op) validate() error {
 		return fmt.Errorf(`"outcome" is %q: for %s it must be one of %q`, o.Outcome, o.Kind, allowed)
 	case min(o.Client, o.Conn, o.Node) < 0 || o.Early < 0:
 		return errors.New(`"client", "conn", "node" and "early" must not be negative`)
+	case o.RelayedTo < 0:
+		return errors.New(`"relayed_to" must not be negative`)
 	case o.Wire != 0 && o.Wire != 2 && o.Wire != 3:
 		return errors.New(`"wire" must be 2 or 3`)
 	case o.Kind == history.Gone:

@@ -52,8 +52,10 @@ func firstOf(r *record.Run, holds map[string][]*hold) *firstViolation {
 func nodesInvolved(r *record.Run, v *record.Violation) []int {
 	nodes := slices.Clone(v.Nodes)
 	for _, i := range v.Ops {
-		if n := r.Ops[i].Node; n != 0 {
-			nodes = append(nodes, n)
+		for _, n := range []int{r.Ops[i].Node, r.Ops[i].RelayedTo} {
+			if n != 0 {
+				nodes = append(nodes, n)
+			}
 		}
 	}
 	slices.Sort(nodes)

@@ -149,6 +149,9 @@ func words(o *record.Op) string {
 	if o.Node != 0 {
 		s += fmt.Sprintf(", sent to node %d", o.Node)
 	}
+	if o.RelayedTo != 0 {
+		s += fmt.Sprintf(", relayed to node %d", o.RelayedTo)
+	}
 	return s
 }
 

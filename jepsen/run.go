@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/workload"
@@ -49,6 +50,10 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	if o.Workloads, workloadsLeftOut, err = possibleWorkloads(o, status.Rules.Active, lacksInspect); err != nil {
 		return nil, err
 	}
+	relays, err := grantsRelays(ctx, c, leader, &status, o)
+	if err != nil {
+		return nil, err
+	}
 	start := time.Now()
 	var finishers []func(*record.Run) error
 	for _, source := range o.Sources {
@@ -74,7 +79,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
 		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP, Rules4: status.Rules.Active >= 4,
-		Addrs: o.Addrs, MaxLease: o.MaxLease,
+		Addrs: o.Addrs, MaxLease: o.MaxLease, Relays: relays,
 	})
 	m := &nemesis{
 		cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator, memory: w.memory,
@@ -111,8 +116,29 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 		err = errors.Join(err, finish(run))
 	}
 	run.Sort()
-	judge(run, checker.Options{Least: least(o, status.Rules.Active)})
+	judge(run, checker.Options{Least: least(o, status.Rules.Active, pool.AsksForRelays())})
 	return run, err
+}
+
+// grantsRelays reports whether clients should ask for relays, and logs why not.
+func grantsRelays(ctx context.Context, c Cluster, leader int, status *api.Status, o Options) (bool, error) {
+	if status.Rules.Active < 3 {
+		fmt.Fprintln(o.Log, "no client is relayed, because that requires rules 3")
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, healthPatience)
+	defer cancel()
+	switch offered, err := workload.OffersRelays(ctx, c, leader, o.Secret); {
+	case err != nil:
+		return false, fmt.Errorf("ask node %d whether it offers relays: %w", leader, err)
+	case !offered:
+		fmt.Fprintln(o.Log, "no client is relayed, because the servers do not offer that")
+	case status.Settings["release-on-disconnect"] == api.Set:
+		fmt.Fprintln(o.Log, "no client is relayed, because the servers run with --release-on-disconnect")
+	default:
+		return true, nil
+	}
+	return false, nil
 }
 
 // possibleWorkloads leaves out what the cluster cannot serve, and says why for each. It fails if nothing remains.
@@ -150,7 +176,7 @@ func (w *watch) compare(ctx context.Context) {
 }
 
 // least is what must have happened in a run for its verdict to mean anything.
-func least(o Options, rules uint32) map[string]int {
+func least(o Options, rules uint32, asksForRelays bool) map[string]int {
 	seconds := int(o.Plan.Length / time.Second)
 	least := map[string]int{
 		checker.Requests:     seconds * leastRequestsPerSecond,
@@ -168,6 +194,9 @@ func least(o Options, rules uint32) map[string]int {
 	}
 	if rules >= 4 && slices.Contains(o.Workloads, workload.Sharing) {
 		least[checker.LaterReleases] = seconds / leastEverySeconds
+	}
+	if asksForRelays && !o.Attached { // other people's members may rightly refuse, as when only their clients use TLS
+		least[checker.Relayed] = seconds / leastEverySeconds
 	}
 	for _, f := range o.Plan.firstOfEachKind() {
 		least[checker.FaultCount+string(f.Kind)] = 1

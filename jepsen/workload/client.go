@@ -31,6 +31,7 @@ type client struct {
 	work    workload
 	rand    *rand.Rand
 	version rawclient.Version
+	roams   bool // see roam.go
 
 	// Only the client's own goroutine looks at these.
 	number     int    // in the history
@@ -41,6 +42,7 @@ type client struct {
 	httpNumber int          // in the history, for HTTP calls; 0: the next call takes a new one
 	served     map[int]bool // the nodes that have answered an HTTP call since the last one failed
 	inspector  *inspector   // only in the workload Inspect
+	mayRelay   bool         // it roams, and the node of its last handshake accepts a request for a relay
 
 	hangUp atomic.Pointer[context.CancelFunc] // ends the HTTP call in progress; nil: none
 

@@ -1,13 +1,16 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"sync"
+	"time"
 
 	"ticketing/jepsen/record"
+	"ticketing/proto"
 	"ticketing/test/model/history"
 )
 
@@ -27,10 +30,11 @@ type conn struct {
 	id     int
 	node   int
 	nc     net.Conn
-	// proven: the node has answered a request, and so it leads. Only the client's
-	// goroutine looks.
-	proven bool
-	last   int64 // the latest Call; no two are equal
+	// proven: a request has been answered, and so the node leads or relays. Only the client's
+	// goroutine looks at this and at stayUntil.
+	proven    bool
+	stayUntil time.Time // of a roaming client
+	last      int64     // the latest Call; no two are equal
 
 	mu     sync.Mutex
 	open   []*call // sent and not answered, in order
@@ -44,6 +48,8 @@ type conn struct {
 	listening bool
 	owed      *call
 	ended     chan struct{}
+
+	relayedTo int // the leader to which the node relays the connection; 0: it does not
 }
 
 // call is one request that was sent.
@@ -53,6 +59,8 @@ type call struct {
 	place  int           // in the recorder
 	done   chan struct{} // closed when op is final
 	op     record.Op
+
+	asksForRelay bool
 }
 
 // expect writes requests down as sent, and returns their frames. It fails on a
@@ -73,11 +81,15 @@ func (n *conn) expect(ops []history.Op) (calls []*call, frames []byte, ok bool) 
 		if cl.number == 0 {
 			cl.number = n.client.newNumber()
 		}
-		cl.op = record.Op{Op: o, Workload: n.client.name, Node: n.node, Wire: int(n.client.version)}
+		cl.op = record.Op{Op: o, Workload: n.client.name, Node: n.node, RelayedTo: n.relayedTo, Wire: int(n.client.version)}
 		cl.place = n.client.pool.recorder.asked(cl.op)
 		n.open = append(n.open, cl)
 		calls = append(calls, cl)
-		frames = n.client.version.Append(frames, cl.number, &o)
+		if cl.asksForRelay = n.client.mayRelay && !n.proven; cl.asksForRelay {
+			frames = proto.AppendRelayRequest(frames, proto.RelayRequest{Key: []byte(o.Key)})
+		} else {
+			frames = n.client.version.Append(frames, cl.number, &o)
+		}
 	}
 	return calls, frames, true
 }
@@ -200,7 +212,9 @@ func (n *conn) reply(h *serverFrame, at int64) error {
 	switch {
 	case h.end == errUnexpected || h.leads == noNode:
 		return n.noteUnexpected(h.String())
-	case h.leads == n.node:
+	case h.Op == proto.ReplyRelay:
+		return n.takeRelayReply(h)
+	case h.leads == cmp.Or(n.relayedTo, n.node):
 		n.leader = 0
 	case h.leads != 0:
 		n.leader = h.leads

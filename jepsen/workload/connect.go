@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
+	"ticketing/proto"
 	"ticketing/test/kit/rawclient"
 	"ticketing/test/model/history"
 )
 
-// connection returns one with a node that is known to lead.
+// connection returns one with a node that is known to lead, or to relay it to the leader.
 func (c *client) connection() (*conn, error) {
 	for c.pool.stopping.Err() == nil {
 		c.mu.Lock()
@@ -24,6 +25,8 @@ func (c *client) connection() (*conn, error) {
 			c.connect()
 		case n.spent():
 			c.leave(n)
+		case n.isOverstayed():
+			n.end(errRoams)
 		case !n.proven:
 			c.probeLeader(n)
 		default:
@@ -104,7 +107,11 @@ func (c *client) dial(handshake func(net.Conn) error) (net.Conn, error) {
 // probeLeader asks for what changes nothing, on a connection on which nothing else was
 // asked: a redirect then has no more than this one request to be about.
 func (c *client) probeLeader(n *conn) {
-	calls, ok := c.post(n, releasing(c.probes.take(0, 1), noToken))
+	probe := releasing(c.probes.take(0, 1), noToken)
+	if c.mayRelay {
+		probe.Token = proto.ProbeToken // the request for a relay stands for this release
+	}
+	calls, ok := c.post(n, probe)
 	if !ok {
 		return
 	}
@@ -114,6 +121,9 @@ func (c *client) probeLeader(n *conn) {
 	}
 	n.proven = true
 	c.failures = 0
+	if c.roams {
+		n.stayUntil = time.Now().Add(c.within(roamerStay))
+	}
 }
 
 // leave gives up a spent connection, and targets the leader that it named or another

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"net"
 	"time"
 
@@ -16,16 +15,8 @@ const Inspect = "inspect"
 
 // LacksInspect reports whether node n says in its challenge that it does not accept inspect.
 func LacksInspect(ctx context.Context, g Cluster, n int, secret []byte) (bool, error) {
-	nc, err := g.Dial(ctx, n)
-	if err != nil {
-		return false, err
-	}
-	defer nc.Close()
-	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	if err = inspectHandshake(nc, secret); errors.Is(err, errNotOffered) {
-		return true, nil
-	}
-	return false, err
+	accepts, err := offers(ctx, g, n, secret, (*proto.Challenge).Inspect)
+	return err == nil && !accepts, err
 }
 
 func inspectHandshake(nc net.Conn, secret []byte) error {

@@ -21,6 +21,9 @@ const (
 	// was chosen without it.
 	listenTime = 10 * time.Second
 
+	// One in so many clients of wire 2 roams, and so asks for relays.
+	roamersOneIn = 3
+
 	// wire3Early is how long before its time a wait may end in wire 3, so that the
 	// answer is there in time.
 	wire3Early = 100 * time.Millisecond
@@ -54,6 +57,10 @@ type secondsSpan struct{ least, most uint16 }
 // looks for another leader while one is paused. With a long one, it records that
 // leader's late answers.
 var answerTime = span{1500 * time.Millisecond, 5 * time.Second}
+
+// roamerStay is how long a roaming client sends new requests on one connection. It is shorter than the time between
+// a fault and a calm phase.
+var roamerStay = span{time.Second, 3 * time.Second}
 
 // What paces the workloads. With four clients each they make about a thousand
 // requests a second.

@@ -9,8 +9,8 @@
 // any time, and so may the clients.
 //
 // Start reading at pool.go, then client.go (how one finds a leader, asks and
-// waits), conn.go (one connection) and protocol.go (what differs between wire 2
-// and wire 3). The workloads are in workloads.go, register.go, sharing.go, http.go, inspect.go and jobs.go.
+// waits), conn.go (one connection), protocol.go (what differs between wire 2
+// and wire 3) and roam.go (relays). The workloads are in workloads.go, register.go, sharing.go, http.go, inspect.go and jobs.go.
 package workload
 
 import (
@@ -69,6 +69,8 @@ type Options struct {
 	OnlyVersion2 bool
 	// Rules4 says that the servers have release later and detailed refusals.
 	Rules4 bool
+	// Relays lets some clients ask followers for relays. They often close their connections, which must release nothing.
+	Relays bool
 	// MaxLease, if not 0, shortens the longer leases. It must be at least MaxLeaseLeast.
 	MaxLease time.Duration
 	// Addrs has every client address that a node will have during the run, with the node's
@@ -114,6 +116,7 @@ type ClientPool struct {
 	keyPrefix    string
 	onlyVersion2 bool
 	rules4       bool
+	hasRoamers   bool
 	maxLease     uint16 // seconds; 0: no limit
 	dialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 
@@ -170,6 +173,9 @@ func Start(g Cluster, o Options) *ClientPool {
 		dealt[name]++
 	}
 	c.extra = c.clients[o.Clients:]
+	if o.Relays {
+		c.chooseRoamers()
+	}
 	for _, each := range c.clients {
 		c.running.Go(each.live)
 	}

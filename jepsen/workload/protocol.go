@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -14,11 +15,11 @@ import (
 
 // handshake authenticates a new connection to c's target node.
 func (c *client) handshake(nc net.Conn) error {
-	if c.name == Sharing {
-		return handshakeIf(nc, c.pool.secret, func(offer *proto.Challenge) bool { return offer.Detailed() || offer.Extended() && !c.pool.rules4 })
-	}
-	if c.name == Pools || c.name == HolderIDs {
-		return handshakeIf(nc, c.pool.secret, (*proto.Challenge).Jobs)
+	if c.roams || c.name == Sharing || c.name == Pools || c.name == HolderIDs {
+		return handshakeIf(nc, c.pool.secret, func(offer *proto.Challenge) bool {
+			c.mayRelay = c.roams && offer.Relays()
+			return c.canWorkWith(offer)
+		})
 	}
 	if c.version == rawclient.V2 {
 		return lockclient.Handshake(nc, c.pool.secret)
@@ -31,7 +32,31 @@ func (c *client) handshake(nc net.Conn) error {
 	})
 }
 
+func (c *client) canWorkWith(offer *proto.Challenge) bool {
+	switch c.name {
+	case Sharing:
+		return offer.Detailed() || offer.Extended() && !c.pool.rules4
+	case Pools, HolderIDs:
+		return offer.Jobs()
+	}
+	return true
+}
+
 var errNotOffered = errors.New("the node does not offer the requests of this workload")
+
+// offers reports whether the challenge of node n has a feature.
+func offers(ctx context.Context, g Cluster, n int, secret []byte, feature func(*proto.Challenge) bool) (bool, error) {
+	nc, err := g.Dial(ctx, n)
+	if err != nil {
+		return false, err
+	}
+	defer nc.Close()
+	defer context.AfterFunc(ctx, func() { nc.Close() })()
+	if err = handshakeIf(nc, secret, feature); errors.Is(err, errNotOffered) {
+		return false, nil
+	}
+	return err == nil, err
+}
 
 // handshakeIf fails with errNotOffered unless the node's challenge offers enough. That of a node
 // which has just started may not.
@@ -68,6 +93,9 @@ const noNode = -1
 // parse is rawclient's Parse. A redirect or an error ends the connection in
 // wire 2, but only one request in wire 3.
 func (c *client) parse(b []byte) (h serverFrame, n int, err error) {
+	if c.roams && len(b) > 0 && b[0] == proto.ReplyRelay {
+		return c.parseRelayReply(b)
+	}
 	h.Reply, n, err = c.version.Parse(b)
 	switch h.Op {
 	case 0:

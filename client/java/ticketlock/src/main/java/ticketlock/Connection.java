@@ -17,7 +17,8 @@ import java.util.function.Predicate;
  * connection: any other can renew and release them.
  *
  * <p>A connection to a server that cannot withdraw an acquire retires when one is given up. It gets no new requests, but stays open while
- * any wait there, to keep their positions in the queues. Then it lingers for a moment, since a grant may be under way.
+ * any wait there, to keep their positions in the queues. Then it lingers for a moment, since a grant may be under way. A relay
+ * retires when another connection is the current one.
  */
 final class Connection {
     private static final int BUFFER_BYTES = 16 << 10;
@@ -32,10 +33,13 @@ final class Connection {
         private static final long serialVersionUID = 1L;
 
         final String leader;
+        /** Why the server does not relay, or null if it has not said so. */
+        final String relayRefusal;
 
-        Redirect(String leader) {
+        Redirect(String leader, String relayRefusal) {
             super("the leader is " + leader);
             this.leader = leader;
+            this.relayRefusal = relayRefusal;
         }
     }
 
@@ -58,6 +62,7 @@ final class Connection {
 
     final Endpoint endpoint;
     final Features features;
+    final boolean offersRelay;
     /** The server's limit on leases, or FOREVER. */
     final long maxLease;
     final String secret;
@@ -88,6 +93,8 @@ final class Connection {
     boolean hasRefusedProbe;
     /** Of the latest request; null before the first. */
     Keys lastKeys;
+    /** The address of the leader to which a follower relays it, or null. */
+    String relayedTo;
 
     private final Router router;
     private final Pool pool;
@@ -105,6 +112,8 @@ final class Connection {
     private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private long nextSerial;
+    /** The highest serial of an answered call, or -1. The server has read all calls up to that one. */
+    private long readUpTo = -1;
     private int unanswered;
     /** Whether it has had too many grants to remember, and so is never idle. */
     private boolean hasUncountedGrants;
@@ -128,6 +137,7 @@ final class Connection {
         loop = router.loop;
         endpoint = dial.endpoint;
         features = dial.features;
+        offersRelay = dial.offersRelay;
         maxLease = dial.maxLease;
         secret = dial.secret;
         salt = dial.salt;
@@ -157,6 +167,18 @@ final class Connection {
 
     boolean isOutdone() {
         return losesAt != NEVER;
+    }
+
+    boolean isRelayed() {
+        return relayedTo != null;
+    }
+
+    boolean isRetired() {
+        return retired;
+    }
+
+    boolean hasOpenProbe() {
+        return probe != null;
     }
 
     /** Reports whether it may become the current connection. */
@@ -266,15 +288,14 @@ final class Connection {
             return;
         }
         if (probe == null) {
-            sendProbe(keys, now);
+            sendProbe(Request.probe(keys), now);
         }
         probeLateAt = Math.min(probeLateAt, now + answerTime);
         watchdog.setNoLaterThan(probeLateAt);
     }
 
     /** Sends a probe that is never late. None may be under way. */
-    void sendProbe(Keys keys, long now) {
-        Request request = Request.probe(keys);
+    void sendProbe(Request request, long now) {
         request.ended = true; // the router has nothing to do for it
         probe = new Call(request, this, now, 0, 0);
         send(probe);
@@ -322,10 +343,24 @@ final class Connection {
         ended = true;
         writer.cancel();
         watchdog.cancel();
-        closeSocket();
+        if (cause instanceof Silence && mayDelayReset()) {
+            selection.cancel();
+            pool.resetLater(this);
+        } else {
+            closeSocket();
+        }
         // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
         // connection when it redirects a probe, so it may have become the leader and carried out the others.
         router.connectionEnded(this, cause, cause instanceof Redirect && !oldestIsProbe());
+    }
+
+    /**
+     * Reports whether it has waiters, and nothing on its way that could do harm by arriving late. If only the leader's answers are lost, a
+     * reset still reaches it. That would take the waiters out of their queues before their retries come through a relay.
+     */
+    private boolean mayDelayReset() {
+        return features != Features.BASIC && hasCall(call -> call.isOpen() && call.request.kind == Request.Kind.ACQUIRE)
+                && !hasCall(call -> call.serial > readUpTo && !call.request.mayArriveLate());
     }
 
     private boolean oldestIsProbe() {
@@ -343,7 +378,7 @@ final class Connection {
         }
     }
 
-    private void closeSocket() {
+    void closeSocket() {
         loop.wake();
         try (var channel = transport.channel) {
             // After an ordinary close, the system goes on sending. An acquire could then arrive after its repetition on another
@@ -385,7 +420,8 @@ final class Connection {
 
     private void receive(Reply reply) throws IOException {
         switch (reply.op()) {
-            case Reply.MOVED -> notLeader(new Redirect(reply.text()));
+            case Reply.MOVED -> notLeader(new Redirect(reply.text(), null));
+            case Reply.RELAY -> relayAnswered(reply.text());
             case Reply.LEADER -> pool.announced(reply.text(), this, arrivedAt);
             case Reply.ERROR -> {
                 switch (reply.text()) {
@@ -399,6 +435,20 @@ final class Connection {
             case Reply.WITHDRAWN -> deliver(reply, withdrawals);
             case Reply.INSPECTED -> deliver(reply, inspections);
             default -> deliver(reply, acquires);
+        }
+    }
+
+    /** If the follower relays, the leader's answer to the probe comes next. */
+    private void relayAnswered(String text) throws IOException {
+        if (probe == null || !probe.request.asksForRelay || isRelayed()) {
+            throw LockException.protocol("the response " + Reply.RELAY + " for " + Quoting.quote(text) + " matches no request");
+        }
+        String[] parts = text.split(" ", 2);
+        if (parts.length == 2 && !parts[1].isEmpty()) {
+            notLeader(new Redirect(parts[0], parts[1]));
+        } else {
+            relayedTo = parts[0];
+            router.routeSoon(); // another connection may have become the current one, and the relay is then closed
         }
     }
 
@@ -434,6 +484,7 @@ final class Connection {
             calls.put(id, call.next);
         }
         unanswered--;
+        readUpTo = Math.max(readUpTo, call.serial);
         markUsed(call, arrivedAt);
         if (!hasAnswered()) {
             firstDecidedAt = arrivedAt;

@@ -20,12 +20,22 @@ final class Dial {
     private static final byte KEEP_ALIVE = '\n';
     private static final String FULL = "the server rejected the connection: too_many_connections";
 
+    /** Says that the server was reached, and has turned the client away. */
+    static final class Rejection extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        Rejection(String message, IOException cause) {
+            super(message, cause);
+        }
+    }
+
     final Endpoint endpoint;
     final long beganAt;
 
     // The result, which may be read once the dial has ended without a failure.
     Transport transport;
     Features features;
+    boolean offersRelay;
     long maxLease;
     String secret;
     long salt;
@@ -167,6 +177,7 @@ final class Dial {
             return false;
         }
         features = Features.of(nonce);
+        offersRelay = features != Features.BASIC && Features.hasLetter(nonce, 'r');
         maxLease = Features.maxLease(nonce);
         salt = Frames.salt(nonce);
         secret = credentials.secret();
@@ -201,7 +212,7 @@ final class Dial {
             return readNonce(transport, greeting, endpoint.address(), greetings);
         } catch (IOException e) {
             if (awaitsReserve) { // the server has no reserve, and has closed
-                throw new IOException(FULL, e);
+                throw new Rejection(FULL, e);
             } else if (!wantsReserve || !FULL.equals(e.getMessage())) {
                 throw e;
             }
@@ -211,7 +222,7 @@ final class Dial {
         try {
             transport.write(ByteBuffer.wrap(new byte[] {KEEP_ALIVE}));
         } catch (IOException e) {
-            throw new IOException(FULL, e);
+            throw new Rejection(FULL, e);
         }
         return readChallenge();
     }
@@ -224,10 +235,10 @@ final class Dial {
                 return false;
             }
         } catch (IOException e) {
-            throw new IOException(FULL, e);
+            throw new Rejection(FULL, e);
         }
         if (first.get(0) != KEEP_ALIVE) {
-            throw new IOException(FULL);
+            throw new Rejection(FULL, null);
         }
         return true;
     }
@@ -247,7 +258,7 @@ final class Dial {
         greetings.received(greeting);
         boolean alone = greeting.length() == text.length() - 1;
         if (alone && !greeting.isEmpty() && greeting.indexOf(' ') < 0) {
-            throw new IOException("the server rejected the connection: " + greeting);
+            throw new Rejection("the server rejected the connection: " + greeting, null);
         }
         String nonce = greeting.substring(greeting.indexOf(' ') + 1);
         if (!greeting.startsWith("sha256 ") || nonce.isEmpty()) {

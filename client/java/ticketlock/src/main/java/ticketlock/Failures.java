@@ -22,6 +22,8 @@ final class Failures {
     private final Set<Endpoint> followers = new HashSet<>();
     /** The latest redirect, or null. */
     private Connection.Redirect redirect;
+    /** Why a relay was last refused, or null. A later redirect does not replace it. */
+    private String relayRefusal;
 
     Failures(Directory directory, Greetings greetings) {
         this.directory = directory;
@@ -32,18 +34,28 @@ final class Failures {
         own.keySet().retainAll(directory.endpoints()); // a name may stand for ever new IP addresses
         own.remove(endpoint);
         own.put(endpoint, failure);
+        followers.remove(endpoint);
     }
 
     void redirected(Endpoint follower, Connection.Redirect latest) {
         followers.retainAll(directory.endpoints());
         followers.add(follower);
         redirect = latest;
+        if (latest.relayRefusal != null) {
+            relayRefusal = latest.relayRefusal;
+        }
+    }
+
+    /** Reports whether the endpoint has rejected a connection, and has neither redirected one nor failed in another way since. */
+    boolean hasTurnedAway(Endpoint endpoint) {
+        return own.containsKey(endpoint) && own.get(endpoint).getCause() instanceof Dial.Rejection && !followers.contains(endpoint);
     }
 
     void clear() {
         own.clear();
         followers.clear();
         redirect = null;
+        relayRefusal = null;
     }
 
     /** Dials are those that requests are waiting for. One is named only if nothing else is known of its endpoint. */
@@ -64,6 +76,9 @@ final class Failures {
         if (redirect != null) {
             boolean isKnown = !directory.endpointsOf(redirect.leader).isEmpty();
             details.add(redirect.getMessage() + (isKnown ? "" : "; check that one of this client's addresses leads to it"));
+        }
+        if (relayRefusal != null) {
+            details.add("a relay was refused: " + relayRefusal);
         }
         String message = details.isEmpty() ? "no server answered" : "no server answered: " + String.join("; ", details);
         return new UnavailableException(greetings.addAdvice(message), cause);

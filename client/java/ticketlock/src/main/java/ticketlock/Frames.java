@@ -93,7 +93,13 @@ final class Frames {
             case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(time));
             case WITHDRAW -> out.put((byte) 'W').putLong(request.id);
             case INSPECT -> out.put((byte) 'I').putLong(request.id);
-            default -> out.put((byte) 'R').putLong(request.id);
+            default -> {
+                if (request.asksForRelay) {
+                    out.put((byte) 'Y').put((byte) (request.wantsReserve ? 1 : 0));
+                } else {
+                    out.put((byte) 'R').putLong(request.id);
+                }
+            }
         }
         out.put(request.keys.get(0)).put(NEWLINE);
     }
@@ -175,7 +181,7 @@ final class Frames {
         if (op == Reply.RECEIPT) {
             return RECEIPT_BYTES_MAX;
         }
-        return describesKey(op) ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX;
+        return describesKey(op) || op == Reply.RELAY ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX;
     }
 
     private static int headerBytes(char op) {
@@ -185,7 +191,7 @@ final class Frames {
             case Reply.REFUSED -> 25;
             case Reply.INSPECTED -> 29;
             case Reply.TIMED_OUT, Reply.BUSY, Reply.RELEASED, Reply.NOT_HELD, Reply.RENEWED, Reply.WITHDRAWN -> 8;
-            case Reply.MOVED, Reply.LEADER, Reply.ERROR -> 0;
+            case Reply.MOVED, Reply.LEADER, Reply.RELAY, Reply.ERROR -> 0;
             default -> throw LockException.protocol("unknown opcode " + (int) op);
         };
     }
@@ -199,6 +205,9 @@ final class Frames {
         }
         if (op == Reply.RECEIPT) {
             return decodeReceipt(in.slice(header, headerBytes(op)), text);
+        }
+        if (op == Reply.RELAY && (text.isEmpty() || text.startsWith(" "))) {
+            throw LockException.protocol("the answer to a request for a relay names no leader");
         }
         if (describesKey(op)) {
             return decodeDescription(op, in.slice(header, headerBytes(op)), text.split(" ", 3));

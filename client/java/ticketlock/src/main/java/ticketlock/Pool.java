@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
 final class Pool {
@@ -18,11 +19,14 @@ final class Pool {
     private final Credentials credentials;
     private final Directory directory;
     private final Spares spares;
+    private final Relays relays;
     private final Greetings greetings = new Greetings();
     private final Failures failures;
     // Both have the oldest first.
     private final List<Connection> connections = new ArrayList<>();
     private final List<Dial> dials = new ArrayList<>();
+    /** These have ended, but their sockets are still open. */
+    private final List<Connection> awaitingReset = new ArrayList<>();
 
     private Connection current;
     private long currentSince;
@@ -41,6 +45,7 @@ final class Pool {
         directory = new Directory(addresses, resolver, loop, log);
         search = new Search(this, directory, log, router.setUpTime);
         spares = new Spares(this, directory);
+        relays = new Relays(this, spares);
         failures = new Failures(directory, greetings);
     }
 
@@ -67,6 +72,10 @@ final class Pool {
         return dials.stream().anyMatch(each -> each.endpoint.equals(endpoint) && each.hasConnected());
     }
 
+    boolean isFullOrSlow(Endpoint endpoint) {
+        return failures.hasTurnedAway(endpoint) || awaitsHandshakeOf(endpoint);
+    }
+
     /** Returns why requests get no answer. */
     LockException whyUnanswered() {
         return secretRefused ? new AuthenticationException() : unavailable();
@@ -85,17 +94,23 @@ final class Pool {
         leader = connection.endpoint;
         connection.wasCurrent = true;
         spares.leaderPresumed(now);
+        relays.currentChanged();
         router.routeSoon();
     }
 
-    /** Asks, for the requests that wait for the search, whether a spare leads to the leader. */
+    /** Asks, for the requests that wait for the search, whether a spare leads to the leader or will relay to it. */
     void probe(Connection spare, long now) {
-        spare.sendProbe(router.waitingKeys(), now);
+        Keys keys = router.waitingKeys();
+        spare.sendProbe(asksForRelay(spare, now) ? Request.relay(keys, router.needsServerForHeldLock()) : Request.probe(keys), now);
+    }
+
+    private boolean asksForRelay(Connection spare, long now) {
+        return spare.offersRelay && !spare.isRelayed() && search.needsRelayFrom(spare.endpoint, now);
     }
 
     /** Records that a spare's probe was refused, and reports whether the spare stays open. */
     boolean keepsSpare(Connection spare, Exception refusal, long now) {
-        if (current == null && search.needsNewDial(refusal, now)) {
+        if (spare.isRelayed() || current == null && search.needsNewDial(refusal, now)) { // a relay to a former leader is of no use
             return false;
         }
         leave(spare, refusal, now);
@@ -159,7 +174,8 @@ final class Pool {
         dials.remove(dial);
         connection.watch();
         dials.stream().filter(other -> other.endpoint.equals(dial.endpoint)).toList().forEach(this::cancel);
-        if (current == null && isOnlyOne && router.hasWaiting() && search.isSaidToFollow(dial.endpoint)) {
+        boolean needsProbe = isOnlyOne && search.isSaidToFollow(dial.endpoint) || asksForRelay(connection, now);
+        if (current == null && router.hasWaiting() && needsProbe) {
             probe(connection, now); // a redirect would close it, and each round would need another handshake
         } else if (upgraded || current == null && search.isUnderWay()) {
             use(connection, now);
@@ -203,6 +219,7 @@ final class Pool {
         if (clientIsIdle) {
             List.copyOf(dials).forEach(this::cancel);
         } else if (current != null) {
+            next = Math.min(next, relays.tend(current, now));
             next = Math.min(next, spares.keep(current, now));
         }
         return next;
@@ -213,7 +230,7 @@ final class Pool {
         Connection connection = call.connection;
         failures.clear();
         secretRefused = false;
-        if (current == null && connection.isUsable()) {
+        if ((current == null || current.isRelayed() && !connection.isRelayed()) && connection.isUsable()) {
             use(connection, now);
         }
         if (current == connection) {
@@ -302,6 +319,15 @@ final class Pool {
         connections.remove(connection);
     }
 
+    /** Closes the socket of a connection that has ended once its waiters have had time to ask again. */
+    void resetLater(Connection connection) {
+        awaitingReset.add(connection);
+        loop.newAlarm(() -> {
+            connection.closeSocket();
+            awaitingReset.remove(connection);
+        }).set(loop.clock.now() + Timers.RESET_DELAY);
+    }
+
     /**
      * Handles the announcement of a leader. Requests that wait at another server have to move. But the announcement may be out of date, or
      * use another name for the same server, and leaving a live leader would cost them their positions in the queues. So they stay until a
@@ -309,12 +335,13 @@ final class Pool {
      */
     void announced(String address, Connection member, long now) {
         List<Endpoint> named = directory.isGiven(address) ? directory.endpointsOf(address) : List.of();
+        Predicate<Connection> leadsThere = each -> each.isRelayed() ? each.relayedTo.equals(address) : named.contains(each.endpoint);
         for (Connection connection : connections()) {
-            if (!named.contains(connection.endpoint) && (connection == current || connection.hasWaitingRequest())) {
+            if (!leadsThere.test(connection) && (connection == current || connection.hasWaitingRequest())) {
                 connection.probeAsDeposed(now);
             }
         }
-        if (current != null && named.contains(current.endpoint)) {
+        if (current != null && leadsThere.test(current)) {
             return;
         }
         if (!named.isEmpty()) {
@@ -333,5 +360,6 @@ final class Pool {
     void close() {
         List.copyOf(dials).forEach(this::cancel);
         connections().forEach(connection -> connection.end(null));
+        awaitingReset.forEach(Connection::closeSocket);
     }
 }

@@ -5,7 +5,7 @@ package ticketlock;
  *
  * @param id the request number or token by which it names its request
  * @param token the token of a grant
- * @param text the key, address or reason; in a receipt, all keys with spaces between them
+ * @param text the key, address or reason; in a receipt, all keys with spaces between them; for a relay, the address and any refusal
  * @param obstacle why an acquire was refused, or the state of an inspected key
  * @param holder who was in its way or holds the key, or null
  * @param waiters how many wait for an inspected key
@@ -29,6 +29,7 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     static final char WITHDRAWN = 'W';
     static final char MOVED = 'M';
     static final char LEADER = 'L';
+    static final char RELAY = 'Y';
     static final char ERROR = 'E';
 
     static final int OBSTACLE_HELD = 1;

@@ -37,6 +37,11 @@ final class Request {
     long delayEndsAt;
     boolean withdrawsForHolderId;
 
+    // Only for a probe.
+    boolean asksForRelay;
+    /** Whether the relay asks a full leader for the reserve that it keeps for holders. */
+    boolean wantsReserve;
+
     // Only for an acquire.
     int limit = 1;
     /** It is 0 unless the keys are a pool. */
@@ -126,6 +131,14 @@ final class Request {
         return request;
     }
 
+    /** Returns a probe that also asks a follower to relay the connection to the leader. */
+    static Request relay(Keys keys, boolean wantsReserve) {
+        Request request = probe(keys);
+        request.asksForRelay = true;
+        request.wantsReserve = wantsReserve;
+        return request;
+    }
+
     /** Returns a probe for which a caller waits. A leader answers it whatever rights the secret has. */
     static Request ping(long deadline) {
         return new Request(Kind.PING, new Keys("ticketlock/ping"), NO_TOKEN, deadline);
@@ -181,6 +194,11 @@ final class Request {
     /** Reports whether a late try is repeated on another connection while its own stays open. */
     boolean movesWhenLate() {
         return kind == Kind.RENEW || kind == Kind.PROBE || kind == Kind.PING || kind == Kind.INSPECT;
+    }
+
+    /** Reports whether a try does no harm if it reaches the server after its repetition. */
+    boolean mayArriveLate() {
+        return movesWhenLate() || kind == Kind.RELEASE;
     }
 
     /** Reports whether its latest try is unanswered on this connection. */

@@ -26,6 +26,8 @@ final class Search {
     private String named;
     /** The latest that has been named, also once it has been tried, or null. */
     private String lastNamed;
+    /** Is like lastNamed, but is kept after that leader has failed, since a relay may still reach it. */
+    private String sought;
     /** Where the first try goes if no endpoint has been named. If it is null, that goes to one after previous. */
     private Endpoint first;
     /** The endpoint that was last tried or used, or null. It comes last in a round. */
@@ -71,6 +73,7 @@ final class Search {
         stop();
         named = null;
         lastNamed = null;
+        sought = null;
         first = leader;
         previous = leader;
     }
@@ -112,6 +115,15 @@ final class Search {
         return !leaders.isEmpty() && !leaders.contains(endpoint);
     }
 
+    /** Reports whether to ask this member for a relay. A leader that is only full or slow must get no more load. */
+    boolean needsRelayFrom(Endpoint member, long now) {
+        if (sought == null || !isUnderWay() || now < beganAt + Timers.RELAY_AFTER) {
+            return false;
+        }
+        List<Endpoint> leaders = directory.endpointsOf(sought);
+        return !leaders.contains(member) && (leaders.isEmpty() ? directory.endpoints() : leaders).stream().noneMatch(pool::isFullOrSlow);
+    }
+
     /** Reports whether to close a spare after this refusal. Behind a load balancer, only a new dial leads elsewhere. */
     boolean needsNewDial(Exception refusal, long now) {
         boolean namesStranger = refusal instanceof Connection.Redirect redirect && directory.endpointsOf(redirect.leader).isEmpty();
@@ -127,6 +139,7 @@ final class Search {
     private void name(String leader, long now) {
         named = leader;
         lastNamed = leader;
+        sought = leader;
         directory.lookUpLeader(leader, now);
     }
 
@@ -194,9 +207,12 @@ final class Search {
     }
 
     private long headStartEnd(Pace pace) {
+        boolean toLeader = directory.endpointsOf(lastNamed).contains(previous);
+        if (toLeader && !pool.awaitsHandshakeOf(previous)) { // the leader may be cut off, and a relay takes time too
+            return headStartBeganAt + Math.min(pace.headStart(false), Timers.RELAY_AFTER);
+        }
         // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
-        boolean isBestHope = directory.endpointsOf(lastNamed).contains(previous)
-                || directory.endpoints().stream().allMatch(each -> connectionTo(each) == null);
+        boolean isBestHope = toLeader || directory.endpoints().stream().allMatch(each -> connectionTo(each) == null);
         return headStartBeganAt + pace.headStart(pool.awaitsHandshakeOf(previous) && isBestHope);
     }
 

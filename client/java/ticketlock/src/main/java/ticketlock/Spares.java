@@ -54,6 +54,11 @@ final class Spares {
         return kept;
     }
 
+    /** Returns the endpoints of the members that lack a connection. */
+    List<Endpoint> missing(Endpoint leader, List<Connection> kept) {
+        return directory.endpoints().stream().filter(each -> isFurtherMember(each, leader, kept)).toList();
+    }
+
     private static boolean isFurtherMember(Endpoint endpoint, Endpoint leader, List<Connection> kept) {
         return leader != null && endpoint.isAnotherServer(leader)
                 && kept.stream().allMatch(each -> endpoint.isAnotherServer(each.endpoint));
@@ -64,7 +69,7 @@ final class Spares {
         // Members join without breaking a connection, so no search would look for them.
         long lookUpAt = directory.refreshEvery(Timers.SPARE_LOOKUP_EVERY, now);
         List<Connection> kept = kept(current.endpoint);
-        List<Endpoint> missing = directory.endpoints().stream().filter(each -> isFurtherMember(each, current.endpoint, kept)).toList();
+        List<Endpoint> missing = missing(current.endpoint, kept);
         if (missing.isEmpty() && kept.isEmpty()) { // the first spare keeps its dialAt, in case a second member appears
             return lookUpAt;
         }
@@ -106,7 +111,8 @@ final class Spares {
             return true;
         }
         if (current.lastKeys != null) {
-            spares.stream().filter(each -> each.lastKeys == null).findFirst().ifPresent(each -> each.sendProbe(current.lastKeys, now));
+            spares.stream().filter(each -> each.lastKeys == null).findFirst()
+                    .ifPresent(each -> each.sendProbe(Request.probe(current.lastKeys), now));
         }
         return false;
     }

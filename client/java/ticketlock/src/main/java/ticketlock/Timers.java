@@ -35,6 +35,11 @@ final class Timers {
     static final long SPARE_DELAY_AFTER_REFUSAL = 60 * Limits.SECOND;
     static final long SPARE_LOOKUP_EVERY = 60 * Limits.SECOND;
 
+    static final long RELAY_AFTER = 500 * Limits.MILLISECOND;
+    static final long RELAY_CHECK_MIN = 15 * Limits.SECOND;
+    static final long RELAY_CHECK_MAX = 45 * Limits.SECOND;
+    static final long RESET_DELAY = 2 * Limits.SECOND;
+
     private Timers() {
     }
 }

@@ -148,6 +148,13 @@ class FramesTest {
     }
 
     @Test
+    void readsTheRefusalOfARelayUpToItsLimit() {
+        String text = "a:1 " + "x".repeat(506);
+        assertEquals(text, Frames.read(ByteBuffer.wrap(("Y" + text + "\n").getBytes(UTF_8))).text());
+        assertThrows(LockException.class, () -> Frames.read(ByteBuffer.wrap(("Y" + text + "x\n").getBytes(UTF_8))));
+    }
+
+    @Test
     void refusesAFrameWithoutEnd() {
         assertThrows(LockException.class, () -> Frames.read(ByteBuffer.wrap("E".repeat(200).getBytes(UTF_8))));
     }

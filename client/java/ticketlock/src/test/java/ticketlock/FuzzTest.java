@@ -51,8 +51,9 @@ class FuzzTest {
     }
 
     /** The replies of docs/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
-    private static final Pattern REPLY =
-            Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");
+    private static final Pattern REPLY = Pattern.compile(
+            "(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE]|Y[^\n ])[^\n]*)\n)");
+    private static final List<String> RELAY_REPLIES = List.of("Y127.0.0.1:5226\n", "Y[::1]:9 the leader has no room\n");
 
     private record Patch(int at, int length, String text) {
         String applyTo(String data) {
@@ -89,7 +90,7 @@ class FuzzTest {
 
     @Provide
     Arbitrary<String> replies() throws IOException {
-        return damaged(vectors());
+        return Arbitraries.oneOf(damaged(vectors()), damaged(RELAY_REPLIES));
     }
 
     @Provide
@@ -189,6 +190,7 @@ class FuzzTest {
     @Example
     void readsRecordedReplies() throws IOException {
         vectors().forEach(this::readsRepliesAsTheProtocolSays);
+        RELAY_REPLIES.forEach(this::readsRepliesAsTheProtocolSays);
     }
 
     @Property

@@ -42,6 +42,8 @@ abstract class Scene {
     final List<String> warnings = new CopyOnWriteArrayList<>();
     volatile String stalledHost;
     volatile boolean outOfThreads;
+    /** Denies the dials their threads, so that settle covers their steps too. */
+    volatile boolean dialsInLoop;
     FakeServer a;
     FakeServer b;
     FakeServer c;
@@ -58,7 +60,7 @@ abstract class Scene {
         @Override
         void start(String job, Runnable body) {
             jobs.add(job);
-            if (outOfThreads) {
+            if (outOfThreads || dialsInLoop && job.equals("dial")) {
                 throw new OutOfMemoryError("unable to create native thread");
             }
             CountDownLatch ended = new CountDownLatch(1);
@@ -79,7 +81,11 @@ abstract class Scene {
         b = new FakeServer(".d.q", InetAddress.getByName("127.0.0.2"), a.port(), sockets());
         c = new FakeServer(".d.q", InetAddress.getByName("127.0.0.3"), a.port(), sockets());
         hosts.putAll(Map.of(NAME, List.of(a), "a.test", List.of(a), "b.test", List.of(b), "c.test", List.of(c), "all.test", List.of(a, b)));
-        client = builder().addresses(address(NAME)).build(clock, this::lookUp, new ScarceThreads());
+        client = newClient(address(NAME));
+    }
+
+    Client newClient(String... addresses) throws Exception {
+        return builder().addresses(addresses).build(clock, this::lookUp, new ScarceThreads());
     }
 
     @AfterEach

@@ -1,0 +1,346 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import ticketlock.RelayingCluster.Greeting;
+import ticketlock.RelayingCluster.Member;
+import ticketlock.RelayingCluster.Session;
+
+/** A client that does not reach the leader is served through a follower, and goes back to a direct connection when it can. */
+class RelayTest extends Scene {
+    private static final long MINUTE = 60 * SECOND;
+    /** By then, a client has a connection to each member. */
+    private static final long ALL_CONNECTED = 90 * SECOND;
+    /** The clock moves by whole seconds while there is a current connection, so a dial takes a few. */
+    private static final long SLACK = 10 * SECOND;
+
+    private RelayingCluster cluster;
+    private Member first;
+    private Member second;
+    private Member third;
+    private Held held;
+
+    @BeforeEach
+    void startCluster() throws Exception {
+        dialsInLoop = true;
+        cluster = new RelayingCluster(this);
+        first = cluster.members.get(0);
+        second = cluster.members.get(1);
+        third = cluster.members.get(2);
+        give(cluster.members);
+    }
+
+    @AfterEach
+    void closeCluster() throws Exception {
+        boolean isKept = held == null || held.isValid();
+        cluster.close();
+        assertTrue(isKept, "the lock was lost");
+    }
+
+    private void give(List<Member> members) throws Exception {
+        client.close();
+        client = newClient(members.stream().map(member -> member.address).toArray(String[]::new));
+    }
+
+    /** Lets the client and the cluster do all that takes no time. */
+    private void exchange() throws Exception {
+        do {
+            settle();
+        } while (cluster.serve());
+    }
+
+    /** Lets time pass until the condition holds or the time is over, and reports whether it holds. */
+    private boolean runUntil(BooleanSupplier condition, long time) throws Exception {
+        Pool pool = pool();
+        long end = clock.now + time;
+        for (exchange(); !condition.getAsBoolean() && clock.now < end; exchange()) {
+            boolean searches = router().loop.getLocked(() -> pool.current() == null || pool.search.isUnderWay());
+            clock.now = Math.min(end, clock.now + (searches ? 25 * MILLISECOND : SECOND));
+        }
+        return condition.getAsBoolean();
+    }
+
+    private void run(long time) throws Exception {
+        runUntil(() -> false, time);
+    }
+
+    /** Returns once the call has submitted its request. */
+    private <T> Caller<T> call(Callable<T> call) throws Exception {
+        Caller<T> caller = new Caller<>(call);
+        await(() -> {
+            Object blocker = LockSupport.getBlocker(caller.thread);
+            return blocker instanceof Router || blocker instanceof Request || caller.isDone();
+        });
+        return caller;
+    }
+
+    private Held take(String key, long within) throws Exception {
+        int grants = cluster.grants;
+        Caller<Held> caller = call(client.lock(key).lease(Duration.ofSeconds(30)).tryOnce()::acquire);
+        assertTrue(runUntil(() -> cluster.grants > grants, within), "a free key was not granted in time");
+        return caller.get();
+    }
+
+    private void holdALock() throws Exception {
+        held = take("k", 2 * SECOND);
+    }
+
+    private void useAFreeKey(long within) throws Exception {
+        Held free = take("free", within);
+        Caller<Void> closing = call(() -> {
+            free.close();
+            return null;
+        });
+        exchange();
+        closing.get();
+    }
+
+    private String errorOfAFreeKey() throws Exception {
+        Caller<Held> caller = call(client.lock("free").tryOnce()::acquire);
+        run(Timers.RETRY_TIME + SECOND);
+        return caller.failsWith(UnavailableException.class).getMessage();
+    }
+
+    private Caller<Held> waitForAHeldKey() throws Exception {
+        Caller<Held> waiter = call(client.lock("held")::acquire);
+        assertTrue(runUntil(() -> waiters() == 1, 2 * SECOND));
+        return waiter;
+    }
+
+    private int waiters() {
+        return cluster.sessions.stream().mapToInt(session -> session.waiters).sum();
+    }
+
+    private void assertRelays(int count) {
+        assertEquals(count, cluster.relays().size());
+    }
+
+    private void assertRelayEndsWithin(long time) throws Exception {
+        assertRelays(1);
+        assertTrue(runUntil(() -> cluster.relays().isEmpty(), time + SLACK), "the client is still relayed");
+        int asked = cluster.asked.size();
+        useAFreeKey(0);
+        assertEquals(asked, cluster.asked.size());
+    }
+
+    @Test
+    void oneAddressOfAFollowerServesWhileTheLeaderMoves() throws Exception {
+        give(List.of(second));
+        useAFreeKey(1500 * MILLISECOND);
+        assertEquals(1, cluster.asked.size());
+        assertTrue(cluster.asked.get(0).at() >= Timers.RELAY_AFTER);
+        assertFalse(cluster.asked.get(0).wantsReserve());
+        holdALock();
+        for (Member leader : List.of(third, first, second, third)) {
+            cluster.elect(leader);
+            run(MINUTE);
+            assertRelays(leader == second ? 0 : 1);
+        }
+        assertTrue(cluster.asked.get(cluster.asked.size() - 1).wantsReserve());
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {SECOND, ALL_CONNECTED})
+    void aHolderThatIsCutFromTheLeaderIsRelayedUntilTheRepair(long age) throws Exception {
+        holdALock();
+        run(age);
+        first.cut();
+        run(3 * MINUTE);
+        useAFreeKey(0);
+        first.repair();
+        assertRelayEndsWithin(Timers.DIAL_LIMIT + Timers.FURTHER_SPARE_DELAY_MAX);
+    }
+
+    /** Neither the spares, which the search passes over until their next keep-alives, nor the dial to the leader may hold it up. */
+    @Test
+    void aLateRenewalIsRelayedWithinASecond() throws Exception {
+        holdALock();
+        run(ALL_CONNECTED);
+        for (Session session : cluster.open()) {
+            session.send("\n");
+        }
+        exchange();
+        assertEquals(3, cluster.open().size());
+        cluster.sendsKeepAlives = false;
+        first.cut();
+        Pool pool = pool();
+        assertTrue(runUntil(() -> pool.current() == null, Timers.SILENCE_LIMIT));
+        assertTrue(runUntil(() -> !cluster.relays().isEmpty(), SECOND));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aCallerThatIsCutFromTheLeaderIsServedAlthoughAFollowerIsFrozen(boolean isRefused) throws Exception {
+        if (isRefused) {
+            first.refuseDials();
+        } else {
+            first.cut();
+        }
+        second.greeting = Greeting.NONE;
+        useAFreeKey(2 * SECOND);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"FULL", "NONE"})
+    void aLeaderThatIsFullOrSlowGetsNoRelayedClients(Greeting greeting) throws Exception {
+        first.greeting = greeting;
+        errorOfAFreeKey();
+        assertEquals(List.of(), cluster.asked);
+    }
+
+    @Test
+    void aFollowerThatWasFullIsAskedOnceItHasRoom() throws Exception {
+        give(List.of(second));
+        second.greeting = Greeting.FULL;
+        errorOfAFreeKey();
+        second.greeting = Greeting.CHALLENGE;
+        useAFreeKey(2 * SECOND);
+    }
+
+    @Test
+    void aServerThatOffersNoRelayIsNotAsked() throws Exception {
+        give(List.of(second));
+        second.nonceSuffix = ".ij.d.q";
+        errorOfAFreeKey();
+        assertEquals(List.of(), cluster.asked);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void theErrorSaysWhyARelayWasRefused(int addresses) throws Exception {
+        give(cluster.members.subList(3 - addresses, 3));
+        cluster.refusal = "it is Monday";
+        first.cut();
+        String message = errorOfAFreeKey();
+        assertEquals(2, message.split("a relay was refused: it is Monday", -1).length, message);
+        assertEquals(addresses == 3, message.contains(first.address + ": could not connect"), message);
+    }
+
+    @Test
+    void aRelayWhoseProbeIsRefusedIsClosed() throws Exception {
+        first.refuseDials();
+        cluster.answerAfterRelay = "Eno_leader\n";
+        call(request()::acquire);
+        assertTrue(runUntil(() -> !cluster.asked.isEmpty(), 2 * SECOND));
+        assertRelays(0);
+    }
+
+    @Test
+    void aRelayThatNobodyAskedForEndsTheConnection() throws Exception {
+        Caller<Held> waiter = waitForAHeldKey();
+        cluster.sessions.get(0).send("Y" + second.address + "\n");
+        exchange();
+        assertTrue(waiter.failsWith(LockException.class).getMessage().contains("matches no request"));
+    }
+
+    @Test
+    void aHealthyClientAsksForNoRelayInAChangeOfLeader() throws Exception {
+        holdALock();
+        for (Member leader : List.of(second, third, first)) {
+            run(ALL_CONNECTED);
+            int dials = count("dial");
+            cluster.elect(leader);
+            exchange();
+            useAFreeKey(0);
+            assertEquals(dials, count("dial"));
+        }
+        assertEquals(List.of(), cluster.asked);
+    }
+
+    @Test
+    void theAnnouncementOfItsLeaderLeavesARelayAlone() throws Exception {
+        first.cut();
+        holdALock();
+        Session relay = cluster.relays().get(0);
+        int requests = relay.requests;
+        relay.send("L" + first.address + "\n");
+        exchange();
+        assertEquals(requests, relay.requests);
+        useAFreeKey(0);
+        assertEquals(1, cluster.asked.size());
+    }
+
+    /** The client may have probed the new leader's spare just before the election, and have been relayed just after it. */
+    @Test
+    void aRelayEndsIfASpareThatHasRefusedAProbeLeads() throws Exception {
+        holdALock();
+        first.cut();
+        run(3 * MINUTE);
+        cluster.leader = cluster.relays().get(0).member == second ? third : second;
+        assertRelayEndsWithin(Timers.RELAY_CHECK_MAX);
+    }
+
+    @Test
+    void aRelayEndsWhenABalancerPicksTheLeader() throws Exception {
+        give(List.of(second));
+        holdALock();
+        assertFalse(runUntil(() -> cluster.open().size() > 2, 5 * Timers.RELAY_CHECK_MAX), "connections pile up");
+        second.balanced.addAll(List.of(third, first));
+        assertRelayEndsWithin(2 * Timers.RELAY_CHECK_MAX);
+    }
+
+    @Test
+    void aWaiterKeepsItsRelayWhenTheClientFindsTheLeader() throws Exception {
+        first.cut();
+        Caller<Held> waiter = waitForAHeldKey();
+        useAFreeKey(0);
+        first.repair();
+        run(3 * MINUTE);
+        assertFalse(pool().current().isRelayed());
+        assertRelays(1);
+        assertEquals(1, waiters());
+        waiter.thread.interrupt();
+        waiter.failsWith(InterruptedException.class);
+        exchange();
+        assertRelays(0);
+    }
+
+    /** Returns the leader's session once the waiter has asked again through a relay. */
+    private Session cutAWaiter(boolean isKnownToBeRead) throws Exception {
+        holdALock();
+        waitForAHeldKey();
+        if (isKnownToBeRead) {
+            useAFreeKey(0);
+        }
+        first.cut();
+        assertTrue(runUntil(() -> waiters() == 2, Timers.SILENCE_LIMIT));
+        return cluster.sessions.get(0);
+    }
+
+    /** A reset still reaches a leader whose answers are lost, and would cost the waiter its position. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aSilentConnectionIsResetAfterTheRetryOfAWaiterThatTheLeaderHasRead(boolean isKnownToBeRead) throws Exception {
+        Session silent = cutAWaiter(isKnownToBeRead);
+        run(Timers.RESET_DELAY - 1);
+        assertEquals(!isKnownToBeRead, silent.wasReset);
+        run(1);
+        assertTrue(silent.wasReset);
+    }
+
+    @Test
+    void closingTheClientDoesNotWaitForADelayedReset() throws Exception {
+        Session silent = cutAWaiter(true);
+        held = null;
+        Caller<Void> closing = Caller.running(client::close);
+        while (!closing.isDone()) { // the clock stands still
+            cluster.serve();
+            closing.thread.join(1);
+        }
+        cluster.serve();
+        assertTrue(silent.wasReset);
+    }
+}

@@ -37,6 +37,21 @@ func (s *spares) probe(conns []*edge.Conn, times int, pause consensus.MonotonicT
 	}
 }
 
+// refuseRelays refuses one request each second. With dismiss, each comes on a new connection.
+func (s *spares) refuseRelays(host string, times int, dismiss bool) {
+	c := s.connect(host, 1)[0]
+	for range times {
+		s.follower.edge.RefuseRelay(c, "no", dismiss)
+		c.Sent()
+		if dismiss {
+			s.follower.edge.Close(c)
+			c = s.connect(host, 1)[0]
+		}
+		s.follower.flush()
+		s.wait(second)
+	}
+}
+
 func TestAFollowerNamesOnlyHostsWhoseClientsKeepSearching(t *testing.T) {
 	need.Slow(t)
 	const host, other = "192.0.2.7", "192.0.2.8"
@@ -45,11 +60,14 @@ func TestAFollowerNamesOnlyHostsWhoseClientsKeepSearching(t *testing.T) {
 		play func(*spares)
 		want []string
 	}{
-		"callers that keep searching":   {keepSearching, []string{host}},
-		"a holder that searches slowly": {func(s *spares) { s.probe(s.connect("[2001:db8::1]", 1), 4, 3*second) }, []string{"2001:db8::1"}},
-		"a command that gives up":       {func(s *spares) { s.probe(s.connect(host, 1), 5, second) }, []string{host}},
-		"a short search":                {func(s *spares) { s.probe(s.connect(host, 1), 20, second/10) }, nil},
-		"a few probes":                  {func(s *spares) { s.probe(s.connect(host, 1), 3, 6*second) }, nil},
+		"callers that keep searching":          {keepSearching, []string{host}},
+		"a holder that searches slowly":        {func(s *spares) { s.probe(s.connect("[2001:db8::1]", 1), 4, 3*second) }, []string{"2001:db8::1"}},
+		"a command that gives up":              {func(s *spares) { s.probe(s.connect(host, 1), 5, second) }, []string{host}},
+		"relays that are refused":              {func(s *spares) { s.refuseRelays(host, 8, false) }, []string{host}},
+		"the same for the secret":              {func(s *spares) { s.refuseRelays(host, 8, true) }, []string{host}},
+		"a secret that has just been replaced": {func(s *spares) { s.refuseRelays(host, 2, true) }, nil},
+		"a short search":                       {func(s *spares) { s.probe(s.connect(host, 1), 20, second/10) }, nil},
+		"a few probes":                         {func(s *spares) { s.probe(s.connect(host, 1), 3, 6*second) }, nil},
 		"rare probes": {func(s *spares) {
 			conns := s.connect(host, 1)
 			s.probe(conns, 5, redirectsGap)

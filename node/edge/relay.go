@@ -1,6 +1,8 @@
 package edge
 
 import (
+	"strings"
+
 	"ticketing/consensus"
 	"ticketing/node/exchange"
 	"ticketing/proto"
@@ -46,6 +48,8 @@ func (e *Edge) RefuseRelay(c *Conn, refusal string, dismiss bool) {
 	c.out = proto.AppendRelayReply(c.out, proto.RelayReply{Leader: leader, Refusal: refusal})
 	e.markDirty(c)
 	if dismiss {
+		// The client asks again from another port, so its requests are counted as those of one connection.
+		e.submission.AddRepeatedProbes(c.client.Address[:strings.LastIndexByte(c.client.Address, ':')+1])
 		e.dismiss(c)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // after, in whole sentences. It returns nil if none do.
 //
 // Clients follow a redirect only to an address that they were given, so a client that does not
-// know a member has no service while that member leads. Learners count like voters here,
+// know a member depends on a relay while that member leads. Learners count like voters here,
 // because the leader promotes them without another command.
 func ClientAdvice(before, after consensus.MemberList) (advice []string) {
 	added, dropped := onlyIn(after, before), onlyIn(before, after)
@@ -32,7 +32,7 @@ func ClientAdvice(before, after consensus.MemberList) (advice []string) {
 
 // LeaderAdvice says what clients must know before m leads.
 func LeaderAdvice(m consensus.Member) string {
-	return fmt.Sprintf("Clients that know neither %s nor a DNS name that leads there have no service while node %d leads.", clientAddresses(m), m.Node)
+	return fmt.Sprintf("Clients that know neither %s nor a DNS name that leads there have no service while node %d leads, unless a follower relays them.", clientAddresses(m), m.Node)
 }
 
 // onlyIn lists the addresses for clients of wire 2 that a has and b lacks.

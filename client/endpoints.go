@@ -31,7 +31,7 @@ type endpoint struct {
 	dials     []*attempt // those under way, the oldest first
 	dialledAt time.Duration
 	failure   error  // of the dial that ended last; nil if that opened
-	named     string // the leader in its last redirect, if that is not among the Client's addresses
+	named     string // the leader in its last redirect or relay
 	// trouble is why its latest dial has failed, or its connection was given up. It is nil again when a dial
 	// to it opens, and when any server begins to answer.
 	trouble error
@@ -137,10 +137,10 @@ func (e *endpoint) isIPv6() bool { return strings.HasPrefix(e.address, "[") }
 func (p *pool) redirect(e *endpoint, moved movedError) movedError {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	e.named = moved.addr
 	if moved.known = p.serverOf(moved.addr) != nil; moved.known {
 		return moved
 	}
-	e.named = moved.addr
 	mayLead := func(other *endpoint) bool { return e.isAnotherMachine(other) && other.named != moved.addr }
 	moved.mayBeListed = slices.ContainsFunc(e.server.endpoints, mayLead)
 	return moved

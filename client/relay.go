@@ -20,13 +20,14 @@ func (p *pool) asksForRelay(cn *conn) bool {
 	if p.current.Load() != nil || !cn.codec.relays() || cn.isRelayed() {
 		return false
 	}
-	if !s.begun || !s.hasHeardOfLeader || p.client.now()-s.beganAt < relayAfter {
+	if !s.begun || s.soughtName == "" || p.client.now()-s.beganAt < relayAfter {
 		return false
 	}
 	if s.sought != nil {
 		return !s.sought.isReached()
 	}
-	return !slices.ContainsFunc(p.endpoints(), (*endpoint).isReached)
+	// Any endpoint may be the leader under another address, except for one that has named it.
+	return !slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return e.named != s.soughtName && e.isReached() })
 }
 
 // isReached reports whether e has turned the client away, or a dial to it waits only for the handshakes or a processor.
@@ -40,6 +41,9 @@ func (c *conn) handleRelayReply(reply *proto.RelayReply) error {
 	if reply.Refusal != "" {
 		return c.judgeFatal(movedError{addr: reply.Leader, relayRefusal: reply.Refusal})
 	}
+	c.pool.mu.Lock()
+	defer c.pool.mu.Unlock()
+	c.endpoint.named = reply.Leader
 	c.relayedTo.Store(&reply.Leader)
 	return nil
 }

@@ -20,6 +20,7 @@ type relayingCluster struct {
 	mu       sync.Mutex
 	leader   int
 	cut      map[int]bool // the client's packets to these members are dropped
+	frozen   int          // a follower that accepts connections and sends nothing; 0 is none
 	refusal  string       // of every relay, unless it is empty
 	balanced []int        // the members at which the next connections to the balancer arrive; the last one stays
 	sessions map[*session]*playedSession
@@ -43,7 +44,11 @@ var memberAddrs = []string{"127.0.0.1:1", "127.0.0.2:1", "127.0.0.3:1"}
 func withRelayingCluster(t *testing.T, given []string, test func(t *testing.T, c *relayingCluster)) {
 	withEnv(t, given, func(t *testing.T, env *testEnv) {
 		c := &relayingCluster{env: env, cut: map[int]bool{}, sessions: map[*session]*playedSession{}}
-		env.greet = func(s *session, _ string) bool {
+		env.greet = func(s *session, addr string) bool {
+			if c.isFrozen(slices.Index(memberAddrs, addr)) {
+				s.swallow()
+				return false
+			}
 			s.detailed, s.relays = true, true
 			return s.handshake()
 		}
@@ -73,6 +78,11 @@ func (c *relayingCluster) isCut(member int) (cut bool) {
 	return cut
 }
 
+func (c *relayingCluster) isFrozen(member int) (frozen bool) {
+	c.change(func() { frozen = member != 0 && member == c.frozen })
+	return frozen
+}
+
 func (c *relayingCluster) setCut(member int, cut bool) { c.change(func() { c.cut[member] = cut }) }
 
 func (c *relayingCluster) pick() (member int) {
@@ -88,7 +98,7 @@ func (c *relayingCluster) serve(s *session, member int) {
 	c.change(func() { c.sessions[s] = played })
 	defer c.change(func() { delete(c.sessions, s) })
 	send := func(b []byte) error {
-		if c.isCut(member) {
+		if c.isCut(member) || c.isFrozen(member) {
 			b = nil
 		}
 		_, err := s.nc.Write(b)
@@ -234,18 +244,22 @@ func TestACallerThatIsCutFromTheLeaderIsServedAlthoughAFollowerIsFrozen(t *testi
 				if c.setCut(0, how == "dropped"); how == "refused" {
 					c.env.serve(memberAddrs[0], nil)
 				}
-				greet := c.env.greet
-				c.env.greet = func(s *session, addr string) bool {
-					if addr == memberAddrs[1] {
-						s.swallow()
-						return false
-					}
-					return greet(s, addr)
-				}
+				c.frozen = 1
 				c.tryFreeKey(2 * time.Second)
 			})
 		})
 	}
+}
+
+// The kernel of a frozen follower accepts dials, so it could be taken for a leader that is slow to greet.
+func TestAHolderThatKnowsOnlyTheFollowersOutlastsTheFreezeOfItsRelay(t *testing.T) {
+	withRelayingCluster(t, memberAddrs[1:], func(t *testing.T, c *relayingCluster) {
+		defer c.env.holdInBackground()()
+		pass(time.Minute)
+		relay := c.env.client.main.current.Load().endpoint.address
+		c.change(func() { c.frozen = slices.Index(memberAddrs, relay) })
+		pass(time.Minute)
+	})
 }
 
 func TestALeaderThatIsFullOrSlowGetsNoRelayedClients(t *testing.T) {

@@ -33,9 +33,9 @@ type search struct {
 	listed string    // the last name of a leader that a lookup has resolved to one of the endpoints, or ""
 	last   *endpoint // of the latest try; the next one goes on behind it
 
-	// These two decide about a relay. Unlike leader, sought is kept after it has failed.
-	hasHeardOfLeader bool      // a server has named one
-	sought           *endpoint // that leader; nil if it is none of the endpoints
+	// These two decide about a relay. Unlike leader, they are kept after it has failed.
+	soughtName string    // the leader that a server has named last, or ""
+	sought     *endpoint // that leader; nil if it is none of the endpoints
 
 	dial   *attempt // the dial or probe that the search waits for before it tries the next endpoint, or nil
 	dialAt time.Duration
@@ -322,7 +322,7 @@ func (p *pool) aimAt(leader string) {
 	s := &p.search
 	defer s.tell(nil)
 	if leader != "" {
-		s.hasHeardOfLeader, s.sought = true, nil
+		s.soughtName, s.sought = leader, nil
 	}
 	if e := p.endpointOf(leader); e != nil {
 		p.prefer(e)

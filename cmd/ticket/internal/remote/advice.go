@@ -72,6 +72,8 @@ func (f *SecretsFolder) adviceOnOutage(err error) string {
 		return ifFull
 	case leaderless:
 		return ifLeaderless
+	case strings.Contains(refusal, "secret"):
+		return "pass a secret that all members accept, with --secrets-dir or --auth-token-file"
 	case relayRefused:
 		return "check that " + f.addressSource() + " leads to all members, and that this machine reaches the leader"
 	case f.HTTPS:

@@ -114,8 +114,9 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 		f.delayRejection(c)
 		f.metrics.handshakeFailures.Inc()
 	case used > 0:
-		f.identify(c, provedSecret(c.handshake, b, secrets))
-		c.keepHandshake(b)
+		secret := provedSecret(c.handshake, b, secrets)
+		f.identify(c, secret)
+		c.keepHandshake(b, secret)
 		c.entry.AsksForReserve = c.entry.AsksForReserve || c.protocol.keepAlive != nil && bytes.HasPrefix(b[used:], c.protocol.keepAlive)
 		f.admit(c)
 	}

@@ -191,7 +191,7 @@ func (l *ioLoop) unassign(c *conn) {
 	switch {
 	case c.protocol.gateway:
 		l.gate.lent.release()
-	case c.relayable != nil && c.relayable.handedOff: // it keeps its slot until the relay ends
+	case c.relayable != nil && c.relayable.step == relayHandedOff: // it keeps its slot until the relay ends
 	default:
 		l.gate.release(c)
 	}

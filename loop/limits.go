@@ -12,6 +12,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/loop/internal/socket"
 	"ticketing/loop/transport"
+	"ticketing/proto"
 )
 
 // Limits bound what a connection may cost. DefaultLimits are the promises of
@@ -161,6 +162,7 @@ const (
 	tlsEnrolmentsMax = 16
 
 	// relaysMax bounds the relays of a follower, with those that wait for a tunnel. Each takes two descriptors and about 100 KB.
+	// The last reserveMax of them are for holders.
 	relaysMax = 2000
 
 	// relayDialsMax bounds the tunnels that a follower opens at a time. The followers of the largest cluster must leave
@@ -174,8 +176,11 @@ const (
 	// relayFailurePause keeps a turn from being used again, so that a leader that refuses is not kept busy.
 	relayFailurePause = 100 * time.Millisecond
 
-	// relayRefusalLife is how long a connection gets the same refusal without another dial.
+	// relayRefusalLife is how long clients of one kind get the same refusal without another dial.
 	relayRefusalLife = time.Second
+
+	// relayRefusalMax is how much of a leader's refusal fits into the frame for the client, beside any address.
+	relayRefusalMax = proto.RelayReplyMaxBytes - proto.TextMaxBytes - len("Y \n")
 
 	// relayGrace is how long a relay stays when another member leads, for the last answers of the former leader.
 	relayGrace = 250 * time.Millisecond

@@ -31,6 +31,7 @@ import (
 const (
 	refusedPlainMembers = "the client uses TLS, and the members do not"
 	refusedFollowerFull = "the follower has no room for another relay"
+	refusedCrowded      = "too many clients wait for a relay"
 	refusedUnreachable  = "the follower does not reach the leader either"
 	// redirectInstead is no refusal: the request gets the answer of a probe.
 	redirectInstead = ""
@@ -38,14 +39,21 @@ const (
 
 // relayable is what a follower keeps of a connection that may ask for a relay.
 type relayable struct {
-	client    peer.RelayedClient
-	opening   bool // its request waits for a tunnel
-	handedOff bool // the event loop has closed its own descriptor, and the relay has the connection's slot
-
-	// A client repeats its request in each round of its search. Until refusedUntil, it gets the same refusal without a dial.
-	refusal      string
-	refusedUntil consensus.MonotonicTime
+	client  peer.RelayedClient
+	secret  string // that the client has proved to know
+	step    relayStep
+	refusal string // set in relayFailed
 }
+
+// relayStep is how far a connection's request for a relay has got.
+type relayStep uint8
+
+const (
+	relayUnasked   relayStep = iota
+	relayOpening             // the request waits for a tunnel
+	relayFailed              // the request is about to be read again, and refused
+	relayHandedOff           // the event loop has closed its own descriptor, and the relay has the connection's slot
+)
 
 // leaderTerm is the leader that a frontend has last known. Its ctx ends when another member leads.
 type leaderTerm struct {
@@ -67,10 +75,10 @@ func (f *frontend) followLeader(leader consensus.NodeID) {
 }
 
 // keepHandshake lets c ask for a relay later, if its challenge has offered that. response is its answer to the challenge.
-func (c *conn) keepHandshake(response []byte) {
+func (c *conn) keepHandshake(response, secret []byte) {
 	if h, ok := c.handshake.(*handshakeWire2); ok && h.wire2.Relays {
 		client := peer.RelayedClient{TLS: h.wire2.TLS, Address: c.link.remote(), Nonce: string(h.nonce), Digest: string(response[:proto.DigestBytes])}
-		c.relayable = &relayable{client: client}
+		c.relayable = &relayable{client: client, secret: string(secret)}
 	}
 }
 
@@ -81,7 +89,7 @@ func (f *frontend) takeRelayRequest(c *conn, b []byte) (used int, mustWait bool)
 	if r == nil {
 		return 0, false
 	}
-	if r.opening {
+	if r.step == relayOpening {
 		if len(b) > queuedBytesMax {
 			f.drop(c, "too many requests behind the request for a relay")
 		}
@@ -96,48 +104,40 @@ func (f *frontend) takeRelayRequest(c *conn, b []byte) (used int, mustWait bool)
 	if leader, _ := f.edge.RelayTarget(c.edge); leader == 0 || n == 0 || reason != "" {
 		return 0, false
 	}
-	if f.clock() >= r.refusedUntil && f.beginRelay(c, request) {
+	refusal := r.refusal
+	switch {
+	case r.step == relayFailed:
+	case r.client.TLS && !f.relays.membersUseTLS():
+		refusal = refusedPlainMembers
+	case !c.hasSlot || !f.relays.reserve(request.WantsReserve):
+		refusal = refusedFollowerFull
+	default:
+		f.beginRelay(c, request)
 		return 0, true
 	}
-	if r.refusal == redirectInstead {
+	if refusal == redirectInstead {
 		return 0, false
 	}
 	f.relays.refused.Inc()
 	// Only on a new connection can the client show another secret.
-	f.edge.RefuseRelay(c.edge, r.refusal, r.refusal == refusedSecret)
+	f.edge.RefuseRelay(c.edge, refusal, refusal == refusedSecret)
 	return len(b) - len(frames) + n, false
 }
 
-// beginRelay reports whether a tunnel is being opened for c. Otherwise it has noted the refusal.
-func (f *frontend) beginRelay(c *conn, request proto.RelayRequest) bool {
+func (f *frontend) beginRelay(c *conn, request proto.RelayRequest) {
 	r, term := c.relayable, f.term
-	switch {
-	case r.client.TLS && !f.relays.membersUseTLS():
-		f.noteRefusal(c, refusedPlainMembers)
-		return false
-	case !c.hasSlot || !f.relays.reserve():
-		f.noteRefusal(c, refusedFollowerFull)
-		return false
-	}
-	r.opening = true
+	r.step = relayOpening
 	r.client.WantsReserve = request.WantsReserve
 	c.markBusy()
-	introduction := r.client.Append(nil)
+	client, secret := r.client, r.secret
 	f.relays.running.Go(func() {
-		t, refusal := f.relays.openTunnel(term, introduction)
+		t, refusal := f.relays.openTunnel(term, client, secret)
 		f.call(func() { f.finishRelay(c, t, refusal) })
 	})
-	return true
-}
-
-func (f *frontend) noteRefusal(c *conn, refusal string) {
-	c.relayable.refusal = refusal
-	c.relayable.refusedUntil = after(f.clock(), relayRefusalLife)
 }
 
 // finishRelay runs on the loop of c when its tunnel is open, or t is nil.
 func (f *frontend) finishRelay(c *conn, t *tunnel, refusal string) {
-	c.relayable.opening = false
 	f.fetchAnswers()
 	if t != nil && f.handOff(c, t) {
 		return
@@ -146,9 +146,10 @@ func (f *frontend) finishRelay(c *conn, t *tunnel, refusal string) {
 		t.reset()
 	}
 	f.relays.release()
-	if c.phase == phaseOpen {
-		f.noteRefusal(c, refusal)
+	if r := c.relayable; c.phase == phaseOpen {
+		r.step, r.refusal = relayFailed, refusal
 		f.read(c)
+		r.step = relayUnasked
 	}
 }
 
@@ -162,7 +163,9 @@ func (f *frontend) handOff(c *conn, t *tunnel) bool {
 		return false
 	}
 	client, unread, err := c.link.takeOver()
-	c.relayable.handedOff = err == nil
+	if err == nil {
+		c.relayable.step = relayHandedOff
+	}
 	c.markBusy() // the leader decides whether it is idle
 	c.link.close()
 	if err != nil {

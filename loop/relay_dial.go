@@ -25,8 +25,22 @@ type relays struct {
 
 	total, refused *metrics.Counter
 
-	mu    sync.Mutex
-	hosts map[string]relayedHost
+	mu       sync.Mutex
+	hosts    map[string]relayedHost
+	refusals map[relayKind]recentRefusal
+}
+
+// relayKind has all that a leader's verdict depends on. Clients repeat their requests in each round of a search, and
+// those that are refused would otherwise take all turns from the others.
+type relayKind struct {
+	leader            consensus.NodeID
+	host, secret      string
+	tls, wantsReserve bool
+}
+
+type recentRefusal struct {
+	refusal string
+	until   consensus.MonotonicTime
 }
 
 type relayedHost struct {
@@ -37,7 +51,7 @@ type relayedHost struct {
 func newRelays(s *Server) *relays {
 	set := s.cfg.Metrics
 	r := &relays{
-		server: s, turns: make(chan struct{}, relayDialsMax), hosts: map[string]relayedHost{},
+		server: s, turns: make(chan struct{}, relayDialsMax), hosts: map[string]relayedHost{}, refusals: map[relayKind]recentRefusal{},
 		total: set.NewCounter("ticketd_relays_total"), refused: set.NewCounter("ticketd_relays_refused_total"),
 	}
 	set.NewGauge("ticketd_relays", func() float64 { return float64(r.countOpen()) })
@@ -50,8 +64,12 @@ func (r *relays) areOffered() bool { return r.server.cfg.Transport != nil }
 func (r *relays) membersUseTLS() bool { return r.server.cfg.Transport.TLS != nil }
 
 // reserve makes room for one more relay, and for the descriptor of its tunnel. release undoes that.
-func (r *relays) reserve() bool {
-	if !r.count.acquire(relaysMax) {
+func (r *relays) reserve(forHolder bool) bool {
+	limit := relaysMax - reserveMax // so that a leak of idle relays costs nobody a lock
+	if forHolder {
+		limit = relaysMax
+	}
+	if !r.count.acquire(limit) {
 		return false
 	}
 	if !r.server.BorrowDescriptor() {
@@ -81,16 +99,21 @@ func (t *tunnel) reset() {
 }
 
 // openTunnel waits for a turn, and introduces a client to the leader. It returns a tunnel or a refusal.
-func (r *relays) openTunnel(term leaderTerm, introduction []byte) (t *tunnel, refusal string) {
+func (r *relays) openTunnel(term leaderTerm, client peer.RelayedClient, secret string) (t *tunnel, refusal string) {
 	select {
 	case r.turns <- struct{}{}:
 	case <-time.After(relayPatience):
-		return nil, refusedFollowerFull
+		return nil, refusedCrowded
 	case <-term.ctx.Done():
 		return nil, redirectInstead // the client may well reach the new leader itself
 	}
 	endTurn := func() { <-r.turns }
-	if t, refusal = r.introduce(term, introduction); t != nil {
+	who := relayKind{term.leader, hostOf(client.Address), secret, client.TLS, client.WantsReserve}
+	if refusal, ok := r.lastRefusal(who); ok {
+		endTurn()
+		return nil, refusal
+	}
+	if t, refusal = r.introduce(term, client.Append(nil)); t != nil {
 		endTurn()
 		return t, redirectInstead // in case the tunnel comes too late
 	}
@@ -98,7 +121,24 @@ func (r *relays) openTunnel(term leaderTerm, introduction []byte) (t *tunnel, re
 	if term.ctx.Err() != nil {
 		return nil, redirectInstead
 	}
+	r.noteRefusal(who, refusal)
 	return nil, refusal
+}
+
+// lastRefusal returns what such a client was told within relayRefusalLife.
+func (r *relays) lastRefusal(who relayKind) (refusal string, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last := r.refusals[who]
+	return last.refusal, r.server.cfg.Clock() < last.until
+}
+
+func (r *relays) noteRefusal(who relayKind, refusal string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.server.cfg.Clock()
+	maps.DeleteFunc(r.refusals, func(_ relayKind, old recentRefusal) bool { return now >= old.until })
+	r.refusals[who] = recentRefusal{refusal, after(now, relayRefusalLife)}
 }
 
 func (r *relays) introduce(term leaderTerm, introduction []byte) (_ *tunnel, refusal string) {
@@ -123,7 +163,7 @@ func (r *relays) introduce(term leaderTerm, introduction []byte) (_ *tunnel, ref
 		return &tunnel{nc, in, term, context.AfterFunc(r.server.life.ctx, reset)}, ""
 	}
 	reset()
-	return nil, refusal
+	return nil, refusal[:min(len(refusal), relayRefusalMax)]
 }
 
 // awaitVerdict returns the line with which the leader answers the introduction.

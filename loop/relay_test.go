@@ -134,6 +134,9 @@ func TestARelayedClientIsServedAndCountedLikeAnyOther(t *testing.T) {
 		cl.Close()
 		c.awaitNoRelay()
 	}
+	if counted := c.leaderProcess().metric("ticketd_connections_total"); counted != "2" {
+		t.Errorf("the leader has counted %s connections", counted)
+	}
 	if hosts := c.follower().RelayedHosts(); !slices.Equal(hosts, []string{"127.0.0.1"}) || c.follower().metric("ticketd_relays_total") != "2" {
 		t.Errorf("it has lately relayed %q", hosts)
 	}
@@ -292,15 +295,47 @@ func TestAFullLeaderTakesOnlyAHolderThroughARelay(t *testing.T) {
 
 func TestAFollowerBoundsItsRelays(t *testing.T) {
 	c := startRelayCluster(t, nil)
-	c.follower().relays.count.Add(relaysMax - 1)
+	c.follower().relays.count.Add(relaysMax - reserveMax - 1)
 	c.relayed()
 	c.follower().connect(t).wantRefusal(refusedFollowerFull)
+	c.follower().relays.count.Add(reserveMax - 1)
+	for _, want := range []string{"", refusedFollowerFull} {
+		if got := c.follower().connect(t).askForRelay(true); got != want {
+			t.Errorf("a holder gets the refusal %q, want %q", got, want)
+		}
+	}
+}
+
+func TestClientsThatTheLeaderRefusesKeepNoOtherFromItsTurn(t *testing.T) {
+	c := startRelayCluster(t, func(cfg *Config, isLeader func() bool) {
+		cfg.Secrets = func() [][]byte {
+			if isLeader() {
+				return [][]byte{[]byte("new")}
+			}
+			return [][]byte{[]byte("old"), []byte("new")}
+		}
+	})
+	var refused []*client // more than can have a dial and its pause within the patience of the last
+	for range 2 * relayDialsMax * int(relayPatience/relayFailurePause) {
+		refused = append(refused, c.follower().connectWith(t, "old"))
+	}
+	good := c.follower().connectWith(t, "new")
+	for _, cl := range refused {
+		cl.write(relayRequest(false))
+	}
+	good.wantRefusal("")
 }
 
 // Otherwise its tunnels would push the members out of the leader's handshakes.
 func TestAFollowerOpensFewTunnelsAtATime(t *testing.T) {
 	c := startRelayCluster(t, nil)
-	silent := listen(t)
+	silent, dials := listen(t), new(atomic.Int64)
+	go func() {
+		for nc, err := silent.Accept(); err == nil; nc, err = silent.Accept() {
+			defer nc.Close()
+			dials.Add(1)
+		}
+	}()
 	c.links[c.following][c.leading].SetTarget(silent.Addr().String()) // the member's own connection stays
 	const clients = 5 * relayDialsMax
 	var all []*client
@@ -315,9 +350,9 @@ func TestAFollowerOpensFewTunnelsAtATime(t *testing.T) {
 		proto.ParseRelayReply(require.Value(cl.In.ReadBytes('\n')), &reply)
 		refusals[reply.Refusal]++
 	}
-	// A dial fails only after as long as the others wait for their turn, so at most two groups of them get one.
-	if dialled := refusals[refusedUnreachable]; dialled == 0 || dialled > 2*relayDialsMax || dialled+refusals[refusedFollowerFull] != clients {
-		t.Errorf("got %v", refusals)
+	// A dial fails only once the others have waited long enough for their turn, so at most two groups of them get one.
+	if dialled := dials.Load(); dialled == 0 || dialled > 2*relayDialsMax || refusals[refusedUnreachable]+refusals[refusedCrowded] != clients {
+		t.Errorf("%d dials, and the refusals %v", dialled, refusals)
 	}
 }
 

@@ -57,7 +57,6 @@ func (f *frontend) openRelayed(c *conn, b []byte) (used int) {
 	}
 
 	f.gate.lent.release()
-	f.metrics.connsTotal.Inc()
 	c.protocol = p
 	c.handshake = h
 	c.link.client = client.Address

@@ -90,6 +90,17 @@ class Asking(RelayCase):
                 self.world.members[B].silent = True
                 self.try_free_key(1.9)
 
+    def test_a_holder_that_knows_only_the_followers_keeps_its_lock_when_the_relaying_one_freezes(self):
+        for age in 1, ALL_CONNECTED:
+            with self.subTest(age=age):
+                self.setUp(B, C)
+                hold = self.hold_within(2, lease=15)
+                self.wait(age)
+                (relay,) = self.relays()
+                relay.member.silent = True
+                self.wait(60)
+                self.assertHeld(hold)
+
     def test_a_leader_that_is_full_or_slow_gets_no_relayed_clients(self):
         faults = ("rejection", b"too_many_connections\n"), ("rejection", b"shutting_down\n"), ("silent", True)
         for fault, name in itertools.product(faults, (None, "198.51.100.1:1")):

@@ -71,6 +71,8 @@ class Name:
 class Directory:
     def __init__(self, addresses: list[str], keeper: Keeper, on_lookup: Callable[[], object]) -> None:
         self.last_leader: Endpoint | None = None  # it stays, even if its name no longer leads to it
+        # The leader that each has last named. It outlasts a search, since a frozen follower cannot name it again.
+        self.follows: dict[Endpoint, str] = {}
         self._keeper = keeper
         self._on_lookup = on_lookup
         self._names = [Name(address, on_lookup) for address in addresses]

@@ -52,6 +52,7 @@ class Owner(Protocol):
     def on_ready(self, connection: "Connection") -> None: ...
     def on_decided(self, connection: "Connection", request: Request) -> None: ...
     def on_leader(self, connection: "Connection", address: str) -> None: ...
+    def on_follower(self, connection: "Connection", leader: str) -> None: ...
     def keeps_spare(self, spare: "Connection", why: Disconnected) -> bool: ...
     def on_end(self, connection: "Connection", why: Disconnected, unanswered: list[Request]) -> None: ...
 
@@ -328,6 +329,8 @@ class Connection:
         if response.op == wire.LEADER:
             self._owner.on_leader(self, text)
         elif response.op == wire.MOVED:
+            if not self.relayed_to:  # through a relay it comes from the old leader, and may name this very member
+                self._owner.on_follower(self, text)
             self._on_not_leader(Disconnected(f"the leader is {text}", redirect=text))
         elif response.op == wire.RELAY:
             self._on_relay_reply(text)
@@ -340,6 +343,7 @@ class Connection:
         if not self.asked_for_relay:
             raise ValueError("the server has answered a request for a relay that was not sent")
         leader, _, refusal = text.partition(" ")
+        self._owner.on_follower(self, leader)
         if refusal:
             self._on_not_leader(Disconnected(f"the leader is {leader}", redirect=leader, relay_refusal=refusal))
         else:

@@ -259,6 +259,10 @@ class Router:
                 self._doubts.suspect(other)
         self.tick_by(-math.inf)
 
+    def on_follower(self, connection: Connection, leader: str) -> None:
+        """Take note that a member has named its leader. An announcement does not count: the leader sends those too."""
+        self._directory.follows[connection.endpoint] = leader
+
     def keeps_spare(self, spare: Connection, why: Disconnected) -> bool:
         """Take note that a spare's probe was refused, and report whether the spare stays open."""
         if self.current and self.current.relayed_to and spare.endpoint == self.current.endpoint:

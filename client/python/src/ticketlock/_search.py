@@ -150,7 +150,9 @@ class Search:
             return False
         reached = {each.endpoint for each in connections if each.has_connected and not each.ready}
         reached |= {endpoint for endpoint, why in self._failures.items() if why.turned_away}
-        return reached.isdisjoint(sought or self._directory.endpoints())
+        # One that has named this leader is a follower, and must not stand in the way if it freezes.
+        may_lead = [each for each in self._directory.endpoints() if self._directory.follows.get(each) != self._sought]
+        return reached.isdisjoint(sought or may_lead)
 
     def sought_leader(self) -> list[Endpoint]:
         """Return the endpoints of the leader that was last named, even if it has failed since."""

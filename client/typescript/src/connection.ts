@@ -428,6 +428,10 @@ export class Connection extends Alarm implements Receiver {
         this.owner.announced(this, frame.text);
         return;
       case Reply.Moved:
+        // Through a relay it comes from the old leader, and may name this very member.
+        if (!this.isRelayed) {
+          this.endpoint.follows = frame.text;
+        }
         this.notLeader(new Redirect(frame.text));
         return;
       case Reply.Relay:
@@ -461,6 +465,7 @@ export class Connection extends Alarm implements Receiver {
     if (!this.awaitsRelay) {
       throw new ProtocolError("the server sent Y, which answers no request");
     }
+    this.endpoint.follows = text;
     if (refusal) {
       this.notLeader(new Redirect(text, refusal));
     } else {

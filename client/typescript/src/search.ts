@@ -209,7 +209,9 @@ export class Search {
       return false;
     }
     const leader = cluster.endpointsOf(this.sought);
-    return !(leader.length > 0 ? leader : cluster.endpoints).some((each) => cluster.isFullOrSlow(each));
+    // One that has named this leader is a follower, and must not stand in the way if it freezes.
+    const mayLead = leader.length > 0 ? leader : cluster.endpoints.filter(({ follows }) => follows !== this.sought);
+    return !mayLead.some((each) => cluster.isFullOrSlow(each));
   }
 
   /** Whether a request for a relay may have gone to the leader itself, in place of the waiting requests. */

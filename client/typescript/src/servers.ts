@@ -12,6 +12,11 @@ export class Endpoint {
   failure: Error | undefined;
   /** When a connection last failed; 0 if none has. */
   failedAt = 0;
+  /**
+   * The leader that it has last named. This outlasts a search, since a frozen follower cannot name it again.
+   * An announcement does not count, because the leader sends those too.
+   */
+  follows: string | undefined;
   /** The latest TLS session, and the options under which it was verified. */
   session: { readonly tls: ConnectionOptions; readonly ticket: Buffer } | undefined;
 

@@ -92,6 +92,19 @@ describe("Asking for a relay", () => {
     });
   }
 
+  for (const age of [1000, ALL_CONNECTED]) {
+    test(`a holder that knows only the followers keeps its lock when the relaying one freezes after ${age} ms`, async (t) => {
+      const world = new RelayingWorld(t);
+      const held = await world.hold(world.clientOf(1, 2));
+      await world.pass(age);
+      const [{ member }] = world.relays;
+      member.handshakeMs = HOUR;
+      world.open.filter((link) => link.member === member).forEach((link) => (link.silent = true));
+      await world.pass(MINUTE);
+      assert.equal(held.signal.aborted, false);
+    });
+  }
+
   test("a caller does not wait for the keep-alive of a spare that the search passes over", async (t) => {
     const world = new RelayingWorld(t);
     const client = world.clientOf(0, 1);

@@ -420,7 +420,7 @@ final class Connection {
 
     private void receive(Reply reply) throws IOException {
         switch (reply.op()) {
-            case Reply.MOVED -> notLeader(new Redirect(reply.text(), null));
+            case Reply.MOVED -> redirected(reply.text());
             case Reply.RELAY -> relayAnswered(reply.text());
             case Reply.LEADER -> pool.announced(reply.text(), this, arrivedAt);
             case Reply.ERROR -> {
@@ -438,12 +438,20 @@ final class Connection {
         }
     }
 
+    private void redirected(String leader) throws IOException {
+        if (!isRelayed()) { // through a relay it comes from the old leader, and may name this very member
+            pool.search.follows(endpoint, leader);
+        }
+        notLeader(new Redirect(leader, null));
+    }
+
     /** If the follower relays, the leader's answer to the probe comes next. */
     private void relayAnswered(String text) throws IOException {
         if (probe == null || !probe.request.asksForRelay || isRelayed()) {
             throw LockException.protocol("the response " + Reply.RELAY + " for " + Quoting.quote(text) + " matches no request");
         }
         String[] parts = text.split(" ", 2);
+        pool.search.follows(endpoint, parts[0]);
         if (parts.length == 2 && !parts[1].isEmpty()) {
             notLeader(new Redirect(parts[0], parts[1]));
         } else {

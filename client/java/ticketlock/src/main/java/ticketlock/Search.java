@@ -3,8 +3,10 @@ package ticketlock;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -28,6 +30,8 @@ final class Search {
     private String lastNamed;
     /** Is like lastNamed, but is kept after that leader has failed, since a relay may still reach it. */
     private String sought;
+    /** The leader that each endpoint has last named. It outlasts a search, since a frozen follower cannot name it again. */
+    private final Map<Endpoint, String> follows = new HashMap<>();
     /** Where the first try goes if no endpoint has been named. If it is null, that goes to one after previous. */
     private Endpoint first;
     /** The endpoint that was last tried or used, or null. It comes last in a round. */
@@ -102,6 +106,11 @@ final class Search {
         redirected = true;
     }
 
+    /** Records that a member has named its leader. An announcement does not count, because the leader sends those too. */
+    void follows(Endpoint member, String leader) {
+        follows.put(member, leader);
+    }
+
     /** Forgets a named leader that has failed, since any other member may be the next. */
     void failed(Endpoint endpoint) {
         if (directory.endpointsOf(lastNamed).contains(endpoint)) {
@@ -121,7 +130,10 @@ final class Search {
             return false;
         }
         List<Endpoint> leaders = directory.endpointsOf(sought);
-        return !leaders.contains(member) && (leaders.isEmpty() ? directory.endpoints() : leaders).stream().noneMatch(pool::isFullOrSlow);
+        if (leaders.isEmpty()) { // one that has named this leader is a follower, and must not stand in the way if it freezes
+            return directory.endpoints().stream().filter(each -> !sought.equals(follows.get(each))).noneMatch(pool::isFullOrSlow);
+        }
+        return !leaders.contains(member) && leaders.stream().noneMatch(pool::isFullOrSlow);
     }
 
     /** Reports whether to close a spare after this refusal. Behind a load balancer, only a new dial leads elsewhere. */

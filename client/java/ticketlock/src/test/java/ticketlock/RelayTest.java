@@ -88,8 +88,12 @@ class RelayTest extends Scene {
     }
 
     private Held take(String key, long within) throws Exception {
+        return take(key, Duration.ofSeconds(30), within);
+    }
+
+    private Held take(String key, Duration lease, long within) throws Exception {
         int grants = cluster.grants;
-        Caller<Held> caller = call(client.lock(key).lease(Duration.ofSeconds(30)).tryOnce()::acquire);
+        Caller<Held> caller = call(client.lock(key).lease(lease).tryOnce()::acquire);
         assertTrue(runUntil(() -> cluster.grants > grants, within), "a free key was not granted in time");
         return caller.get();
     }
@@ -191,6 +195,17 @@ class RelayTest extends Scene {
         }
         second.greeting = Greeting.NONE;
         useAFreeKey(2 * SECOND);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {SECOND, ALL_CONNECTED})
+    void aHolderThatKnowsOnlyTheFollowersKeepsItsLockWhenTheRelayingOneFreezes(long age) throws Exception {
+        give(List.of(second, third));
+        held = take("k", Duration.ofSeconds(15), 2 * SECOND);
+        run(age);
+        cluster.relays().get(0).member.isFrozen = true;
+        run(MINUTE);
+        assertTrue(held.isValid());
     }
 
     @ParameterizedTest

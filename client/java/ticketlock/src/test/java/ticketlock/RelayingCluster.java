@@ -29,6 +29,8 @@ final class RelayingCluster implements AutoCloseable {
         final String address;
         Greeting greeting = Greeting.CHALLENGE;
         String nonceSuffix = ".r.d.q";
+        /** A frozen member sends nothing, but its system still accepts dials. */
+        boolean isFrozen;
         /** Unless this is empty, the address is a load balancer that picks these members in turn. The last one stays. */
         final Deque<Member> balanced = new ArrayDeque<>();
 
@@ -102,7 +104,7 @@ final class RelayingCluster implements AutoCloseable {
         void send(String text) throws IOException {
             sentAt = clock.now;
             try {
-                if (member.fillers.isEmpty()) {
+                if (member.fillers.isEmpty() && !member.isFrozen) {
                     channel.write(ByteBuffer.wrap(text.getBytes(ISO_8859_1)));
                 }
             } catch (IOException e) {

@@ -7,11 +7,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
 )
 
@@ -186,7 +188,9 @@ func TestAnAnnouncedLimitKeepsTheOfferOfRelays(t *testing.T) {
 
 func TestADroppedDialHangs(t *testing.T) {
 	p, _, _, _ := connect(t, Config{})
-	if err := p.DropDials(0); err != nil {
+	if err := p.DropDials(0); errors.Is(err, os.ErrPermission) { // the suite has it in its own namespaces
+		need.Capability(t, "the privilege to filter a TCP socket")
+	} else if err != nil {
 		t.Fatal(err)
 	}
 	_, err := net.DialTimeout("tcp", p.Addrs()[0], 100*time.Millisecond)

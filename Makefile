@@ -77,7 +77,7 @@ MUTANTS     ?= 300
 JPA_PROGRAMS ?=
 # How many seeds `make together` runs side by side.
 TOGETHER_SEEDS ?= 2
-# Every random choice follows from the version number, so that a repair meets the same cases again. Only `nightly`
+# The seed follows from the version number, so that a repair meets the same cases again. Only `nightly`
 # draws a new seed. Tests read TEST_SEED, except for those that use the library rapid.
 export SEED       ?= $(firstword $(shell cksum <internal/release/VERSION))
 export TEST_SEED  ?= $(SEED)
@@ -188,7 +188,7 @@ check-scale: ## before a release: the tests at their largest sizes, the large ex
 check-deployments: ## before a release: the packages, other systems, systemd, containers, Kubernetes and the manual's procedures
 	@$(LONG_RUN) $(call lanes,procedures proxies together deploy-check image-check kubernetes-check release-check lint-other actionlint)
 
-# Ansible's steps run one after the other, and take as long as all other deployments together.
+# Ansible's steps run one after the other, and would make the other deployments too long a run.
 check-playbook: ## before a release: the playbook for Ansible
 	@$(LONG_RUN) $(call lanes,ansible-check)
 

@@ -24,6 +24,8 @@ const (
 	fleetStepMax = 5 * time.Minute
 	// fleetPoll is the resolution of the times that are reported.
 	fleetPoll = 50 * time.Millisecond
+	// fleetRelaysMax is the time that a fleet has after its last step to go back to direct connections.
+	fleetRelaysMax = 90 * time.Second
 	// fleetCallerEvery makes a tenth of the clients callers, in the rows that have any.
 	fleetCallerEvery = 10
 	// fleetProcessesMax bounds the processes of a fleet, of which there is one for each processor.
@@ -300,7 +302,26 @@ func (f *fleetRun) disturbances() (map[string]any, error) {
 	if f.callers {
 		trial["pairs"] = before.Pairs
 	}
+	if err == nil && before.Lost == 0 {
+		trial["relays_left"], err = f.awaitNoRelays()
+	}
 	return trial, err
+}
+
+// awaitNoRelays returns how many clients the members still relay after fleetRelaysMax.
+func (f *fleetRun) awaitNoRelays() (relays float64, err error) {
+	for began := time.Now(); ; time.Sleep(fleetPoll) {
+		relays = 0
+		for _, node := range f.members.Numbers() {
+			g := gauges{server: f.server, node: node}
+			relays += g.metric("ticketd_relays")
+			err = errors.Join(err, g.err)
+		}
+		if relays == 0 || err != nil || time.Since(began) > fleetRelaysMax {
+			f.logf("%s: %v relays after %v", f.name, relays, time.Since(began).Round(time.Second))
+			return relays, err
+		}
+	}
 }
 
 func (f *fleetRun) leader() (int, error) {

@@ -17,7 +17,8 @@ import (
 //     about 3 s. rollcall.go has the steps.
 //   - It has heard from no client for as long as a healthy one stays silent, while a follower keeps redirecting clients.
 //     Redirects alone prove nothing, because a host that runs many short commands looks the same. But by then the
-//     redirected clients would have arrived. This covers the clients that a roll call cannot ask.
+//     redirected clients would have arrived. This covers the clients that a roll call cannot ask: those with no connection
+//     to the leader, those of wire 3, and those whose machine the members see under different addresses.
 //
 // The leader cannot know of a client that has no connection at the time, such as a cron job. If that one does not
 // reach the successor, it loses its service, as it would in any other change of leader.

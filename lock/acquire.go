@@ -1,9 +1,6 @@
 package lock
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 // acquire decides an acquire: first by the state of its keys, then by its wait, then
 // by the caps.
@@ -17,7 +14,7 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	a := t.newAttempt(c)
 	if predecessor != 0 {
 		w := t.waiters.At(predecessor)
-		a.arrival, a.since = w.arrival(), w.since
+		a.rank, a.asked = w.rank(), w.asked
 	}
 	t.assess(&a)
 	switch {
@@ -56,8 +53,8 @@ func (t *Table) grantNewKey(c *command) bool {
 // attempt is an acquire that is being decided.
 type attempt struct {
 	*command
-	arrival uint64 // its position in the queues
-	since   Time   // when its client began to wait
+	rank  Rank
+	asked Time // see waiter.asked
 
 	// Set by assess.
 	ids       [PoolMax]keyID // 0 for a key that is not in the table
@@ -67,7 +64,7 @@ type attempt struct {
 
 // newAttempt returns the attempt of an acquire that arrives now.
 func (t *Table) newAttempt(c *command) attempt {
-	return attempt{command: c, arrival: math.MaxUint64, since: t.now}
+	return attempt{command: c, rank: t.newRank(c), asked: t.now}
 }
 
 func (a *attempt) found() []keyID { return a.ids[:a.keys.count] }
@@ -104,11 +101,11 @@ func (t *Table) assess(a *attempt) {
 // ahead. Only a standalone server ends expired holders on the spot; in a cluster they hold
 // until the leader's Expire.
 func (t *Table) accessTo(key keyID, a *attempt) access {
-	front := t.front(key)
+	first := t.first(key)
 	switch {
 	case t.settings.TakeOverExpired && t.allExpired(key):
 		return takeOver // the only way past a queue
-	case front != 0 && t.waiters.At(front).arrival() < a.arrival:
+	case first != 0 && t.waiters.At(first).rank().before(a.rank):
 		return blocked
 	case t.hasRoom(key, a.limit):
 		return open
@@ -131,7 +128,7 @@ func (t *Table) grantAtOnce(a *attempt) {
 			t.appendFoundKeys(a.ids[:0], a.command) // keys may have left the table with it
 		}
 	}
-	t.grant(t.requesterOf(a.command), t.notes.intern(a.note()), a.since, t.enterKeys(a), nil)
+	t.grant(t.requesterOf(a.command), t.notes.intern(a.note()), a.asked, t.enterKeys(a), nil)
 }
 
 // enterKeys returns the keys that a gets if it is available, and otherwise all that it waits for. It
@@ -316,7 +313,7 @@ func (t *Table) hasSpaceFor(holds int) bool {
 // keys it reserves by waiting.
 func (t *Table) spaceNeeded(a *attempt) (n int) {
 	for i, key := range a.found() {
-		if a.access[i] == open && (a.available || t.holderCount(key) == 0) {
+		if a.available && a.access[i] == open || !a.available && t.holderCount(key)+t.queueLen(key) == 0 {
 			n++
 		}
 	}

@@ -17,6 +17,7 @@ const (
 	opAcquireDetailed = 'Y' // as Q
 	opAcquireCall     = 'I' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 detailed:1 call-id:16 keys note
 	opAcquireJob      = 'S' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 take:1 is-holder:1 call-id-or-holder-id:16 keys note padding
+	opAcquireStamped  = 'T' // as S, with stamp:8 before the ID
 	opRenewHolder     = 'U' // conn:8 request:8 lease:4 holder-id:16 keys
 	opFindHolder      = 'O' // conn:8 request:8 holder-id:16 keys padding
 	opRelease         = 'R' // conn:8 token:8 key
@@ -62,6 +63,9 @@ type Request struct {
 	// These need JobsVersion. A request with a Take is always Detailed.
 	Take   int      // how many of Keys it wants; with a Take there may be PoolMax of them
 	Holder HolderID // needs a Take, and excludes a CallID
+
+	// Stamp is what Table.Stamp said when the request's job arrived, or 0. It needs a Take and StampsVersion.
+	Stamp Time
 }
 
 // AppendAcquire appends an acquire to the batch b; wait and lease are in seconds. Like
@@ -84,12 +88,12 @@ func AppendAcquireSet(b []byte, c Conn, owner uint64, wait uint32, lease uint16,
 }
 
 // AppendRequest appends r. It needs ExtendedVersion, and panics on a note above NoteMax, or if
-// the Take or the Holder does not fit the rest of r.
+// the Take, the Holder or the Stamp does not fit the rest of r.
 func AppendRequest(b []byte, c Conn, r *Request) []byte {
 	if len(r.Note) > NoteMax {
 		panic(fmt.Sprintf("BUG: lock: a note of %d bytes", len(r.Note)))
 	}
-	if r.Take != 0 || r.Holder != (HolderID{}) {
+	if r.Take != 0 || r.Holder != (HolderID{}) || r.Stamp != 0 {
 		return appendJob(b, c, r)
 	}
 	op, detailed := byte(opAcquireExtended), byte(0)
@@ -119,15 +123,24 @@ func appendJob(b []byte, c Conn, r *Request) []byte {
 		panic(fmt.Sprintf("BUG: lock: a take of %d among %d keys, with limit %d", r.Take, len(r.Keys), r.Limit))
 	}
 	start := len(b)
-	b = append(appendRequestHead(b, opAcquireJob, c, r), byte(r.Take))
-	if r.Holder == (HolderID{}) {
-		b = append(append(b, 0), r.CallID[:]...)
-		return appendText(appendKeys(b, r.Keys, PoolMax), r.Note)
+	op, isHolder := byte(opAcquireJob), byte(0)
+	if r.Stamp != 0 {
+		op = opAcquireStamped
+	}
+	if r.Holder != (HolderID{}) {
+		isHolder = 1
+	}
+	b = append(appendRequestHead(b, op, c, r), byte(r.Take), isHolder)
+	if op == opAcquireStamped {
+		b = binary.BigEndian.AppendUint64(b, uint64(r.Stamp))
+	}
+	if isHolder == 0 {
+		return appendText(appendKeys(append(b, r.CallID[:]...), r.Keys, PoolMax), r.Note)
 	}
 	if r.CallID != (CallID{}) {
 		panic("BUG: lock: a request has both a holder ID and a call ID")
 	}
-	b = appendText(appendHolderAndKeys(append(b, 1), r.Holder, r.Keys), r.Note)
+	b = appendText(appendHolderAndKeys(b, r.Holder, r.Keys), r.Note)
 	return appendPadding(b, start, len(r.Keys))
 }
 

@@ -21,6 +21,7 @@ const (
 	requestHeadLen = 29
 	callHeadLen    = requestHeadLen + 1 + callerIDLen
 	jobHeadLen     = requestHeadLen + 2 + callerIDLen
+	stampedHeadLen = jobHeadLen + 8
 	expireHeadLen  = 9
 
 	withdrawHeadLen  = 17
@@ -34,6 +35,7 @@ var layouts = [256]layout{
 	opAcquireDetailed: {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
 	opAcquireCall:     {head: callHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion, hasID: true},
 	opAcquireJob:      {head: jobHeadLen, keys: PoolMax, texts: 1, textMax: NoteMax, since: JobsVersion, hasID: true},
+	opAcquireStamped:  {head: stampedHeadLen, keys: PoolMax, texts: 1, textMax: NoteMax, since: StampsVersion, hasID: true},
 	opRenewHolder:     {head: 21 + callerIDLen, keys: PoolMax, since: JobsVersion, hasID: true},
 	opFindHolder:      {head: 17 + callerIDLen, keys: PoolMax, since: JobsVersion, hasID: true},
 	opRelease:         {head: 17, keys: 1},
@@ -55,7 +57,7 @@ var layouts = [256]layout{
 
 // command is one decoded command. Its slices alias the batch.
 type command struct {
-	op          byte  // opAcquireExtended also for opAcquireDetailed, opAcquireCall and opAcquireJob
+	op          byte  // opAcquireExtended also for opAcquireDetailed, opAcquireCall, opAcquireJob and opAcquireStamped
 	since       uint8 // the version of the rules that it needs
 	detailed    bool
 	take        uint8 // 0 unless it is an opAcquireJob
@@ -65,6 +67,7 @@ type command struct {
 	owner       uint64    // or request number
 	token       uint64    // or the time of an opClock
 	wait, lease Time      // lease is also the delay of an opReleaseLater
+	stamp       Time      // 0 unless it is an opAcquireStamped, which is an opAcquireJob in all else
 	id          *callerID // nil if it has none
 	hasHolder   bool      // it is an opAcquireJob, and id is a holder ID
 	keys        keyList
@@ -130,10 +133,11 @@ func (c *command) decodeID(b []byte, head, end int) int {
 	switch b[0] {
 	case opAcquireCall:
 		valid = valid && b[requestHeadLen] <= 1
-	case opAcquireJob:
+	case opAcquireJob, opAcquireStamped:
 		isHolder := b[requestHeadLen+1]
 		c.hasHolder = isHolder == 1
 		valid = (isHolder == 0 || c.hasHolder && valid) && validTake(int(c.take), c.keys.count, c.limit)
+		valid = valid && (b[0] == opAcquireJob || c.stamp != 0)
 	}
 	if !valid {
 		return 0
@@ -161,7 +165,7 @@ func (c *command) decodeHead(b []byte) {
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), secondsAt(b[17:]), secondsAt(b[19:])
 	case opAcquireSet:
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), millisAt(b[17:]), secondsAt(b[21:])
-	case opAcquireExtended, opAcquireDetailed, opAcquireCall, opAcquireJob:
+	case opAcquireExtended, opAcquireDetailed, opAcquireCall, opAcquireJob, opAcquireStamped:
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), millisAt(b[17:]), millisAt(b[21:])
 		c.limit, c.try = limit(be.Uint16(b[25:])), be.Uint16(b[27:])
 		c.decodeKindOfRequest(b)
@@ -182,13 +186,16 @@ func (c *command) decodeHead(b []byte) {
 	c.conn = Conn(be.Uint64(b[1:]))
 }
 
-// decodeKindOfRequest reads how a Y, an I or an S differs from a Q, and makes it one.
+// decodeKindOfRequest reads how a Y, an I, an S or a T differs from a Q, and makes it one.
 func (c *command) decodeKindOfRequest(b []byte) {
 	switch c.op {
 	case opAcquireDetailed:
 		c.detailed = true
 	case opAcquireCall:
 		c.detailed = b[requestHeadLen] != 0
+	case opAcquireStamped:
+		c.stamp = Time(binary.BigEndian.Uint64(b[requestHeadLen+2:]))
+		fallthrough
 	case opAcquireJob:
 		c.detailed = true
 		c.take = b[requestHeadLen]
@@ -259,7 +266,7 @@ func (l *keyList) decode(b []byte, at, most int) (end int) {
 
 // Command is one command of a batch, for those who read a log without applying it.
 type Command struct {
-	Op          byte // its letter in docs/internals/TABLE.md; Q also for Y and I
+	Op          byte // its letter in docs/internals/TABLE.md; Q also for Y and I, and S for T
 	Conn        Conn
 	Owner       uint64   // of Q, S, U, O and W, the request number
 	Token       uint64   // of C, the time
@@ -278,6 +285,7 @@ type Command struct {
 
 	Take   int      // S
 	Holder HolderID // S, U, O
+	Stamp  Time     // S
 }
 
 // Answered reports whether a client waits for the outcome of c. An Expire, a disconnect and
@@ -313,6 +321,7 @@ func (c *command) exported() Command {
 		if c.isJob() {
 			e.Op = opAcquireJob
 			e.Take = c.takes()
+			e.Stamp = c.stamp
 		}
 		if c.hasHolder {
 			e.Holder = c.holder()

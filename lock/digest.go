@@ -29,11 +29,14 @@ func (t *Table) Digest() uint64 {
 	for _, conn := range t.closing {
 		h = mixAll(h, seedClosing, uint64(conn))
 	}
+	if len(t.superseded.records) > 0 {
+		h = mixHash(h, t.superseded.digest)
+	}
 	return mixAll(h, t.term, uint64(t.graceEnd), t.profiles.clientsDigest, uint64(t.history.epoch), t.history.total, t.historyDigest())
 }
 
 // Seeds of the kinds of hash: digits of the golden ratio, of pi, of e, and of the roots of
-// two, three, five, seven, eleven and thirteen.
+// two, three, five, seven, eleven, thirteen and seventeen.
 const (
 	seedTable          = 0x9e3779b97f4a7c15
 	seedGrant          = 0x243f6a8885a308d3
@@ -44,6 +47,7 @@ const (
 	seedClosing        = 0xa54ff53a5f1d36f1
 	seedWaitingPeriod  = 0x510e527fade682d1
 	seedHistory        = 0x9b05688c2b3e6c1f
+	seedSuperseded     = 0x1f83d9abfb41bd6b
 )
 
 func mixHash(h, v uint64) uint64 {

@@ -20,8 +20,8 @@
 //
 // # Three acquires
 //
-// When the leader changes, waiters are detached: they leave the queues and hold nobody
-// up, but keep their arrival numbers. A client that asks again within GracePeriod is back
+// When the leader changes, waiters are detached: they leave the queues, but keep
+// their ranks. Only those for several keys still hold others up (keeper.go). A client that asks again within GracePeriod is back
 // at its position. The commands differ in how it is recognised:
 //
 //	A  one key, limit 1: by key and owner, a number that need not be unique
@@ -34,13 +34,16 @@
 //
 // An S is a Q with two additions. It may name a pool of up to 64 keys, and take only some of
 // them. And it may have a holder ID, by which any process finds its grant or waiter: a later S
-// to replace it, a U to renew it, an O to release it.
+// to replace it, a U to renew it, an O to release it. With a stamp, it joins the queues as if it
+// had come at that time, so a job can ask again without losing its position.
 //
 // # Terms
 //
 //	hold      one holder's share of one key
 //	place     the index of a hold in a semaphore, from 0
 //	position  where a waiter stands in a queue
+//	rank      what queues are ordered by: when the waiter or its job came, and then its arrival number
+//	keeper    a detached waiter that keeps its keys from later ones
 //	limit     a client's bound on the holders of a key
 //	cap       the server's bound on holds or waiters, beyond which the answer is Busy
 //	done      a grant that was released with a delay, and lasts until that is over

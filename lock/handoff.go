@@ -127,9 +127,9 @@ func (t *Table) serveIfNext(key keyID, front waiterID) {
 	}
 }
 
-// keysDueTo returns the lowest keys at which a waiter is in front and has room, as many as it takes.
+// keysDueTo returns the lowest keys at which a waiter is first and has room, as many as it takes.
 // If there are not so many it returns nil, and its free keys stay reserved for it. All queues are in
-// the order of arrival, so waiters never wait for each other in a circle.
+// the order of rank, so waiters never wait for each other in a circle.
 func (t *Table) keysDueTo(id waiterID, buffer *keyBuffer) []keyID {
 	w := t.waiters.At(id)
 	p := t.profiles.At(w.profile)
@@ -140,7 +140,7 @@ func (t *Table) keysDueTo(id waiterID, buffer *keyBuffer) []keyID {
 		}
 		c := t.waiters.claims.At(next)
 		// A claim with a predecessor is not in front, and that is the cheapest to find out.
-		if c.inQueue.Prev == 0 && t.hasRoom(c.key, p.limit) && t.front(c.key) == id {
+		if c.inQueue.Prev == 0 && t.hasRoom(c.key, p.limit) && t.first(c.key) == id {
 			keys = append(keys, c.key)
 		}
 		next = c.next
@@ -152,11 +152,11 @@ func (t *Table) grantWaiter(id waiterID, keys []keyID) {
 	w := t.waiters.At(id)
 	r := w.requester
 	note := w.note
-	since := w.since
+	asked := w.asked
 	t.profiles.retain(r.profile) // for the grant: removeWaiter gives up the waiter's references
 	t.notes.retain(note)
 	t.removeWaiter(id)
-	t.grant(r, note, since, keys, nil)
+	t.grant(r, note, asked, keys, nil)
 }
 
 func (t *Table) pause(key keyID) {

@@ -30,6 +30,10 @@ func (c *command) holder() HolderID { return HolderID(c.callerID()) }
 
 // acquireAsHolder decides an S that has a holder ID and is a new request.
 func (t *Table) acquireAsHolder(c *command) {
+	if t.wasSuperseded(c) {
+		t.refuseHolder(c, RefusedSuperseded, c.keys.first)
+		return
+	}
 	for _, id := range t.findByHolder(c).waiters {
 		if t.positionLost(id) {
 			t.dismiss(id)
@@ -114,6 +118,7 @@ func (t *Table) refuseBehindOwnWaiter(c *command) {
 
 // supersede lets c take the position of the waiter that has its holder ID.
 func (t *Table) supersede(c *command, id waiterID) {
+	t.rememberSuperseded(id)
 	if w := t.waiters.At(id); t.attached(w) {
 		t.refuseSuperseded(w)
 		t.detach(id)
@@ -156,6 +161,7 @@ func (t *Table) findHolder(c *command) {
 }
 
 func (t *Table) dismissSuperseded(id waiterID) {
+	t.rememberSuperseded(id)
 	w := t.waiters.At(id)
 	if !t.attached(w) || t.overdue(id) {
 		t.dismiss(id)

@@ -13,7 +13,7 @@ type holderAtKey struct {
 
 // Grants and waiters are indexed by their holder ID at each of their keys. A change of a large map costs as much as
 // the rest of a hand-off, so the two indexes leave out what the key itself leads to: an exclusive grant, and the
-// key's first claim.
+// claims at which the lists of its lines begin.
 //
 // An expired grant keeps its ID, so several grants may have the same holderAtKey. The index then has
 // only the newest. No other can be live, because each was expired before the next was made.
@@ -57,21 +57,21 @@ func (t *Table) liveGrantAt(at holderAtKey) grantID {
 	return id
 }
 
-// holderOfClaim returns the holder ID of a claim's waiter at the claim's key, if it has one.
+// holderOfClaim returns the holder ID of a claim's waiter at the claim's key, if it has one. id may be 0.
 func (t *Table) holderOfClaim(id claimID) (at holderAtKey, ok bool) {
+	if id == 0 {
+		return holderAtKey{}, false
+	}
 	c := t.waiters.claims.At(id)
 	p := t.profiles.At(t.waiters.At(c.waiter).profile)
 	return holderAtKey{HolderID(p.id), c.key}, p.hasHolder
 }
 
-// unindexClaim must be called before a claim leaves the list of its key. If it is the first, the next
+// unindexClaim must be called before a claim leaves its line. If the list begins with it, the next
 // one leaves the index in its place.
-func (t *Table) unindexClaim(id claimID) {
-	if links := t.waiters.keyLinks(id); links.Prev == 0 {
-		id = links.Next
-	}
-	if id == 0 {
-		return
+func (t *Table) unindexClaim(l *line, id claimID) {
+	if l.inOrder.First == id {
+		id = t.waiters.keyLinks(id).Next
 	}
 	if at, ok := t.holderOfClaim(id); ok {
 		delete(t.waiters.byHolder, at)
@@ -81,11 +81,13 @@ func (t *Table) unindexClaim(id claimID) {
 // waiterAt returns the waiter that has a holder ID at a key, or 0. The key may be 0.
 func (t *Table) waiterAt(at holderAtKey) waiterID {
 	d := t.detailsOf(at.key)
-	if d == nil || d.claims.First == 0 {
+	if d == nil {
 		return 0
 	}
-	if first, ok := t.holderOfClaim(d.claims.First); ok && first == at {
-		return t.waiters.claims.At(d.claims.First).waiter
+	for _, id := range [...]claimID{d.keeping.inOrder.First, d.yielding.inOrder.First} {
+		if first, ok := t.holderOfClaim(id); ok && first == at {
+			return t.waiters.ofClaim(id)
+		}
 	}
 	return t.waiters.byHolder[at]
 }

@@ -16,12 +16,26 @@ func AppendInspect(b []byte, c Conn, request uint64, key []byte) []byte {
 	return appendKey(appendHead(b, OpInspect, c, request), key)
 }
 
+// timeKey is not UTF-8, so no client can name it.
+const timeKey = "\xff"
+
+// AppendAskTime appends a question for the log time. It must be answered in order with the log, so it travels as an inspect.
+func AppendAskTime(b []byte, c Conn, request uint64) []byte {
+	return AppendInspect(b, c, request, []byte(timeKey))
+}
+
+// AsksTime reports whether s is a question for the log time, which Table.Stamp answers.
+func (s *Sent) AsksTime() bool { return s.Inspects() && string(s.FirstKey) == timeKey }
+
+// Stamp returns the log time of the last entry, for Request.Stamp. It is never 0.
+func (t *Table) Stamp() Time { return max(t.now, 1) }
+
 // Inspects reports whether s is an inspect.
 func (s *Sent) Inspects() bool { return s.command.op == OpInspect }
 
 // Inspect returns the holders of key that an exclusive try would have met at the end of the last
 // entry. So a standalone server, where a try takes over an expired key, leaves out expired holders.
-// The Reason is 0 if the key has neither holders nor waiters. It changes nothing that is replicated.
+// The Reason is 0 if the key has no holder, attached waiter or keeper. It changes nothing that is replicated.
 func (t *Table) Inspect(key []byte) *Refusal {
 	k := t.keys.find(key)
 	found := &Refusal{Key: string(key), Waiters: t.queueLen(k)}
@@ -32,7 +46,7 @@ func (t *Table) Inspect(key []byte) *Refusal {
 	case count > 0:
 		found.Holders = count
 		t.describeHolder(found, holder)
-	case found.Waiters > 0:
+	case t.first(k) != 0:
 		found.Reason = RefusedReserved
 	}
 	return found

@@ -50,7 +50,7 @@ type census struct {
 
 type keyCensus struct {
 	holders, claims, queued int
-	front                   waiterID
+	front, first            waiterID
 }
 
 // checkNow recomputes all indexes and counts from the grants and waiters, checks the
@@ -61,6 +61,7 @@ func (t *Table) checkNow() {
 	t.checkWaiters(c)
 	t.checkWaiterIndexes()
 	t.checkHolderIDs()
+	t.checkSuperseded()
 	t.checkKeys(c)
 	t.checkProfiles(c)
 	t.checkAccounts()
@@ -211,21 +212,28 @@ func (t *Table) checkGrants(c census) {
 func (t *Table) checkWaiters(c census) {
 	var arrival, digest uint64
 	var limited, large, stalled int
+	lower := func(a, b waiterID) waiterID {
+		if a != 0 && t.waiters.At(a).rank().before(t.waiters.At(b).rank()) {
+			return a
+		}
+		return b
+	}
 	n := t.checkArrivalList(t.waiters.all, t.waiters.allLinks, func(id waiterID) {
 		w := t.waiters.At(id)
 		keys := t.waiterKeys(w, new(keyBuffer))
 		assert(arrival < w.arrival() && w.arrival() <= t.waiters.arrivals, "arrivals ascend", w.arrival())
 		arrival = w.arrival()
-		assert(t.keysDueTo(id, new(keyBuffer)) == nil || t.heldUp(w, keys), "no waiter is left behind", arrival)
+		assert(!t.attached(w) || t.keysDueTo(id, new(keyBuffer)) == nil || t.heldUp(w, keys), "no waiter is left behind", arrival)
 		t.checkKeyOrder(keys, w.profile)
 		for _, key := range keys {
 			k := c.keys[key]
 			k.claims++
 			if t.attached(w) {
 				k.queued++
-				if k.front == 0 {
-					k.front = id
-				}
+				k.front = lower(k.front, id)
+			}
+			if t.attached(w) || t.hasStamps() && t.profiles.At(w.profile).keepsKeys() {
+				k.first = lower(k.first, id)
 			}
 			c.keys[key] = k
 		}
@@ -233,7 +241,7 @@ func (t *Table) checkWaiters(c census) {
 			limited++
 		}
 		if t.handOffs.stalled[id] {
-			assert(t.keysDueTo(id, new(keyBuffer)) == nil, "a stalled pool has too few keys", arrival)
+			assert(!t.attached(w) || t.keysDueTo(id, new(keyBuffer)) == nil, "a stalled pool has too few keys", arrival)
 			stalled++
 		}
 		large += largeKeys(len(keys))
@@ -327,12 +335,27 @@ func (t *Table) checkHolderIDs() {
 			at := holderAtKey{HolderID(p.id), c.key}
 			take(at)
 			assert(t.waiterAt(at) == c.waiter, "a waiter is found by its holder ID", uint64(c.waiter))
-			if c.ofKey.Prev != 0 {
+			if t.waiters.ofClaim(t.detailsOf(c.key).lineFor(&p.profile).inOrder.First) != c.waiter {
 				waiters++
 			}
 		}
 	})
 	assert(grants == len(t.grants.byHolder) && waiters == len(t.waiters.byHolder), "holder IDs belong to grants and waiters", uint64(grants))
+}
+
+func (t *Table) checkSuperseded() {
+	s := &t.superseded
+	var digest uint64
+	var until Time
+	for _, r := range s.records {
+		assert(s.numbers[r.number] && until <= r.until, "superseded waiters are indexed, and ordered by their ends", r.number)
+		id := t.waiters.byRequest[r.number]
+		assert(id == 0 || !t.profiles.At(t.waiters.At(id).profile).hasHolder, "a superseded waiter stays away", r.number)
+		until, digest = r.until, digest+r.digest()
+	}
+	n := len(s.records)
+	assert(n == len(s.numbers) && n <= SupersededMax && (n == 0 || t.hasStamps()), "superseded waiters are bounded", uint64(n))
+	assert(digest == s.digest, "the digest of the superseded waiters is up to date", digest)
 }
 
 func (t *Table) checkKeys(c census) {
@@ -342,6 +365,7 @@ func (t *Table) checkKeys(c census) {
 		assert(t.keys.find(t.keys.Bytes(key)) == key, "a key is in the index", uint64(key))
 		assert(t.holderCount(key) == k.holders, "a key knows its holders", uint64(key))
 		assert(t.queueLen(key) == k.queued && t.front(key) == k.front, "a key knows its queue", uint64(key))
+		assert(t.first(key) == k.first, "a key knows its first waiter", uint64(key))
 		holds, claims = holds+k.holders, claims+k.claims
 		if k.claims > 0 || t.sharersOf(key) != nil {
 			details++
@@ -367,21 +391,41 @@ func (t *Table) checkKeys(c census) {
 
 func (t *Table) checkKeyDetails(key keyID, k keyCensus) {
 	d := t.detailsOf(key)
-	own := func(id claimID) {
-		assert(t.waiters.claims.At(id).key == key, "a claim is listed with its key", uint64(id))
-	}
 	assert(d.key == key && !d.changed, "no hand-off is pending", uint64(key))
-	assert(checkList(d.claims, t.waiters.keyLinks, own) == k.claims, "a key lists all its claims", uint64(key))
+	claims := 0
+	for _, l := range []*line{&d.keeping, &d.yielding} {
+		claims += t.checkLine(key, l, t.waiters.keyLinks, func(w *waiter) bool { return d.lineFor(&t.profiles.At(w.profile).profile) == l })
+	}
+	assert(claims == k.claims, "a key lists all its claims", uint64(key))
 	if q := t.queueOf(key); q != nil {
-		n := checkList(q.inOrder, t.waiters.queueLinks, own)
-		if q.resumed != nil {
-			n += q.resumed.Len()
-		}
+		n := t.checkLine(key, &q.line, t.waiters.queueLinks, t.attached)
 		assert(n == q.len && n > 0, "a queue knows its length", uint64(n))
 	}
 	if d.sharers != nil {
 		t.checkSharers(key, d.sharers)
 	}
+}
+
+// checkLine returns how many claims a line has.
+func (t *Table) checkLine(key keyID, l *line, links claimLinks, belongs func(*waiter) bool) int {
+	check := func(id claimID) {
+		c := t.waiters.claims.At(id)
+		assert(c.key == key && belongs(t.waiters.At(c.waiter)), "a claim is in the right line", uint64(id))
+	}
+	var last Rank
+	n := checkList(l.inOrder, links, func(id claimID) {
+		check(id)
+		assert(last.before(t.waiters.rankOf(id)), "ranks ascend", uint64(id))
+		last = t.waiters.rankOf(id)
+	})
+	if l.others == nil {
+		return n
+	}
+	for rank, id := range l.others.All {
+		check(id)
+		assert(rank == t.waiters.rankOf(id) && *links(id) == container.Links[claimID]{}, "a claim in a tree is found by its rank", uint64(id))
+	}
+	return n + l.others.Len()
 }
 
 func (t *Table) checkSharers(key keyID, s *sharers) {

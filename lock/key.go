@@ -14,7 +14,7 @@ import "ticketing/lock/internal/container"
 //	    │                     └─ by token ──▶ grantDetails (all keys; place in a semaphore)
 //	    └─ details ──▶ keyDetails
 //	                     ├─ sharers ──▶ every grant that holds the key, if it has had several at once
-//	                     ├─ claims ───▶ claim, claim, ...  (of all waiters)
+//	                     ├─ keeping, yielding ──▶ claim, claim, ...  (of all waiters)
 //	                     └─ queue ────▶ claim, claim, ...  (of the attached waiters)
 //
 //	waiter ── firstClaim ──▶ claim ── next ──▶ claim ...  (each names its waiter and its key)
@@ -27,7 +27,7 @@ import "ticketing/lock/internal/container"
 //
 // A waiter is attached while it has a connection to the current leader. A change of leader
 // detaches it, or removes it if its client has no way to resume it. A detached waiter keeps its
-// claims, and with them its position, but is in no queue and holds nobody up. Waiters and queues
+// claims, and with them its position, but is in no queue. Waiters and queues
 // carry the number of the leader's term, so raising Table.term detaches all waiters and empties
 // all queues without visiting any.
 //
@@ -68,8 +68,8 @@ type keyDetails struct {
 	sharers *sharers
 	// queue has those of the claims whose waiters are attached.
 	queue queue
-	// claims has one claim for each waiter of the key, attached or not, in order of arrival.
-	claims container.List[claimID]
+	// Each waiter of the key, attached or not, has a claim in one of these two. See keeper.go.
+	keeping, yielding line
 }
 
 // keys is all keys. Each key with a queue is either in contended or counted in reserved.
@@ -150,7 +150,7 @@ func (t *Table) ensureDetails(key keyID) *keyDetails {
 // nobody holds it. The key must have details.
 func (t *Table) dropIfUnused(key keyID) {
 	k := t.keys.At(key)
-	if d := t.keys.details.At(k.details); d.changed || d.sharers != nil || d.claims.First != 0 {
+	if d := t.keys.details.At(k.details); d.changed || d.sharers != nil || !d.keeping.empty() || !d.yielding.empty() {
 		return
 	}
 	t.keys.details.Remove(k.details)

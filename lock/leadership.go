@@ -75,6 +75,7 @@ func (t *Table) detachAll() {
 	}
 	t.observers.stats.PositionsKept += uint64(t.Detached() - before)
 	t.trimDetached()
+	t.grantWaiters() // no queue is left, so this only unmarks the keys of the keepers that have gone
 }
 
 // drain prepares for a leader that is about to close all its connections. It unbinds the grants

@@ -16,8 +16,10 @@ const (
 	ReleaseLaterVersion = 4
 	// JobsVersion is rules 5. They brought pools and holder IDs.
 	JobsVersion = 5
+	// StampsVersion is rules 6. They brought stamps, keepers, and the memory of superseded waiters.
+	StampsVersion = 6
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
-	Version = JobsVersion
+	Version = StampsVersion
 )
 
 // Limits of a command.
@@ -28,7 +30,7 @@ const (
 	NoteMax = 120                 // bytes of a note
 	NameMax = 255                 // bytes of an address, and of a secret's name
 
-	CommandMaxBytes = jobHeadLen + 1 + PoolMax*(1+KeyMax) + 1 + NoteMax
+	CommandMaxBytes = stampedHeadLen + 1 + PoolMax*(1+KeyMax) + 1 + NoteMax
 	ExpireMaxBytes  = expireHeadLen + 1 + KeyMax
 	AcquireMinBytes = acquireHeadLen + 1 + 1
 )
@@ -46,6 +48,9 @@ const (
 // is limited by its bytes, and a withdrawal is short. Without this cap, one entry of withdrawals could
 // take four times as long as it can with key sets.
 const LargeWaiterKeysMax = 100_000
+
+// SupersededMax is how many superseded waiters a table remembers. A snapshot encodes them all when it begins.
+const SupersededMax = 16 << 10
 
 // ExpiresBytes is the most that a leader asks of AppendExpires for one entry.
 const ExpiresBytes = 640 << 10

@@ -31,13 +31,14 @@ type LockInfo struct {
 type WaiterInfo struct {
 	Owner uint64 // for a Request, see HashRequest
 	Identity
-	Since    Time // for a waiter from before ExtendedVersion, no earlier than the last restored snapshot
+	Since    Time // its stamp, if it has one; from before ExtendedVersion, no earlier than the last restored snapshot
 	Limited  bool // the wait has a Deadline
 	Deadline Time
 	Limit    int // 0 is none
 	Keys     int // that it names
 	Take     int // how many of them it wants, if they are a pool; otherwise 0
 	Detached bool
+	Reserves bool // a key without a holder is reserved for it; in Queue, that key
 
 	HasHolderID bool
 }
@@ -135,24 +136,37 @@ func (t *Table) EachReserved(from, most int, f func(key string, waiters int)) (n
 	})
 }
 
-// Queue calls f for the waiters of key by arrival, the detached ones included.
+// Queue calls f for the waiters of key by rank, the detached ones included.
 func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
-	d := t.detailsOf(t.keys.find([]byte(key)))
+	k := t.keys.find([]byte(key))
+	d := t.detailsOf(k)
 	if d == nil {
 		return
 	}
-	for id := d.claims.First; id != 0; id = t.waiters.keyLinks(id).Next {
-		info := t.describeWaiter(t.waiters.At(t.waiters.claims.At(id).waiter))
-		if !f(&info) {
-			return
-		}
+	reserver := t.reserver(k)
+	t.waiters.eachClaim(d, func(id claimID) bool {
+		info := t.describeWaiter(t.waiters.At(t.waiters.ofClaim(id)))
+		info.Reserves = t.waiters.ofClaim(id) == reserver
+		return f(&info)
+	})
+}
+
+// reserver returns the waiter for which a key without a holder is reserved, or 0.
+func (t *Table) reserver(key keyID) waiterID {
+	if t.holderCount(key) > 0 {
+		return 0
 	}
+	return t.first(key)
 }
 
 func (t *Table) describeWaiter(w *waiter) WaiterInfo {
 	p := t.profiles.At(w.profile)
+	since := w.since
+	if p.origin == fromBaseRules {
+		since = w.asked
+	}
 	return WaiterInfo{
-		Owner: publicOwner(w.owner, p.origin), Identity: t.waiterIdentity(w), Since: w.since, Limited: w.deadline() != never,
+		Owner: publicOwner(w.owner, p.origin), Identity: t.waiterIdentity(w), Since: since, Limited: w.deadline() != never,
 		Deadline: w.deadline(), Limit: int(p.limit), Keys: int(p.keys), Detached: !t.attached(w),
 		Take: listedTake(p.takes(), int(p.keys)), HasHolderID: p.hasHolder,
 	}
@@ -161,28 +175,29 @@ func (t *Table) describeWaiter(w *waiter) WaiterInfo {
 // WaiterWithKeys is one waiter with all its keys.
 type WaiterWithKeys struct {
 	WaiterInfo
-	Arrival  uint64   // rises with each waiter
+	Rank     Rank
 	Named    []string // in byte order
-	Reserved []string // those without a holder at which it is in front
+	Reserved []string // those without a holder at which it is first
 }
 
-// WalkWaiters calls f for the waiters whose Arrival is less than before, in no particular order. It takes steps
+// WalkWaiters calls f for the waiters whose Rank is lower than before, in no particular order. It takes steps
 // like those of UsageByUser, each of about most keys. The argument of f is valid only during the call.
-func (t *Table) WalkWaiters(from, most int, before uint64, f func(*WaiterWithKeys)) (next int) {
+func (t *Table) WalkWaiters(from, most int, before Rank, f func(*WaiterWithKeys)) (next int) {
 	var shown WaiterWithKeys
 	visit := func(w *waiter) {
 		most--
-		if w.arrival() >= before {
+		if !w.rank().before(before) {
 			return
 		}
-		shown = WaiterWithKeys{t.describeWaiter(w), w.arrival(), shown.Named[:0], shown.Reserved[:0]}
+		shown = WaiterWithKeys{t.describeWaiter(w), w.rank(), shown.Named[:0], shown.Reserved[:0]}
 		for _, key := range t.waiterKeys(w, new(keyBuffer)) {
 			name := string(t.keys.Bytes(key))
 			shown.Named = append(shown.Named, name)
-			if t.holderCount(key) == 0 && t.front(key) == t.waiters.claims.At(w.firstClaim).waiter {
+			if t.reserver(key) == t.waiters.ofClaim(w.firstClaim) {
 				shown.Reserved = append(shown.Reserved, name)
 			}
 		}
+		shown.Reserves = len(shown.Reserved) > 0
 		most -= len(shown.Named)
 		f(&shown)
 	}

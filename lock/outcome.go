@@ -14,6 +14,7 @@ const (
 	Withdrawn                   // W
 	Inspected                   // I; see inspect.go
 	Found                       // G, to an O that has found one grant
+	ToldTime                    // C, with Table.Stamp as its Token; see inspect.go
 )
 
 // Outcome is one decided request.

@@ -96,10 +96,10 @@ func (t *Table) hashed(s *Sent) *command {
 	return &s.command
 }
 
-// Repeats reports whether the acquire s is the retry of one that is waiting or has been granted.
+// Repeats reports whether the acquire s is the retry of one that is waiting, has been granted or was superseded.
 func (t *Table) Repeats(s *Sent) bool {
 	if s.Repeatable {
-		return t.waiters.byRequest[s.Number] != 0 || t.grants.ofRequest(s.Number) != 0
+		return t.waiters.byRequest[s.Number] != 0 || t.grants.ofRequest(s.Number) != 0 || t.wasSuperseded(&s.command)
 	}
 	return s.command.op == opAcquire && t.inGracePeriod() && t.firstDetachedOf(ownerAtKey{s.Number, t.keys.find(s.FirstKey)}) != 0
 }

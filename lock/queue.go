@@ -1,22 +1,15 @@
 package lock
 
-import (
-	"cmp"
+import "ticketing/lock/internal/container"
 
-	"ticketing/lock/internal/container"
-)
-
-// queue is the attached waiters of one key, by arrival. A new waiter joins at the end, which a
-// list does cheaply. A resumed one may belong anywhere, and goes into a tree so that nobody has
-// to walk the list. The front of the queue is the earlier of their two fronts.
+// queue is the attached waiters of one key, by rank.
 type queue struct {
 	// term equals Table.term exactly if the queue has a waiter. Otherwise the other fields may
 	// be left over from an earlier leader, and must not be read.
-	term    uint64
-	len     int                               // of inOrder and resumed together
-	inOrder container.List[claimID]           // those that joined at the end
-	resumed *container.Tree[uint64, waiterID] // those that joined elsewhere, by arrival; may be nil
-	expiry  container.Timer[keyDetailsID]     // a copy of the first holder's lease; zero if nobody holds the key
+	term uint64
+	len  int
+	line
+	expiry container.Timer[keyDetailsID] // a copy of the first holder's lease; zero if nobody holds the key
 }
 
 // queueOf returns the queue of key, or nil if it is empty. key may be 0.
@@ -35,20 +28,13 @@ func (t *Table) queueLen(key keyID) int {
 }
 
 // front returns the first waiter in the queue of key, or 0.
-func (t *Table) front(key keyID) (first waiterID) {
-	q := t.queueOf(key)
-	if q == nil {
-		return 0
+func (t *Table) front(key keyID) waiterID { return t.waiters.ofClaim(t.frontClaim(key)) }
+
+func (t *Table) frontClaim(key keyID) claimID {
+	if q := t.queueOf(key); q != nil {
+		return t.waiters.firstIn(&q.line)
 	}
-	if q.inOrder.First != 0 {
-		first = t.waiters.claims.At(q.inOrder.First).waiter
-	}
-	if q.resumed != nil {
-		if arrival, id, ok := q.resumed.Min(); ok && (first == 0 || arrival < t.waiters.At(first).arrival()) {
-			return id
-		}
-	}
-	return first
+	return 0
 }
 
 func (t *Table) joinQueue(id claimID) {
@@ -63,26 +49,14 @@ func (t *Table) joinQueue(id claimID) {
 	}
 	q.len++
 	t.waiters.queued++
-	if q.inOrder.Last == 0 || t.waiters.arrivalOf(q.inOrder.Last) < t.waiters.arrivalOf(id) {
-		q.inOrder.Push(id, t.waiters.queueLinks)
-		return
-	}
-	c.inQueue = container.Links[claimID]{} // they may be left over from an earlier term
-	if q.resumed == nil {
-		q.resumed = container.NewTree[uint64, waiterID](cmp.Compare[uint64])
-	}
-	q.resumed.ReplaceOrInsert(t.waiters.arrivalOf(id), c.waiter)
+	t.waiters.join(&q.line, id, t.waiters.queueLinks)
 }
 
 func (t *Table) leaveQueue(id claimID) {
 	key := t.waiters.claims.At(id).key
 	q := t.queueOf(key)
-	mayUnstall := t.anyStalled() && t.front(key) == t.waiters.claims.At(id).waiter
-	if q.resumed != nil && q.resumed.Has(t.waiters.arrivalOf(id)) {
-		q.resumed.Delete(t.waiters.arrivalOf(id))
-	} else {
-		q.inOrder.Remove(id, t.waiters.queueLinks)
-	}
+	mayUnstall := t.anyStalled() && t.frontClaim(key) == id
+	t.waiters.leave(&q.line, id, t.waiters.queueLinks)
 	t.waiters.queued--
 	q.len--
 	if q.len == 0 {

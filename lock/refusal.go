@@ -97,7 +97,7 @@ func (t *Table) refuseWaiter(id waiterID) {
 			return
 		}
 		for _, key := range keys {
-			if room := t.hasRoom(key, p.limit); !room || t.front(key) != id {
+			if room := t.hasRoom(key, p.limit); !room || t.first(key) != id {
 				inTheWay.add(key, room)
 			}
 		}

@@ -86,7 +86,7 @@ func (t *Table) recordAttempt(a *attempt, how HowRefused) {
 		return
 	}
 	who := t.profiles.senderOf(a.conn).with(string(a.note()))
-	l := loser{Identity: who, how: how, since: a.since, limit: a.limit, takes: a.takes(), hasHolderID: a.hasHolder}
+	l := loser{Identity: who, how: how, since: a.rank.Since, limit: a.limit, takes: a.takes(), hasHolderID: a.hasHolder}
 	keys := make([]lostKey, 0, SetMax)
 	for i, key := range a.found() {
 		lost := lostKey{name: a.keys.at(i)}
@@ -128,7 +128,7 @@ func (t *Table) recordWaiter(id waiterID, how HowRefused) {
 	keys := make([]lostKey, 0, SetMax)
 	for _, key := range t.waiterKeys(w, new(keyBuffer)) {
 		lost := lostKey{name: t.keys.Bytes(key)}
-		if !t.hasRoom(key, p.limit) || t.attached(w) && t.front(key) != id {
+		if !t.hasRoom(key, p.limit) || t.attached(w) && t.first(key) != id {
 			lost.blocked = key
 		}
 		keys = append(keys, lost)
@@ -189,7 +189,7 @@ func (t *Table) wayAt(key keyID, l limit) (way Way, newestHolder uint64) {
 		newestHolder = t.grants.At(oldest).token()
 	}
 	if t.hasRoom(key, l) {
-		w := t.waiters.At(t.front(key))
+		w := t.waiters.At(t.first(key))
 		way = Way{Reason: RefusedReserved, By: t.waiterIdentity(w), Since: t.waitingSince(w)}
 	} else {
 		g := t.grants.At(oldest)

@@ -55,6 +55,9 @@ func (r *Restorer) Table() (*Table, error) {
 	case r.table.Digest() != r.digest:
 		return nil, fmt.Errorf("lock: snapshot restores to digest %016x, expected %016x", r.table.Digest(), r.digest)
 	}
+	if key := r.table.keyOfForgottenWaiter(); key != 0 {
+		return nil, fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", r.table.keys.Bytes(key))
+	}
 	r.table.checkNow()
 	return r.table, nil
 }
@@ -73,6 +76,8 @@ func (r *Restorer) addRecord(kind byte) error {
 		return r.addPaused()
 	case kind == recordClosing && inPreamble && r.table.bounded():
 		return r.addClosing()
+	case kind == recordSuperseded && inPreamble && r.table.hasStamps():
+		return r.addSuperseded()
 	case kind == recordEnd && inPreamble && r.ends > 0:
 		return r.addEnd()
 	case kind == recordHistory && inPreamble && r.table.bounded():
@@ -165,6 +170,18 @@ func (r *Restorer) addClosing() error {
 	return nil
 }
 
+func (r *Restorer) addSuperseded() error {
+	record, t := supersededRecord{r.in.uint64(), r.in.time()}, r.table
+	s := &t.superseded
+	r.in.require(len(s.records) < SupersededMax && !s.numbers[record.number] && record.until <= t.after(GracePeriod))
+	r.in.require(len(s.records) == 0 || s.records[len(s.records)-1].until <= record.until)
+	if r.in.broken {
+		return errors.New("lock: snapshot with a broken record of a superseded waiter")
+	}
+	s.add(record)
+	return nil
+}
+
 func (r *Restorer) addEnd() error {
 	in := &r.in
 	end := End{
@@ -232,14 +249,16 @@ func (r *Restorer) addWaiter(kind byte) error {
 	w.wait.Seq, w.conn, w.owner, w.wait.At = in.uint64(), Conn(in.uint64()), in.uint64(), in.uint64()
 	if kind == recordWaiter {
 		w.leaseMillis, w.term, w.since = in.uint32(), in.uint64(), in.time()
+		w.asked = w.since
 	} else {
-		w.leaseMillis, w.term, w.since = 1000*uint32(in.uint16()), t.term, t.now
+		w.leaseMillis, w.term, w.asked = 1000*uint32(in.uint16()), t.term, t.now
 	}
 	p, note, names := in.profileAndKeys(kind)
 	in.require(w.term <= t.term && w.since <= t.now)
 	in.require(t.attached(w) || p.origin.resumable() || t.bounded() && !t.lastTransientAttached())
 	in.require(p.plain() || p.origin != fromAcquire)
 	in.require(!p.done && !p.pinned)
+	in.require(!p.hasHolder || !t.superseded.numbers[w.owner])
 	in.require(!p.isJob() || p.origin == fromExtended)
 	in.require(t.fitsLargeWaiterCap(names.count))
 	var previous uint64
@@ -256,19 +275,23 @@ func (r *Restorer) addWaiter(kind byte) error {
 	if err != nil {
 		return err
 	}
-	unused := 0
-	for _, key := range keys {
-		if t.holderCount(key)+t.queueLen(key) == 0 {
-			unused++
-		}
-	}
-	if t.attached(w) && unused >= p.takes() && !t.heldUp(w, keys) {
-		return fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", names.first)
-	}
 	w.profile, w.note = t.profiles.intern(p), t.notes.intern(note)
 	t.insertWaiter(id, keys)
 	r.waiters--
 	return nil
+}
+
+// keyOfForgottenWaiter returns the first key of a waiter that should have been granted, or 0. That can only be told
+// from the whole table, because a later record may have a stamp that puts it ahead.
+func (t *Table) keyOfForgottenWaiter() keyID {
+	for id := t.waiters.all.First; id != 0; id = t.waiters.allLinks(id).Next {
+		if w := t.waiters.At(id); t.attached(w) && t.keysDueTo(id, new(keyBuffer)) != nil {
+			if keys := t.waiterKeys(w, new(keyBuffer)); !t.heldUp(w, keys) {
+				return keys[0]
+			}
+		}
+	}
+	return 0
 }
 
 // lastTransientAttached reports whether a detached waiter would be out of order in waiters.transient.

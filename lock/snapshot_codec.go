@@ -25,6 +25,7 @@ const (
 	recordClient        = 'N' // conn:8 address secret-name
 	recordPaused        = 'P' // key
 	recordClosing       = 'C' // conn:8
+	recordSuperseded    = 'U' // request:8 until:8
 	recordEnd           = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
 
 	// From rules 4 on these take the place of recordEnd. The last two end with number:8 lost:8 in-the-way-up-to:8.
@@ -80,6 +81,9 @@ func (t *Table) preamble() [][]byte {
 	}
 	for _, conn := range t.closing {
 		records = append(records, appendNumbers([]byte{recordClosing}, uint64(conn)))
+	}
+	for _, r := range t.superseded.records {
+		records = append(records, appendNumbers([]byte{recordSuperseded}, r.number, uint64(r.until)))
 	}
 	for i := range t.history.ring.records {
 		records = append(records, bytes.Clone(appendEnd(scratch, t.history.ring.at(i))))

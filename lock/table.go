@@ -22,16 +22,17 @@ type Table struct {
 	graceEnd   Time   // until then, detached waiters can be resumed
 	grantsFrom Time   // the end of the waiting period; 0 if there is none
 
-	grants   grants
-	keys     keys
-	waiters  waiters
-	profiles profiles
-	notes    notes
-	bindings *bindings
-	handOffs handOffs
-	history  history
-	closing  []Conn // sorted; see closing.go
-	removals int    // how many keys this entry has asked mayRemove for
+	grants     grants
+	keys       keys
+	waiters    waiters
+	superseded superseded
+	profiles   profiles
+	notes      notes
+	bindings   *bindings
+	handOffs   handOffs
+	history    history
+	closing    []Conn // sorted; see closing.go
+	removals   int    // how many keys this entry has asked mayRemove for
 
 	observers observers // not replicated
 	snapshot  *Snapshot // the one being read, or nil
@@ -46,6 +47,7 @@ func New() *Table {
 	t.keys.init()
 	t.profiles.init()
 	t.waiters.init()
+	t.superseded.numbers = map[uint64]bool{}
 	t.handOffs.changed.Less = func(a, b keyID) bool { return bytes.Compare(t.keys.Bytes(a), t.keys.Bytes(b)) < 0 }
 	t.handOffs.paused = newKeySet()
 	t.handOffs.stalled = map[waiterID]bool{}
@@ -60,12 +62,14 @@ func (t *Table) Apply(now Time, batch []byte, sink Sink) {
 	t.advance(now)
 	t.observers.sink = sink
 	t.removals = 0
+	t.forgetSuperseded()
 	t.endWaitingPeriodIfDue()
 	t.continueHandOffs()
 	t.timeOutOverdue()
 	t.dropLapsed()
 	t.dropUnresumable()
 	t.trimDetached()
+	t.grantWaiters() // keepers may have gone
 	t.continueDisconnects()
 	t.applyBatch(batch)
 	t.observers.sink = nil
@@ -162,6 +166,9 @@ func (t *Table) bounded() bool { return t.settings.Version >= ReleaseLaterVersio
 
 // hasJobs reports whether rules 5 are active.
 func (t *Table) hasJobs() bool { return t.settings.Version >= JobsVersion }
+
+// hasStamps reports whether rules 6 are active.
+func (t *Table) hasStamps() bool { return t.settings.Version >= StampsVersion }
 
 // workOf is what a waiter or grant with profile p counts for in the limits on the work of an entry.
 // Each key of a set has its own queue, holders and history, so from rules 4 on each one counts.

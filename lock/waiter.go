@@ -11,7 +11,10 @@ type (
 // next leader may give the same number to another connection.
 type waiter struct {
 	requester
-	since Time // when it began to wait
+	// since is the first part of its rank. It is 0 for a waiter from before rules 3, whose record in a snapshot has no time.
+	since Time
+	// asked is when its request began to wait, whatever its stamp. It is not replicated, and so decides nothing.
+	asked Time
 	// wait has its deadline, which may be never, and its arrival number. That number is unique
 	// and never changes, so it gives the waiter the same position when it is resumed.
 	wait container.Timer[waiterID]
@@ -35,8 +38,8 @@ type claim struct {
 	waiter  waiterID
 	key     keyID
 	next    claimID                  // the same waiter's claim on its next key, or 0
-	ofKey   container.Links[claimID] // in keyDetails.claims
-	inQueue container.Links[claimID] // in queue.inOrder, if it is attached and joined at the end; zero if it joined elsewhere
+	ofKey   container.Links[claimID] // in keyDetails.keeping or keyDetails.yielding
+	inQueue container.Links[claimID] // in keyDetails.queue, if it is attached
 }
 
 // waiters is all waiters, and the ways to find one.
@@ -87,7 +90,13 @@ func (ws *waiters) originLinks(id waiterID) *container.Links[waiterID] { return 
 func (ws *waiters) keyLinks(id claimID) *container.Links[claimID]      { return &ws.claims.At(id).ofKey }
 func (ws *waiters) queueLinks(id claimID) *container.Links[claimID]    { return &ws.claims.At(id).inQueue }
 
-func (ws *waiters) arrivalOf(id claimID) uint64 { return ws.At(ws.claims.At(id).waiter).arrival() }
+// ofClaim returns the waiter of a claim, or 0 for none.
+func (ws *waiters) ofClaim(id claimID) waiterID {
+	if id == 0 {
+		return 0
+	}
+	return ws.claims.At(id).waiter
+}
 
 // ownerList returns a copy of the list in byOwner that the waiter of an A belongs in. After
 // a change, the copy must be stored with setOwnerList.
@@ -118,11 +127,14 @@ func (t *Table) waiterKeys(w *waiter, buffer *keyBuffer) []keyID {
 // positionCount is at how many keys a waiter waits.
 func (t *Table) positionCount(w *waiter) uint64 { return uint64(t.profiles.At(w.profile).keys) }
 
-// enqueue lets an acquire wait at the end of the queues of keys.
+// enqueue lets an acquire wait in the queues of keys.
 func (t *Table) enqueue(c *command, keys []keyID) {
 	t.waiters.arrivals++
 	id, w := t.waiters.Add()
-	w.requester, w.note, w.since, w.term = t.requesterOf(c), t.notes.intern(c.note()), t.now, t.term
+	w.requester, w.note, w.asked, w.term = t.requesterOf(c), t.notes.intern(c.note()), t.now, t.term
+	if t.extended() {
+		w.since = t.newRank(c).Since
+	}
 	w.wait.At, w.wait.Seq = uint64(t.waitDeadline(c)), t.waiters.arrivals
 	t.insertWaiter(id, keys)
 }
@@ -143,8 +155,9 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 	for _, key := range keys {
 		added, c := ws.claims.Add()
 		c.waiter, c.key = id, key
-		t.ensureDetails(key).claims.Push(added, ws.keyLinks)
-		if p.hasHolder && c.ofKey.Prev != 0 {
+		l := t.ensureDetails(key).lineFor(&p.profile)
+		ws.join(l, added, ws.keyLinks)
+		if p.hasHolder && l.inOrder.First != added {
 			ws.byHolder[holderAtKey{HolderID(p.id), key}] = id
 		}
 		*link, link = added, &c.next
@@ -165,11 +178,12 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 	t.linkWaiter(id)
 }
 
-// removeWaiter undoes insertWaiter and frees the record. The keys of an attached waiter
+// removeWaiter undoes insertWaiter and frees the record. The keys of an attached waiter or a keeper
 // stay in the table until grantWaiters has looked at them.
 func (t *Table) removeWaiter(id waiterID) {
 	ws := &t.waiters
 	w := ws.At(id)
+	t.stopKeeping(id)
 	t.unlinkWaiter(id)
 	p := t.profiles.At(w.profile)
 	ws.largeKeys -= largeKeys(int(p.keys))
@@ -186,10 +200,11 @@ func (t *Table) removeWaiter(id waiterID) {
 	ws.all.remove(id, ws.allLinks)
 	for next := w.firstClaim; next != 0; {
 		c := *ws.claims.At(next)
+		l := t.detailsOf(c.key).lineFor(&p.profile)
 		if len(ws.byHolder) > 0 {
-			t.unindexClaim(next)
+			t.unindexClaim(l, next)
 		}
-		t.detailsOf(c.key).claims.Remove(next, ws.keyLinks)
+		ws.leave(l, next, ws.keyLinks)
 		ws.claims.Remove(next)
 		t.dropIfUnused(c.key)
 		next = c.next

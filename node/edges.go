@@ -128,6 +128,7 @@ func (n *Node) view() exchange.View {
 		Extended:    n.extended(),
 		Detailed:    n.table.Version() >= lock.ReleaseLaterVersion,
 		Jobs:        n.table.Version() >= lock.JobsVersion,
+		Stamps:      n.table.Version() >= lock.StampsVersion,
 		Self:        n.cfg.Consensus.Node,
 		MaxInflight: n.cfg.MaxInflight,
 

@@ -18,6 +18,8 @@ import (
 // So an inspect takes the way of every command: it counts as in flight, waits for its turn, and uses up
 // the window. Only when its entry is proposed is it taken out and kept with the term. The entry may
 // then be empty. The answer is routed like an outcome of that entry, and fails like its requests.
+//
+// A question for the log time is an inspect too. So its answer is no earlier than any waiter that had come before it.
 
 // inspects are those that were taken out of one entry.
 type inspects struct {
@@ -48,7 +50,12 @@ func (n *Node) answerInspects(r *router, slot consensus.Slot) {
 	}
 	var o lock.Outcome
 	for s := range lock.Commands(t.inspects[i].commands) {
-		o = lock.Outcome{Result: lock.Inspected, Conn: s.Conn, Owner: s.Number, Key: s.FirstKey, Keys: 1, Refusal: n.table.Inspect(s.FirstKey)}
+		o = lock.Outcome{Conn: s.Conn, Owner: s.Number, Key: s.FirstKey, Keys: 1}
+		if s.AsksTime() {
+			o.Result, o.Token = lock.ToldTime, uint64(n.table.Stamp())
+		} else {
+			o.Result, o.Refusal = lock.Inspected, n.table.Inspect(s.FirstKey)
+		}
 		r.Outcome(&o)
 	}
 	t.inspects = slices.Delete(t.inspects, i, i+1)

@@ -16,7 +16,7 @@ type TableReader interface {
 	AppendCallTokens(tokens []uint64, key []byte, call lock.CallID, most int) []uint64
 	EachReserved(from, most int, f func(key string, waiters int)) (next int)
 	Queue(key string, f func(*lock.WaiterInfo) bool)
-	WalkWaiters(from, most int, before uint64, f func(*lock.WaiterWithKeys)) (next int)
+	WalkWaiters(from, most int, before lock.Rank, f func(*lock.WaiterWithKeys)) (next int)
 	History(key string, f func(*lock.End) bool)
 	Refusals(key string, f func(*lock.Refused) bool)
 	Reach(key string, match func(key string) bool) lock.Reach

@@ -31,6 +31,7 @@ const (
 	levelDetailed
 	levelInspect
 	levelJobs
+	levelStamps
 )
 
 func parseExtendedRequest(b []byte, r *Request, accepted level) (n int, reason Reason) {
@@ -49,8 +50,10 @@ func parseExtendedRequest(b []byte, r *Request, accepted level) (n int, reason R
 		headerBytes = releaseLaterHeaderBytes
 	case op == OpInspect && accepted >= levelInspect:
 		headerBytes = inspectHeaderBytes
+	case op == OpAskTime && accepted >= levelStamps:
+		return parseAskTime(b, r)
 	case accepted >= levelJobs:
-		return parseJobFrame(b, r)
+		return parseJobFrame(b, r, accepted)
 	default:
 		return 0, BadFrame
 	}

@@ -38,6 +38,7 @@ const detailedSuffix = ".d" + extendedSuffix
 const (
 	letterInspect = "i"
 	letterJobs    = "j"
+	letterStamps  = "s"
 	letterRelays  = "r"
 	letterFull    = "f"
 )
@@ -49,7 +50,7 @@ const letterMaxLease = "m"
 var encoding = base64.RawURLEncoding
 
 // Capabilities is what a server announces in its nonce. Each of Inspect, Detailed and Extended
-// implies those after it, and Jobs implies all three.
+// implies those after it, Jobs implies all three, and Stamps implies Jobs.
 type Capabilities struct {
 	Inspect  bool // it accepts I
 	Detailed bool // it accepts X and D
@@ -67,6 +68,8 @@ type Capabilities struct {
 	Jobs bool // it accepts S, U and O
 
 	Relays bool // it accepts Y; that is announced only together with Extended
+
+	Stamps bool // it accepts C and V
 }
 
 // Nonce returns the nonce that announces c. random must come from a cryptographic source, and be new
@@ -74,6 +77,9 @@ type Capabilities struct {
 func (c Capabilities) Nonce(random *[NonceBytes]byte) []byte {
 	letters, suffix := "", ""
 	switch {
+	case c.Stamps:
+		letters = letterInspect + letterJobs + letterStamps
+		suffix = detailedSuffix
 	case c.Jobs:
 		letters = letterInspect + letterJobs
 		suffix = detailedSuffix
@@ -212,6 +218,9 @@ func (c *Challenge) Inspect() bool { return c.Detailed() && c.hasLetter(letterIn
 
 // Jobs reports whether the server accepts S, U and O. It then accepts I too.
 func (c *Challenge) Jobs() bool { return c.Inspect() && c.hasLetter(letterJobs) }
+
+// Stamps reports whether the server accepts C and V. It then accepts S, U and O too.
+func (c *Challenge) Stamps() bool { return c.Jobs() && c.hasLetter(letterStamps) }
 
 // Relays reports whether the server accepts Y. It then accepts Q, P and W too.
 func (c *Challenge) Relays() bool { return c.Extended() && c.hasLetter(letterRelays) }

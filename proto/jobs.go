@@ -51,15 +51,17 @@ func ParseJobRequest(b []byte, r *Request) (n int, reason Reason) {
 }
 
 // parseJobFrame reads the frame at the front of b, whose opcode is none of the older ones.
-func parseJobFrame(b []byte, r *Request) (n int, reason Reason) {
+func parseJobFrame(b []byte, r *Request, accepted level) (n int, reason Reason) {
 	op := Op(b[0])
 	var headerBytes int
-	switch op {
-	case OpAcquireJob:
+	switch {
+	case op == OpAcquireJob:
 		headerBytes = jobHeaderBytes
-	case OpRenewHolder:
+	case op == OpAcquireStamped && accepted >= levelStamps:
+		headerBytes = stampedHeaderBytes
+	case op == OpRenewHolder:
 		headerBytes = renewHolderHeaderBytes
-	case OpFindHolder:
+	case op == OpFindHolder:
 		headerBytes = findHolderHeaderBytes
 	default:
 		return 0, BadFrame
@@ -74,7 +76,7 @@ func parseJobFrame(b []byte, r *Request) (n int, reason Reason) {
 	*r = Request{Op: op}
 	header := b[opcodeBytes : opcodeBytes+headerBytes]
 	var valid bool
-	if op == OpAcquireJob {
+	if op == OpAcquireJob || op == OpAcquireStamped {
 		valid = r.setJobAcquire(header, t)
 	} else {
 		valid = r.setHolderRequest(header, t)
@@ -91,10 +93,13 @@ func parseJobFrame(b []byte, r *Request) (n int, reason Reason) {
 	return n, reason
 }
 
-// setJobAcquire fills r from an S frame, and reports whether all but its lease is valid.
+// setJobAcquire fills r from an S or V frame, and reports whether all but its lease is valid.
 func (r *Request) setJobAcquire(header, t []byte) bool {
 	count := r.setAcquireHeader(header)
 	r.Take = header[extendedHeaderBytes]
+	if r.Op == OpAcquireStamped {
+		r.Stamp = binary.BigEndian.Uint64(header[jobHeaderBytes:])
+	}
 	switch hasHolder := header[extendedHeaderBytes+1]; hasHolder {
 	case 0:
 	case 1:
@@ -134,14 +139,22 @@ func (r *Request) cutHolderID(t []byte) (rest []byte, ok bool) {
 }
 
 // AppendAcquireJob appends an S frame made of what AppendAcquireExtended takes from r, its Take and its HolderID.
+// If r has a Stamp, it appends a V frame.
 func AppendAcquireJob(b []byte, r *Request) []byte {
-	b = r.appendAcquireHeader(append(b, byte(OpAcquireJob)))
+	op, headerBytes := OpAcquireJob, jobHeaderBytes
+	if r.Stamp != 0 {
+		op, headerBytes = OpAcquireStamped, stampedHeaderBytes
+	}
+	b = r.appendAcquireHeader(append(b, byte(op)))
 	b = append(b, r.Take, byteOf(len(r.HolderID) > 0))
+	if op == OpAcquireStamped {
+		b = binary.BigEndian.AppendUint64(b, r.Stamp)
+	}
 	start := len(b)
 	if len(r.HolderID) > 0 {
 		b = append(append(b, r.HolderID...), ' ')
 	}
-	return finish(r.appendKeysAndNote(b), start, JobLineMaxBytes-opcodeBytes-jobHeaderBytes)
+	return finish(r.appendKeysAndNote(b), start, JobLineMaxBytes-opcodeBytes-headerBytes)
 }
 
 // AppendRenewHolder renews the grant that holderID has at any of keys, until at least leaseMillis from now. keys

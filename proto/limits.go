@@ -14,13 +14,13 @@ const (
 	// ExtendedLineMaxBytes is LineMaxBytes for a Q or X frame.
 	ExtendedLineMaxBytes = 2300
 
-	// JobLineMaxBytes is LineMaxBytes for an S, U or O frame.
+	// JobLineMaxBytes is LineMaxBytes for an S, V, U or O frame.
 	JobLineMaxBytes = 8600
 
 	// SetMaxKeys is the most keys in a Q frame, and in a grant.
 	SetMaxKeys = 16
 
-	// PoolMaxKeys is the most keys in an S, U or O frame.
+	// PoolMaxKeys is the most keys in an S, V, U or O frame.
 	PoolMaxKeys = 64
 
 	// NoteMaxBytes is the longest note.
@@ -73,7 +73,7 @@ const (
 	// The largest frame with a key fits into what each direction allows.
 	_ = uint(ReplyMaxBytes - (opcodeBytes + acquiredHeaderBytes + KeyMaxBytes + len(" ") + placeMaxDigits + newlineBytes))
 	_ = uint(ExtendedLineMaxBytes - (opcodeBytes + extendedHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
-	_ = uint(JobLineMaxBytes - (opcodeBytes + jobHeaderBytes + (1+PoolMaxKeys)*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
+	_ = uint(JobLineMaxBytes - (opcodeBytes + stampedHeaderBytes + (1+PoolMaxKeys)*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
 	_ = uint(ReceiptMaxBytes - (opcodeBytes + receiptHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" "))))
 	_ = uint(LineMaxBytes - (opcodeBytes + acquireHeaderBytes + KeyMaxBytes))
 	_ = uint(RefusedMaxBytes - (opcodeBytes + inspectedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
@@ -82,5 +82,5 @@ const (
 	// The challenge fits into the first line (4 characters for 3 bytes).
 	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len("."+letterMaxLease+"4294967295"+detailedSuffix)))
 	// Enough of a nonce stays random when it has every letter.
-	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterRelays+letterFull))*3/4 - nonceMinBytes)
+	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterStamps+letterRelays+letterFull))*3/4 - nonceMinBytes)
 )

@@ -12,12 +12,12 @@ const (
 )
 
 // Request is one parsed request. Its slices alias the buffer it was parsed from. X and S have
-// the fields of Q.
+// the fields of Q, and V has those of S.
 type Request struct {
 	Op    Op     // 0 for a keep-alive
 	Wait  uint16 // A: seconds
 	Lease uint16 // A K: seconds, never 0
-	Owner uint64 // A: the owner; Q W I U O: the request number
+	Owner uint64 // A: the owner; Q W I U O C: the request number
 	Token uint64 // R K P D
 	Key   []byte // valid (see ValidKey); Q U O: the first key
 
@@ -31,11 +31,13 @@ type Request struct {
 
 	HolderID []byte // S U O: has the form of a key (see KeyFor); nil if an S has none
 	Take     uint8  // S: how many of its keys it wants
+
+	Stamp uint64 // V: the log time when its job arrived; 0 is none
 }
 
 // ParseRequest reads the first frame of b into r, and returns the bytes to consume. If the
 // frame is incomplete, n is 0, there is no reason, and r is undefined. A keep-alive gives
-// r.Op = 0. Q, P, W, X, D, I, S, U and O count as unknown opcodes.
+// r.Op = 0. Q, P, W, X, D, I, S, U, O, C and V count as unknown opcodes.
 //
 // BadFrame, with n = 0, means that the stream is unusable: an opcode is unknown, or there
 // is no newline within LineMaxBytes.

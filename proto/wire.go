@@ -54,6 +54,12 @@ import "bytes"
 //	find      | O | request u64 | keys u8 | holder key ... \n
 //	receipt   | G | token u64 | request u64 | remaining u32 | place u16 | pinned u8 | key ... \n
 //
+// With a stamp, a job keeps its position:
+//
+//	ask time  | C | request u64 | \n
+//	time      | C | request u64 | time u64 | \n
+//	acquire   | V | as the header of S | stamp u64 | holder key ... note \n
+//
 // A client may ask a follower to relay its connection:
 //
 //	relay     | Y | reserve u8 | key \n                 answered like a probe, or by Y
@@ -83,6 +89,10 @@ const (
 	renewHolderHeaderBytes = 8 + 4 + 1
 	findHolderHeaderBytes  = 8 + 1
 	receiptHeaderBytes     = 8 + 8 + 4 + 2 + 1
+
+	stampedHeaderBytes = jobHeaderBytes + 8
+	askTimeHeaderBytes = 8
+	timeHeaderBytes    = 8 + 8
 
 	relayHeaderBytes = 1
 

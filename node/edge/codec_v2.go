@@ -19,6 +19,8 @@ type V2 struct {
 	Detailed bool
 	// Jobs also adds S (acquire), U (renew by holder ID) and O (find by holder ID). It requires Edge.Jobs.
 	Jobs bool
+	// Stamps also adds C (ask for the log time) and V (acquire). It requires Edge.Stamps.
+	Stamps bool
 	// Relays adds Y (ask for a relay). It requires Edge.Extended.
 	Relays bool
 }
@@ -31,6 +33,8 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	var f proto.Request
 	var reason proto.Reason
 	switch {
+	case v.Stamps:
+		n, reason = proto.ParseStampRequest(b, &f)
 	case v.Jobs:
 		n, reason = proto.ParseJobRequest(b, &f)
 	case v.Detailed:
@@ -73,7 +77,9 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 		r.Op = Withdraw
 	case proto.OpInspect:
 		r.Op = Inspect
-	case proto.OpAcquireJob:
+	case proto.OpAskTime:
+		r.Op = AskTime
+	case proto.OpAcquireJob, proto.OpAcquireStamped:
 		r.setJob(AcquireJob, &f)
 	case proto.OpRenewHolder:
 		r.setJob(RenewHolder, &f)
@@ -83,7 +89,7 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	return n, true
 }
 
-// setJob fills r from an S, U or O frame. The fields that the frame lacks become zero.
+// setJob fills r from an S, V, U or O frame. The fields that the frame lacks become zero.
 func (r *Request) setJob(op Op, f *proto.Request) {
 	r.Op = op
 	r.WaitMillis = f.WaitMillis
@@ -94,6 +100,7 @@ func (r *Request) setJob(op Op, f *proto.Request) {
 	r.Note = f.Note
 	r.Take = int(f.Take)
 	r.HolderID = f.HolderID
+	r.Stamp = lock.Time(f.Stamp)
 }
 
 func splitKeys(keys [][]byte, text []byte) [][]byte {
@@ -123,6 +130,8 @@ func (v V2) Append(b []byte, a *exchange.Answer, key []byte, view *exchange.View
 		return proto.AppendKept(b, a.Token, key)
 	case lock.Withdrawn:
 		return proto.AppendWithdrawn(b, a.ID, key)
+	case lock.ToldTime:
+		return proto.AppendTime(b, a.ID, a.Token)
 	case lock.NotHeld, lock.Mismatch:
 		return proto.AppendNotHeld(b, a.Token, key)
 	case exchange.LeaderChanged:

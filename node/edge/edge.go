@@ -77,6 +77,9 @@ func (e *Edge) Detailed() bool { return e.view.Detailed }
 // Jobs reports whether a new connection may have a codec that yields AcquireJob, RenewHolder and FindHolder.
 func (e *Edge) Jobs() bool { return e.view.Jobs }
 
+// Stamps reports whether a new connection may have a codec that yields AskTime, and acquires with a stamp.
+func (e *Edge) Stamps() bool { return e.view.Stamps }
+
 // Open adds an authenticated connection.
 func (e *Edge) Open(codec Codec, client Client) *Conn {
 	if len(e.free) == 0 {

@@ -12,7 +12,7 @@ func (e *Edge) exceedsMaxLease(r *Request) bool {
 		return false
 	}
 	switch r.Op {
-	case Release, ReleaseSet, Withdraw, Inspect, FindHolder:
+	case Release, ReleaseSet, Withdraw, Inspect, FindHolder, AskTime:
 		return false
 	case ReleaseLater:
 		return r.DelayMillis > e.MaxLeaseMillis

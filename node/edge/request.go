@@ -26,6 +26,7 @@ const (
 	AcquireJob                // an AcquireExtended that is Detailed, with a take and perhaps a holder ID
 	RenewHolder               // a renewal by holder ID; the lease in milliseconds
 	FindHolder                // the first step of a release by holder ID
+	AskTime                   // asks for the log time; its one key is empty
 )
 
 func (op Op) acquires() bool { return op == Acquire || op == AcquireSet || op.acquiresByNumber() }
@@ -50,7 +51,8 @@ type Request struct {
 	Detailed                bool // an AcquireExtended whose refusal is to say why
 	Caller                  proto.Caller
 	Take                    int
-	HolderID                []byte // its text; nil if an AcquireJob has none
+	HolderID                []byte    // its text; nil if an AcquireJob has none
+	Stamp                   lock.Time // of an AcquireJob, or 0
 }
 
 func (r *Request) isProbe() bool {
@@ -127,7 +129,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		switch {
 		case r.Op == Withdraw || r.Try > 0 && r.Op.acquiresByNumber():
 			e.submission.Batches[len(e.submission.Batches)-1].Supersedes = true
-		case r.Op == Inspect:
+		case r.Op == Inspect || r.Op == AskTime:
 			e.submission.Batches[len(e.submission.Batches)-1].Inspects = true
 		case r.Op == Keep || r.Op == Renew || r.Op == RenewHolder:
 			e.submission.Batches[len(e.submission.Batches)-1].Renewals = true
@@ -212,6 +214,8 @@ func appendCommand(b []byte, from *Conn, r *Request) []byte {
 		return lock.AppendRenew(b, c, r.Token, r.LeaseMillis, r.Keys[0])
 	case Inspect:
 		return lock.AppendInspect(b, c, r.ID, r.Keys[0])
+	case AskTime:
+		return lock.AppendAskTime(b, c, r.ID)
 	case Withdraw:
 		return lock.AppendWithdraw(b, c, r.ID, r.Keys[0])
 	}
@@ -229,7 +233,7 @@ func appendJobCommand(b []byte, from *Conn, r *Request) []byte {
 	case AcquireJob:
 		return lock.AppendRequest(b, from.id, &lock.Request{
 			Number: r.ID, WaitMillis: r.WaitMillis, LeaseMillis: r.LeaseMillis, Limit: r.Limit, Try: r.Try, Keys: r.Keys, Note: r.Note,
-			CallID: call, Take: r.Take, Holder: holder,
+			CallID: call, Take: r.Take, Holder: holder, Stamp: r.Stamp,
 		})
 	case RenewHolder:
 		return lock.AppendRenewHolder(b, from.id, r.ID, r.LeaseMillis, holder, r.Keys)

@@ -34,6 +34,8 @@ func (c *Conn) mayUseKeys(r *Request) bool {
 	switch {
 	case r.Op == Inspect:
 		return c.client.Rights.MayRead(r.Keys[0])
+	case r.Op == AskTime:
+		return true // it names no key, and the acquire that follows is checked
 	case r.isProbe() && !c.client.Rights.Revoked():
 		return true // it changes and reveals nothing, and a client that pings does not know its prefixes
 	}

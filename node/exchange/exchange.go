@@ -59,6 +59,8 @@ type View struct {
 	Detailed bool
 	// Jobs: rules 5 are active. Nor does that.
 	Jobs bool
+	// Stamps: rules 6 are active. Nor does that.
+	Stamps bool
 	// Leader is 0 if unknown, and on a standalone server.
 	Leader, Self  consensus.NodeID
 	LeaderAddress Address

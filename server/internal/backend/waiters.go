@@ -11,7 +11,7 @@ import (
 	"ticketing/server/internal/admin"
 )
 
-// waiters lists a key's queue, including detached waiters, in the order of arrival.
+// waiters lists a key's queue, including detached waiters, in the order in which they are served.
 func (b *Backend) waiters(ctx context.Context, q admin.Query) ([]api.Waiter, error) {
 	var list []api.Waiter
 	if err := b.inSlice(ctx, func(n *node.Node) { list = listWaiters(n, &q) }); err != nil {
@@ -27,11 +27,6 @@ func listWaiters(n *node.Node, q *admin.Query) (list []api.Waiter) {
 		list = append(list, showWaiter(w, now))
 		return len(list) < q.Limit
 	})
-	first := slices.IndexFunc(list, func(w api.Waiter) bool { return !w.Detached })
-	if first >= 0 {
-		_, isHeld := n.Table().Find(q.Key)
-		list[first].Reserves = !isHeld
-	}
 	return list
 }
 
@@ -63,7 +58,7 @@ func (b *Backend) reservedKeys(ctx context.Context, q admin.Query) ([]api.Reserv
 func showWaiter(w *lock.WaiterInfo, now lock.Time) api.Waiter {
 	waiter := api.Waiter{
 		Owner: w.Owner, Client: showClient(w.Identity), WaitedS: left(now, w.Since), Keys: w.Keys, Limit: w.Limit, Detached: w.Detached,
-		Take: w.Take, HasHolderID: w.HasHolderID,
+		Take: w.Take, HasHolderID: w.HasHolderID, Reserves: w.Reserves,
 	}
 	if w.Limited {
 		waiter.RemainingS = new(left(w.Deadline, now))

@@ -1,9 +1,7 @@
 package backend
 
 import (
-	"cmp"
 	"context"
-	"math"
 	"slices"
 
 	"ticketing/internal/api"
@@ -15,21 +13,21 @@ import (
 // waitingListing collects the earliest waiters of all keys, in many short visits to the loop.
 type waitingListing struct {
 	query  admin.Query
-	found  []arrivedWaiter
-	before uint64 // a waiter with this arrival number or a higher one cannot make the list
-	next   int    // where the next visit goes on; 0 after the last
+	found  []rankedWaiter
+	before lock.Rank // a waiter with this rank or a higher one cannot make the list
+	next   int       // where the next visit goes on; 0 after the last
 
 	total, positions int
 }
 
-type arrivedWaiter struct {
-	arrival uint64
+type rankedWaiter struct {
+	rank lock.Rank
 	api.WaiterWithKeys
 }
 
 // waiting lists each waiter once, however many keys it names.
 func (b *Backend) waiting(ctx context.Context, q admin.Query) (api.Waiting, error) {
-	l := &waitingListing{query: q, before: math.MaxUint64}
+	l := &waitingListing{query: q, before: lock.LastRank}
 	for done := false; !done; done = l.next == 0 {
 		if err := b.inSlice(ctx, l.visit); err != nil {
 			return api.Waiting{}, err
@@ -53,7 +51,7 @@ func (l *waitingListing) visit(n *node.Node) {
 		}
 		row := api.WaiterWithKeys{Waiter: showWaiter(&w.WaiterInfo, now), NamedKeys: l.readable(w.Named), ReservedKeys: l.readable(w.Reserved)}
 		row.Reserves = len(row.ReservedKeys) > 0
-		l.found = append(l.found, arrivedWaiter{w.Arrival, row})
+		l.found = append(l.found, rankedWaiter{w.Rank, row})
 	})
 }
 
@@ -63,9 +61,9 @@ func (l *waitingListing) readable(keys []string) []string {
 
 // keepEarliest reduces the listing to its limit. It runs between visits, off the loop.
 func (l *waitingListing) keepEarliest() {
-	slices.SortFunc(l.found, func(a, b arrivedWaiter) int { return cmp.Compare(a.arrival, b.arrival) })
+	slices.SortFunc(l.found, func(a, b rankedWaiter) int { return a.rank.Compare(b.rank) })
 	if len(l.found) > l.query.Limit {
-		l.before = l.found[l.query.Limit].arrival
+		l.before = l.found[l.query.Limit].rank
 		l.found = l.found[:l.query.Limit]
 	}
 }

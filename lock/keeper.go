@@ -1,0 +1,47 @@
+package lock
+
+// Clients come back to a new leader in any order. If a detached waiter held nobody up, a small job that came
+// back first would take the keys that a large one had reserved. So from rules 6 on, a detached waiter for
+// several keys is a keeper: later waiters get none of its keys. A waiter for one key is not, or each client
+// that has died with the old leader would block its lock for the grace period.
+//
+// A change of leader visits no waiter, and neither does the switch of rules. So under all rules, each key has the
+// claims that would keep it in a line of their own, whether they are attached or not.
+
+// keepsKeys reports whether a waiter with this profile is a keeper while it is detached under rules 6.
+func (p *profile) keepsKeys() bool { return p.keys > 1 && p.origin == fromExtended }
+
+// lineFor returns the line in which a waiter with profile p has its claim for as long as it lives.
+func (d *keyDetails) lineFor(p *profile) *line {
+	if p.keepsKeys() {
+		return &d.keeping
+	}
+	return &d.yielding
+}
+
+// first returns the waiter that is next at key, or 0: the front of its queue, or a keeper before that. key may be 0.
+func (t *Table) first(key keyID) waiterID {
+	if t.Detached() == 0 || !t.hasStamps() {
+		return t.front(key)
+	}
+	d := t.detailsOf(key)
+	if d == nil {
+		return 0
+	}
+	// An attached waiter among d.keeping is in the queue too, so it does no harm here.
+	return t.waiters.ofClaim(t.waiters.earlier(t.frontClaim(key), t.waiters.firstIn(&d.keeping)))
+}
+
+// stopKeeping must be called before a waiter is removed. If it is a keeper, those behind it may be next.
+func (t *Table) stopKeeping(id waiterID) {
+	w := t.waiters.At(id)
+	if t.attached(w) || !t.hasStamps() || !t.profiles.At(w.profile).keepsKeys() {
+		return
+	}
+	for _, key := range t.waiterKeys(w, new(keyBuffer)) {
+		if t.anyStalled() && t.first(key) == id {
+			t.unstallFront(key)
+		}
+		t.markChanged(key)
+	}
+}

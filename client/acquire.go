@@ -77,6 +77,9 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 	defer p.client.calls.Done()
 	a.atLeast = max(a.atLeast, caller.KeepsAtLeast(ctx))
 	a.notice = caller.StopsBefore(ctx)
+	if a.take != 0 {
+		a.turn = caller.TurnOf(ctx)
+	}
 	if renewsItself := a.autoRenew || a.releases; renewsItself && !a.choseLease {
 		a.lowestLimit = max(MinLease, 2*a.stopBefore, caller.NeedsLease(ctx))
 	}

@@ -47,10 +47,10 @@ const (
 
 // answer is what a server decided. Times are by the client's clock.
 type answer struct {
-	op      byte   // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
-	unknown bool   // an earlier try may have taken effect as well
-	place   uint16 // in a semaphore
-	token   uint64
+	op      byte           // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
+	unknown bool           // an earlier try may have taken effect as well
+	place   uint16         // in a semaphore
+	token   uint64         // or the log time, for OpAskTime
 	refusal error          // why the request was refused, if the server said; see errorOfRefusal
 	found   *Inspection    // for OpInspect, unless there is a refusal
 	receipt *serverReceipt // for ReplyReceipt

@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
 // request is what the client asks of a server, in either protocol.
 type request struct {
-	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpRenewHolder or OpFindHolder
+	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpAskTime, OpRenewHolder or OpFindHolder
 	keys       []string      // sorted
 	id         uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
 	lease      time.Duration // acquire, renewal
@@ -52,6 +53,9 @@ type request struct {
 	atLeast       time.Duration // see WithAtLeast
 	releasesLater bool          // the grant is of no use unless the server accepts OpReleaseLater
 
+	turn  *caller.Turn // see turn.go; usually nil
+	stamp uint64       // of the latest try, or 0
+
 	// onUnconfirmedWithdrawal is called if the Client stops trying to withdraw this acquire. It may be nil.
 	onUnconfirmedWithdrawal func()
 }
@@ -93,6 +97,8 @@ type codec interface {
 	maxLease() time.Duration
 	// relays reports whether the server accepts a request for a relay.
 	relays() bool
+	// stamps reports whether the server tells its log time, and accepts acquires with a stamp.
+	stamps() bool
 	// append adds the frame of a call to b, and returns what its answer will echo.
 	append(b []byte, cl *call) ([]byte, replyKey)
 	// parse reads the first frame of b. It returns 0, true if that is incomplete.

@@ -100,6 +100,7 @@ type session struct {
 	detailed bool          // the same for X and D too
 	inspects bool          // the same for I too
 	jobs     bool          // the same for S, U and O too
+	stamps   bool          // the same for C and V too
 	relays   bool          // the same for Y
 	nonce    byte          // set before handshake; the challenge repeats it
 	maxLease time.Duration // set before handshake to announce that limit
@@ -110,7 +111,7 @@ type session struct {
 
 func (s *session) handshake() bool {
 	random := [proto.NonceBytes]byte(bytes.Repeat([]byte{s.nonce}, proto.NonceBytes))
-	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, Jobs: s.jobs, Relays: s.relays, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
+	offered := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects, Jobs: s.jobs, Stamps: s.stamps, Relays: s.relays, MaxLeaseMillis: uint32(s.maxLease.Milliseconds())}
 	nonce := offered.Nonce(&random)
 	if _, err := s.nc.Write(proto.AppendNonceChallenge(nil, nonce)); err != nil {
 		return false
@@ -140,6 +141,9 @@ func (s *session) next() (r proto.Request, ok bool) {
 	}
 	if s.jobs {
 		parse = proto.ParseJobRequest
+	}
+	if s.stamps {
+		parse = proto.ParseStampRequest
 	}
 	ok = s.frame(func(b []byte) (int, error) {
 		n, reason := parse(b, &r)

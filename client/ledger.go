@@ -78,7 +78,7 @@ func (b *ledger) withKey(key string) []*grant {
 
 // firstSelfCheck is when to call checkSelfWait for r, if it is still unanswered.
 func firstSelfCheck(r *request) time.Duration {
-	if r.op != proto.OpAcquire || r.caller != nil {
+	if r.op != proto.OpAcquire || r.caller != nil || r.turn != nil { // a job in its turn asks for keys that it still holds
 		return math.MaxInt64
 	}
 	return r.began + selfWaitTime

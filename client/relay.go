@@ -98,7 +98,8 @@ func (p *pool) retireNeedlessRelays() {
 // their retries arrive through a relay. The caller holds mu.
 func (c *conn) mayDelayReset() (hasWaiters bool) {
 	for cl := range c.calls.all() {
-		isHarmless := cl.request.op == proto.OpKeep || cl.request.op == proto.OpRelease || cl.request.op == proto.OpInspect
+		op := cl.request.op
+		isHarmless := op == proto.OpKeep || op == proto.OpRelease || op == proto.OpInspect || op == proto.OpAskTime
 		if cl.number > c.readUpTo && !isHarmless {
 			return false
 		}

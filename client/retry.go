@@ -202,6 +202,9 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 	if r.lock != nil && r.lock.left() == 0 { // it may have been released while r waited for a connection
 		return answer{}, errOutOfTime
 	}
+	if r.turn != nil {
+		return p.tryInTurn(ctx, cn, r)
+	}
 	return p.awaitAnswer(ctx, cn, p.send(ctx, cn, r), r)
 }
 

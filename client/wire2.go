@@ -16,6 +16,7 @@ type wire2Codec struct {
 	nonceHash uint64
 	limit     time.Duration // see codec.maxLease
 	mayRelay  bool
+	mayStamp  bool
 	keys      []byte // a buffer for append
 }
 
@@ -52,7 +53,9 @@ func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool, gre
 	hash := fnv.New64a()
 	_, _ = hash.Write(challenge.Nonce) // it never fails
 	limit := time.Duration(challenge.MaxLeaseMillis()) * time.Millisecond
-	return &wire2Codec{offered: featuresOf(challenge), nonceHash: hash.Sum64(), limit: limit, mayRelay: challenge.Relays()}, nil
+	return &wire2Codec{
+		offered: featuresOf(challenge), nonceHash: hash.Sum64(), limit: limit, mayRelay: challenge.Relays(), mayStamp: challenge.Stamps(),
+	}, nil
 }
 
 func featuresOf(ch *proto.Challenge) *features {
@@ -77,6 +80,8 @@ func (c *wire2Codec) maxLease() time.Duration { return c.limit }
 
 func (c *wire2Codec) relays() bool { return c.mayRelay }
 
+func (c *wire2Codec) stamps() bool { return c.mayStamp }
+
 func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	r := &cl.request
 	c.keys = append(c.keys[:0], r.keys[0]...)
@@ -97,6 +102,9 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	case r.op == proto.OpInspect: // no server remembers its number, which need only differ on this connection
 		echo.id = cl.number
 		return proto.AppendInspect(b, cl.number, key), echo
+	case r.op == proto.OpAskTime:
+		echo.id = cl.number
+		return proto.AppendAskTime(b, cl.number), echo
 	case r.op == proto.OpWithdraw:
 		return proto.AppendWithdraw(b, r.id, key), echo
 	case r.op == proto.OpKeep && c.offered.extended:
@@ -119,6 +127,7 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	if r.isJobRequest() {
 		acquire.Take = uint8(r.keysToTake())
 		acquire.HolderID = []byte(r.holderID)
+		acquire.Stamp = r.stamp
 		return proto.AppendAcquireJob(b, &acquire), echo
 	}
 	if explains(c.offered, r) {
@@ -145,6 +154,8 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 	switch {
 	case c.mayRelay && len(b) > 0 && b[0] == proto.ReplyRelay:
 		return parseRelayReply(b, f)
+	case c.mayStamp:
+		n, ok = proto.ParseStampReply(b, &r, &found, &receipt)
 	case c.offered.jobs:
 		n, ok = proto.ParseJobReply(b, &r, &found, &receipt)
 	case c.offered.detailed:
@@ -176,6 +187,8 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 		f.found, f.refusal = inspectionOf(r.Text, &found)
 	case proto.ReplyAcquired, proto.ReplyTimedOut, proto.ReplyBusy:
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAcquire), r.Owner}
+	case proto.ReplyTime:
+		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAskTime), r.Owner}
 	case proto.ReplyWithdrawn:
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpWithdraw), r.Owner}
 	case proto.ReplyReleased, proto.ReplyNotHeld, proto.ReplyKept:

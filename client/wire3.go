@@ -81,6 +81,8 @@ func (*wire3Codec) maxLease() time.Duration { return 0 }
 
 func (*wire3Codec) relays() bool { return false }
 
+func (*wire3Codec) stamps() bool { return false }
+
 func (c *wire3Codec) negotiate(nc net.Conn, addr string, secret []byte, _ bool, greeted func()) (codec, error) {
 	return c, HandshakeWire3(nc, secret, &c.fingerprint, func(h *wire3.Hello) error {
 		greeted()

@@ -30,10 +30,12 @@ func TestEncodingsAreUnchanged(t *testing.T) {
 		{"free", AppendRevoke(nil, 1, 2, []byte("key")), "46 0000000000000001 0000000000000002 03 6b6579"},
 		{"acquire a set", AppendAcquireSet(nil, 1, 2, 3, 4, ab), "61 0000000000000001 0000000000000002 00000003 0004 02 01 61 02 6262"},
 		{"release a set", AppendReleaseSet(nil, 1, 2, 3, ab), "72 0000000000000001 0000000000000002 0000000000000003 02 01 61 02 6262"},
-		{"request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, []byte("n"), false, CallID{}, 0, HolderID{}}), "51 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 01 6e"},
-		{"detailed request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{}, 0, HolderID{}}), "59 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 00"},
-		{"call", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{15: 7}, 0, HolderID{}}), "" +
+		{"request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, []byte("n"), false, CallID{}, 0, HolderID{}, 0}), "51 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 01 6e"},
+		{"detailed request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{}, 0, HolderID{}, 0}), "59 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 00"},
+		{"call", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{15: 7}, 0, HolderID{}, 0}), "" +
 			"49 0000000000000001 0000000000000002 00000003 00000004 0005 0006 01 00000000000000000000000000000007 02 01 61 02 6262 00"},
+		{"stamped pool", AppendRequest(nil, 1, &Request{Number: 2, WaitMillis: 3, LeaseMillis: 4, Limit: 1, Try: 6, Keys: ab, CallID: CallID{15: 9}, Take: 1, Stamp: 8}), "" +
+			"54 0000000000000001 0000000000000002 00000003 00000004 0001 0006 01 00 0000000000000008 00000000000000000000000000000009 02 01 61 02 6262 00"},
 		{"pool", AppendRequest(nil, 1, &Request{Number: 2, WaitMillis: 3, LeaseMillis: 4, Limit: 1, Try: 6, Keys: ab, Note: []byte("n"), CallID: CallID{15: 9}, Take: 1}), "" +
 			"53 0000000000000001 0000000000000002 00000003 00000004 0001 0006 01 00 00000000000000000000000000000009 02 01 61 02 6262 01 6e"},
 		{"acquire as a holder", AppendRequest(nil, 1, &Request{Number: 2, Limit: 5, Keys: keysOf("a", "b", "c"), Take: 3, Holder: HolderID{15: 7}}), "" +
@@ -221,7 +223,7 @@ func sharingCommands() [][]byte {
 	key := []byte("key")
 	return [][]byte{
 		AppendIdentify(nil, 1, "host", "team"), AppendClock(nil, 1), AppendDrain(nil),
-		AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, keysOf("key", "other"), []byte("note"), false, CallID{}, 0, HolderID{}}),
+		AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, keysOf("key", "other"), []byte("note"), false, CallID{}, 0, HolderID{}, 0}),
 		AppendRenew(nil, 1, 2, 3, key), AppendWithdraw(nil, 1, 2, key), AppendForce(nil, 1, 2, key),
 	}
 }
@@ -239,7 +241,7 @@ func TestACallThatIsNeverWrittenIsRefused(t *testing.T) {
 		"a flag of 2":    {requestHeadLen, 2},
 		"a call ID of 0": {requestHeadLen + 1, 0},
 	} {
-		call := AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, keysOf("key"), nil, true, CallID{7}, 0, HolderID{}})
+		call := AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, keysOf("key"), nil, true, CallID{7}, 0, HolderID{}, 0})
 		if _, err := Decode(call); err != nil {
 			t.Fatal(err)
 		}
@@ -292,8 +294,9 @@ func FuzzBatch(f *testing.F) {
 	f.Add(AppendAcquireSet(AppendRevoke(AppendAcquireSet(nil, 1, 2, 3, 4, set[1:]), 1, 1, key), 1, 2, 3000, 4, set[:2]))
 	f.Add(bytes.Join(sharingCommands(), nil))
 	f.Add(bytes.Join(jobCommands(), nil))
-	f.Add(AppendReleaseLater(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set[2:], nil, true, CallID{7}, 0, HolderID{}}), 1, 1, 5, key))
-	f.Add(AppendRejection(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set, []byte("note"), true, CallID{}, 0, HolderID{}}), 2, set, []byte("note")))
+	f.Add(bytes.Join(stampedCommands(), nil))
+	f.Add(AppendReleaseLater(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set[2:], nil, true, CallID{7}, 0, HolderID{}, 0}), 1, 1, 5, key))
+	f.Add(AppendRejection(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set, []byte("note"), true, CallID{}, 0, HolderID{}, 0}), 2, set, []byte("note")))
 	// With a seed for each opcode, the usual tests notice one that the switch below lacks.
 	for op, l := range layouts {
 		if l.head != 0 {
@@ -325,7 +328,7 @@ func FuzzBatch(f *testing.F) {
 				again = AppendAcquireSet(again, c.Conn, c.Owner, c.WaitMillis, c.Lease, keysOf(c.Set...))
 			case opAcquireExtended, opAcquireJob:
 				again = AppendRequest(again, c.Conn, &Request{
-					c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note), c.Detailed, c.CallID, c.Take, c.Holder,
+					c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note), c.Detailed, c.CallID, c.Take, c.Holder, c.Stamp,
 				})
 			case opRenewHolder:
 				again = AppendRenewHolder(again, c.Conn, c.Owner, c.LeaseMillis, c.Holder, keysOf(c.Set...))

@@ -196,7 +196,6 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 		"the largest pool":        {waiter(job(PoolMax, 1, detached)), waiter(job(PoolMax+1, 1, detached)), "broken waiter"},
 		"a take of the keys":      {waiter(job(2, 2)), waiter(job(2, 3)), "broken waiter"},
 		"a pool is exclusive":     {waiter(job(2, 2, shared)), waiter(job(3, 2, shared)), "broken waiter"},
-		"a pool has to wait":      {waiter(job(3, 3)), waiter(job(3, 2)), "which is not held"},
 		"a job has a number":      {nil, waiter(job(1, 1, func(f *forged) { f.origin = fromAcquire })), "broken waiter"},
 		"a holder has an ID":      {nil, grant(job(1, 1, holder(0))), "broken held key"},
 		"and is a job":            {nil, grant(holder(1)), "broken held key"},

@@ -26,7 +26,7 @@ var rewrite = flag.Bool("rewrite", false, "write what the table answers into tes
 //	due [waited] max=N      what AppendExpires gives at the time of the last entry
 //	sweep max=N             an entry made of that, as the node proposes it
 //	upgrade [rules=]        the switch to rules 3, or to those given
-//	next, list, counts      what the table shows; also queue key=, history [key=], refusals [key=]
+//	next, list, counts      what the table shows; also queue key=, inspect key=, history [key=], refusals [key=]
 //
 // COMMAND is nothing (the entry only moves time) or one of
 //
@@ -41,6 +41,7 @@ var rewrite = flag.Bool("rewrite", false, "write what the table answers into tes
 //	clock unix=                               drain
 //	release-later CONN token= delay-ms= key=
 //	request CONN ... take= holder=            an S; the holder is a text, hashed with no secret's name
+//	request CONN ... take= stamp-ms=          a T
 //	renew-holder CONN number= lease-ms= holder= keys=
 //	find-holder CONN number= holder= keys=
 func TestScenarios(t *testing.T) {
@@ -160,6 +161,9 @@ func (p *player) step(lines []string) {
 		}
 	case "queue":
 		p.table.Queue(args.values["key"], p.showWaiter)
+	case "inspect":
+		found := p.table.Inspect([]byte(args.values["key"]))
+		p.say("%s waiters=%d", cmp.Or(reasonNames[found.Reason], "free"), found.Waiters)
 	case "history":
 		p.table.History(args.values["key"], p.showEnd)
 	case "refusals":
@@ -417,7 +421,7 @@ func (a arguments) appendCommand(b []byte, words []string) []byte {
 		return AppendRequest(b, c, &Request{
 			Number: a.number("number"), WaitMillis: uint32(a.sized("wait-ms", 32)), LeaseMillis: uint32(a.sized("lease-ms", 32)),
 			Limit: uint16(a.sized("limit", 16)), Try: uint16(a.sized("try", 16)), Keys: a.keys(), Note: []byte(a.text("note")),
-			Take: int(a.sized("take", 8)), Holder: a.holder(),
+			Take: int(a.sized("take", 8)), Holder: a.holder(), Stamp: Time(a.number("stamp-ms")) * millisecond,
 		})
 	case "renew-holder":
 		return AppendRenewHolder(b, c, a.number("number"), uint32(a.sized("lease-ms", 32)), a.holder(), a.keys())

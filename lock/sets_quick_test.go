@@ -191,7 +191,7 @@ func TestTheLargestPoolGoesThroughASnapshot(t *testing.T) {
 		keys = append(keys, append(bytes.Repeat([]byte{'k'}, KeyMax-1), 'a'+i))
 	}
 	long := string(make([]byte, 2*NameMax))
-	request := AppendRequest(nil, 1, &Request{WaitMillis: 1000, Limit: 1, Keys: keys, Note: make([]byte, NoteMax), Take: SetMax, Holder: HolderID{1}})
+	request := AppendRequest(nil, 1, &Request{WaitMillis: 1000, Limit: 1, Keys: keys, Note: make([]byte, NoteMax), Take: SetMax, Holder: HolderID{1}, Stamp: 1})
 	b := AppendIdentify(nil, 1, long, long)
 	for set := range slices.Chunk(keys, SetMax) {
 		b = AppendAcquireSet(b, 1, 2, 0, 60, set)

@@ -64,7 +64,7 @@ func (r *transcript) Outcome(o *Outcome) {
 	*r = append(*r, line)
 }
 
-const resultLetters = "?ATBRKNMWIG"
+const resultLetters = "?ATBRKNMWIGC"
 
 // walk is a table and the generator of its next entries.
 type walk struct {
@@ -82,7 +82,7 @@ func newWalk(d dice) *walk {
 
 func (w *walk) settings() Settings {
 	return Settings{
-		Version:             uint32(BaseVersion + w.IntN(4)),
+		Version:             uint32(BaseVersion + w.IntN(5)),
 		MaxKeys:             uint32(2 + w.IntN(w.keys)),
 		MaxWaiters:          uint32(w.IntN(9)),
 		MaxWaitersPerKey:    uint32(1 + w.IntN(5)),
@@ -100,7 +100,7 @@ func (w *walk) next(sink Sink) entry {
 		s := w.settings()
 		e.start = &s
 	} else if w.IntN(30) == 0 {
-		e.batch = EncodeUpgrade(uint32(ExtendedVersion + w.IntN(3)))
+		e.batch = EncodeUpgrade(uint32(ExtendedVersion + w.IntN(4)))
 	} else {
 		for range w.IntN(6) {
 			e.batch = w.command(e.batch, e.now)
@@ -286,6 +286,9 @@ func (w *walk) jobCommand(b []byte, c Conn) []byte {
 		r.Holder = holder
 	case 7:
 		r.CallID[0] = byte(w.IntN(3))
+	}
+	if w.table.hasStamps() { // none, one of the last seconds, or one in the future
+		r.Stamp = Time(w.IntN(2)) * max(w.table.now/second+1-min(w.table.now/second, Time(w.IntN(6))), 1) * second
 	}
 	return AppendRequest(b, c, r)
 }

@@ -42,6 +42,30 @@ func TestTheLargestPoolOverSockets(t *testing.T) {
 	}
 }
 
+func TestStampsAreOfferedOnceTheirRulesAreActive(t *testing.T) {
+	p := startReal(t, func(n *node.Config, _ *Config) { n.Upgrade = node.UpgradeConfig{From: lock.JobsVersion, Stay: true} })
+	offered := func() bool {
+		c := p.dial(t)
+		defer c.Close()
+		challenge := proto.Challenge{Nonce: c.nonce()}
+		return challenge.Stamps()
+	}
+	p.connect(t).expectReceipt(&proto.Request{Owner: 1, Keys: []byte("a b"), Take: 1}, 1, "a")
+	if offered() {
+		t.Error("rules 6 are offered before they are active")
+	}
+	stamped := proto.Request{Owner: 2, LeaseMillis: 60_000, Limit: 1, Keys: []byte("a b"), Take: 1, Stamp: 1}
+	for _, frame := range [][]byte{proto.AppendAskTime(nil, 1), proto.AppendAcquireJob(nil, &stamped)} {
+		p.connect(t).expect(frame, reply{Op: 'E', Text: "bad_frame"})
+	}
+	if err := p.Do(t.Context(), func() { _ = p.node.Upgrade() }); err != nil {
+		t.Fatal(err)
+	}
+	require.Eventually(t, "the challenge offers them", offered)
+	p.round(t) // all edges know
+	p.connect(t).expectReceipt(&stamped, 2, "b")
+}
+
 func TestJobRequestsAreOfferedOnceTheirRulesAreActive(t *testing.T) {
 	p := startReal(t, func(n *node.Config, _ *Config) { n.Upgrade = node.UpgradeConfig{From: lock.BaseVersion, Stay: true} })
 	offered := func() bool {

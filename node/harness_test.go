@@ -183,7 +183,7 @@ func words(t testing.TB, b []byte) (list []string) {
 	var why proto.Inspection
 	var receipt proto.Receipt
 	for len(b) > 0 {
-		n, ok := proto.ParseJobReply(b, &f, &why, &receipt)
+		n, ok := proto.ParseStampReply(b, &f, &why, &receipt)
 		if n == 0 || !ok {
 			t.Fatalf("no whole frame: %q", b)
 		}
@@ -209,6 +209,8 @@ func words(t testing.TB, b []byte) (list []string) {
 			}
 			list = append(list, strings.TrimSpace(fmt.Sprintf("%c %d %s %s by %d for %d left %d %s %s",
 				f.Op, f.Owner, f.Text, obstacle, why.Holders, why.HeldMillis, why.RemainingMillis, why.Address, why.Note)))
+		case 'C':
+			list = append(list, fmt.Sprintf("C %d %d", f.Owner, f.Token))
 		case 'R', 'N', 'K':
 			list = append(list, fmt.Sprintf("%c %d %s", f.Op, f.Token, f.Text))
 		default:

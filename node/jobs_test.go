@@ -11,7 +11,7 @@ import (
 	"ticketing/proto"
 )
 
-var jobs = edge.V2{Extended: true, Detailed: true, Jobs: true}
+var jobs = edge.V2{Extended: true, Detailed: true, Jobs: true, Stamps: true}
 
 func (r *replica) openForJobs(name string) *edge.Conn {
 	return r.edge.Open(jobs, edge.Client{Address: "192.0.2.1:7", SecretName: name})
@@ -25,10 +25,11 @@ type job struct {
 	take     uint8
 	waits    bool
 	try      uint16
+	stamp    uint64
 }
 
 func (r *replica) sendS(c *edge.Conn, j job) {
-	s := proto.Request{Owner: j.number, HolderID: []byte(j.holderID), Keys: []byte(j.keys), Take: j.take, Try: j.try, Limit: 1, LeaseMillis: 60_000}
+	s := proto.Request{Owner: j.number, HolderID: []byte(j.holderID), Keys: []byte(j.keys), Take: j.take, Try: j.try, Limit: 1, LeaseMillis: 60_000, Stamp: j.stamp}
 	if j.waits {
 		s.WaitMillis = proto.WaitForever
 	}

@@ -25,13 +25,13 @@ type UpgradeConfig struct {
 	// Delay is how long all members must have run a program that knows the newest
 	// rules, without interruption.
 	Delay consensus.MonotonicTime
-	// Stay prevents the automatic switch, and keeps a new store on previousRules.
+	// Stay prevents the automatic switch, and keeps a new store on stayingRules.
 	Stay bool
 }
 
-// previousRules is the version before the newest. A release without new rules must not raise it. Operators skip
-// releases, and one who holds the switch back would lose the way back as soon as a store is made anew.
-const previousRules = lock.Version - 1
+// stayingRules does not rise with new rules. Operators skip releases, and one who holds the switch back
+// would lose the way back as soon as a store is made anew.
+const stayingRules = lock.ReleaseLaterVersion
 
 // Program is what a member says about the program that it runs.
 type Program struct {
@@ -43,7 +43,7 @@ type Program struct {
 // repair, and that must not be the switch to which a member objects.
 func (p Program) Accepts() uint32 {
 	if p.Stay {
-		return min(p.Rules, previousRules)
+		return min(p.Rules, stayingRules)
 	}
 	return p.Rules
 }

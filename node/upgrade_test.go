@@ -176,6 +176,8 @@ func TestAnUpgradeToUnknownRulesEndsTheNode(t *testing.T) {
 	}
 }
 
+const previousRules = lock.Version - 1
+
 func previousRelease(c *Config) { c.Settings.Version = previousRules }
 
 func thisRelease(c *Config) { c.Upgrade = UpgradeConfig{From: previousRules, Delay: testDelay} }

@@ -107,8 +107,9 @@ func TestANonceAnnouncesItsCapabilitiesAndKeepsItsLength(t *testing.T) {
 		{}:                               32,
 		{Extended: true}:                 34,
 		{Extended: true, Detailed: true}: 36,
-		{Extended: true, Detailed: true, Inspect: true}:             36,
-		{Extended: true, Detailed: true, Inspect: true, Jobs: true}: 36,
+		{Extended: true, Detailed: true, Inspect: true}:                           36,
+		{Extended: true, Detailed: true, Inspect: true, Jobs: true}:               36,
+		{Extended: true, Detailed: true, Inspect: true, Jobs: true, Stamps: true}: 36,
 	} {
 		for _, offer.Full = range []bool{false, true} {
 			nonce := offer.Nonce((*[proto.NonceBytes]byte)(random))
@@ -127,7 +128,7 @@ func TestANonceAnnouncesItsCapabilitiesAndKeepsItsLength(t *testing.T) {
 func TestANonceAnnouncesTheLimitOnLeasesBesideAnyCapabilities(t *testing.T) {
 	for _, offer := range []proto.Capabilities{
 		{}, {Full: true}, {Extended: true}, {Extended: true, Detailed: true, Inspect: true, Full: true},
-		{Extended: true, Detailed: true, Inspect: true, Jobs: true, Full: true},
+		{Extended: true, Detailed: true, Inspect: true, Jobs: true, Stamps: true, Full: true},
 	} {
 		without := string(offer.Nonce((*[proto.NonceBytes]byte)(random)))
 		for _, offer.MaxLeaseMillis = range []uint32{proto.LeaseMinMillis, 1<<32 - 1} {
@@ -150,6 +151,7 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 		"abc.xy.d.q":   {Extended: true, Detailed: true},
 		"abc.xfyi.d.q": {Extended: true, Detailed: true, Inspect: true, Full: true},
 		"abc.j.d.q":    {Extended: true, Detailed: true},
+		"abc.is.d.q":   {Extended: true, Detailed: true, Inspect: true},
 		"j.i.d.q":      {Extended: true, Detailed: true, Inspect: true},
 		"m50":          {},
 		"abc.m.q":      {Extended: true},
@@ -163,7 +165,7 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 
 func capabilities(c proto.Challenge) proto.Capabilities {
 	return proto.Capabilities{
-		Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Jobs: c.Jobs(),
+		Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Jobs: c.Jobs(), Stamps: c.Stamps(),
 		Full: c.Full(), MaxLeaseMillis: c.MaxLeaseMillis(),
 	}
 }

@@ -80,6 +80,8 @@ func TestAChallengeCoversThoseThatAnnounceNoOtherRequest(t *testing.T) {
 		{"x.ijr.d.q", "y.ijrfm6000.d.q", true},
 		{"x.ijr.d.q", "y.r.q", true},
 		{"x.ir.d.q", "y.ijr.d.q", false},
+		{"x.ijr.d.q", "y.ijsr.d.q", false},
+		{"x.ijsr.d.q", "y.ijr.d.q", true},
 		{"x.r.q", "y.r.d.q", false},
 		{"x", "y.q", false},
 		{"z.ijr.d.q", "y.ijrz.d.q", false}, // a letter of a later release

@@ -24,12 +24,15 @@ func FuzzEveryRequestCanBeApplied(f *testing.F) {
 	}
 	detailed := edge.V2{Extended: true, Detailed: true}
 	jobs := edge.V2{Extended: true, Detailed: true, Jobs: true}
+	stamps := jobs
+	stamps.Stamps = true
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		for rules, codecs := range map[uint32][]edge.Codec{
 			lock.BaseVersion:         {edge.V2{}, edge.V3{}},
 			lock.ExtendedVersion:     {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
 			lock.ReleaseLaterVersion: {detailed, edge.V3{}, edge.Gateway{V2: detailed}},
 			lock.JobsVersion:         {jobs, edge.Gateway{V2: jobs}},
+			lock.StampsVersion:       {stamps, edge.Gateway{V2: stamps}},
 		} {
 			for _, codec := range codecs {
 				batch := commandsFor(codec, rules, 0, stream)
@@ -109,7 +112,7 @@ func extremeRequests() (streams [][]byte) {
 	return streams
 }
 
-// extremeJobRequests is extremeRequests for S, U and O.
+// extremeJobRequests is extremeRequests for S, U, O, C and V.
 func extremeJobRequests() (streams [][]byte) {
 	call := proto.AppendCaller(nil, &proto.Caller{CallID: [16]byte{1}})
 	for _, count := range []int{1, lock.SetMax, lock.SetMax + 1, lock.PoolMax} {
@@ -127,6 +130,9 @@ func extremeJobRequests() (streams [][]byte) {
 				})
 			}
 			stream = proto.AppendFindHolder(proto.AppendRenewHolder(stream, 0, math.MaxUint32, id, keys), 0, id, keys)
+			stream = proto.AppendAcquireJob(proto.AppendAskTime(stream, 0), &proto.Request{
+				Owner: 3, WaitMillis: math.MaxUint32, LeaseMillis: math.MaxUint32, Limit: 1, Take: 1, Keys: keys, Stamp: math.MaxUint64,
+			})
 			streams = append(streams, stream, append(bytes.Clone(call), stream...))
 		}
 	}

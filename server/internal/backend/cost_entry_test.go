@@ -13,7 +13,7 @@ import (
 // fullEntryBytes is where the leader closes an entry.
 const fullEntryBytes = 256 << 10
 
-// slowestEntryBound is how many times as long as the slowest entry of rules 4 one of rules 5 may take. The slowest
+// slowestEntryBound is how many times as long as the slowest entry of rules 4 one of later rules may take. The slowest
 // takes about 1.5 times as long, and a tenth more is within the noise.
 const slowestEntryBound = 1.65
 
@@ -25,11 +25,11 @@ const (
 	mostRounds        = 12 // for an entry that exceeds the bound
 )
 
-// BenchmarkSequencerCostsOfFullEntries fails if pools or holder IDs let one entry take much longer than
+// BenchmarkSequencerCostsOfFullEntries fails if pools, holder IDs or stamps let one entry take much longer than
 // it could before them. Each entry is the worst of its kind that is known, under the default caps.
 func BenchmarkSequencerCostsOfFullEntries(b *testing.B) {
 	older := entriesOfRules4()
-	entries := slices.Concat(older, entriesOfRules5())
+	entries := slices.Concat(older, entriesOfRules5(), entriesOfRules6())
 	watches := make([]stopwatch, len(entries))
 	ratio := func(i int) float64 {
 		var slowest time.Duration
@@ -242,6 +242,20 @@ func entriesOfRules5() []fullEntry {
 			t.waitingSets(asHolder)
 			return func(i int) []byte { return lock.AppendRenewHolder(nil, 1, 0, 1000, numberedHolder(i%200), shortKeys()) }
 		}, lock.TimedOut, 1500},
+	}
+}
+
+func entriesOfRules6() []fullEntry {
+	return []fullEntry{
+		{"withdrawals of stamped sets from long queues", func(t *bareTable) func(int) []byte {
+			t.pass(time.Second)
+			scattered := func(r *lock.Request) {
+				r.Take = lock.SetMax
+				r.Stamp = 1 + lock.Time(r.Number)*7919%waitersPerEntry
+			}
+			t.times(waitersPerEntry, func(i int) []byte { return waitFor(i, shortKeys()[:lock.SetMax], scattered) })
+			return func(i int) []byte { return lock.AppendWithdraw(nil, 1, uint64(i), shortKey(0)) }
+		}, lock.TimedOut, 13_000},
 	}
 }
 

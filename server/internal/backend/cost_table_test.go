@@ -85,7 +85,7 @@ var firstKey, otherKey = numberedKey(0), []byte("other")
 
 // applyingJobs are the commands, and what else entries cause.
 func applyingJobs() (all []job) {
-	for _, group := range [][]job{commandJobs(), rules5Jobs(), crowdJobs(), tableJobs(), slicedJobs(), growingJobs()} {
+	for _, group := range [][]job{commandJobs(), rules5Jobs(), rules6Jobs(), crowdJobs(), tableJobs(), slicedJobs(), growingJobs()} {
 		all = append(all, group...)
 	}
 	return all
@@ -161,6 +161,60 @@ func rules5Jobs() []job {
 				t.expect(lock.TimedOut, asHolder(t, n/2, 1, pool...))
 				t.expect(lock.Granted, lock.AppendRelease(nil, 1, t.LastToken(), otherKey))
 			})
+		}},
+	}
+}
+
+// rules6Jobs are stamps, and a change of leader among keepers.
+func rules6Jobs() []job {
+	const perWaiter = 2 // a tighter bound than flat
+	pool := [][]byte{firstKey, otherKey}
+	// stamped waits for the pool, at a position that depends on its number and is seldom the last.
+	stamped := func(number int, try uint16) []byte {
+		return lock.AppendRequest(nil, 1, &lock.Request{
+			Number: uint64(number), WaitMillis: 3_600_000, LeaseMillis: 60_000, Limit: 1, Try: try, Keys: pool, Take: 1,
+			Stamp: 1 + lock.Time(number)*7919%1_000_003,
+		})
+	}
+	withWaiters := func(b *testing.B, n int) *bareTable {
+		t := newBareTable(b)
+		t.pass(time.Second)
+		t.apply(lock.AppendAcquireSet(nil, 1, 0, 0, 3600, pool))
+		return t.times(n, func(i int) []byte { return stamped(i, 0) })
+	}
+	return []job{
+		{"a stamped request and its withdrawal", usualCrowd, perWaiter, func(b *testing.B, n int, w *stopwatch) {
+			t, number := withWaiters(b, n), n
+			w.repeat(func() {
+				number++
+				t.expect(lock.Withdrawn, lock.AppendWithdraw(stamped(number, 0), 1, uint64(number), firstKey))
+			})
+		}},
+		{"a new leader and the return of each keeper", usualCrowd, perWaiter, func(b *testing.B, n int, w *stopwatch) {
+			t, number := withWaiters(b, n), n
+			w.average(n, func() {
+				if number == n {
+					t.newLeader()
+				}
+				number--
+				t.apply(stamped(number, 1))
+			})
+			if t.Detached() != 0 {
+				b.Fatalf("%d positions are still detached", t.Detached())
+			}
+		}},
+		{"a refusal behind keepers", usualCrowd, perWaiter, func(b *testing.B, n int, w *stopwatch) {
+			t := withWaiters(b, n)
+			t.requests = uint64(n)
+			t.newLeader()
+			t.apply(lock.AppendRelease(nil, 1, t.LastToken(), firstKey))
+			w.repeat(func() { t.expect(lock.TimedOut, t.request(firstKey, 1, 0)) })
+		}},
+		{"the grace period of keepers ends", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
+			t := withWaiters(b, n)
+			t.newLeader()
+			t.now += lock.GracePeriod
+			t.settleWaiters(w)
 		}},
 	}
 }

@@ -223,7 +223,7 @@ func (t *Table) checkWaiters(c census) {
 		keys := t.waiterKeys(w, new(keyBuffer))
 		assert(arrival < w.arrival() && w.arrival() <= t.waiters.arrivals, "arrivals ascend", w.arrival())
 		arrival = w.arrival()
-		assert(!t.attached(w) || t.keysDueTo(id, new(keyBuffer)) == nil || t.heldUp(w, keys), "no waiter is left behind", arrival)
+		assert(!t.isLeftBehind(id), "no waiter is left behind", arrival)
 		t.checkKeyOrder(keys, w.profile)
 		for _, key := range keys {
 			k := c.keys[key]

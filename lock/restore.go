@@ -16,6 +16,9 @@ type Restorer struct {
 	digest  uint64 // that the table must have in the end
 	in      recordReader
 	err     error // the first
+
+	// seemDue are the waiters that should have been granted, unless a later record has a stamp that puts it ahead.
+	seemDue []waiterID
 }
 
 // NewRestorer begins with no chunk.
@@ -52,11 +55,15 @@ func (r *Restorer) Table() (*Table, error) {
 		return nil, fmt.Errorf("lock: snapshot lacks %d records of history", r.ends)
 	case r.grants > 0 || r.waiters > 0:
 		return nil, fmt.Errorf("lock: snapshot lacks %d grants and %d waiters", r.grants, r.waiters)
-	case r.table.Digest() != r.digest:
-		return nil, fmt.Errorf("lock: snapshot restores to digest %016x, expected %016x", r.table.Digest(), r.digest)
 	}
-	if key := r.table.keyOfForgottenWaiter(); key != 0 {
-		return nil, fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", r.table.keys.Bytes(key))
+	for _, id := range r.seemDue {
+		if t := r.table; t.isLeftBehind(id) {
+			first := t.waiters.claims.At(t.waiters.At(id).firstClaim).key
+			return nil, fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", t.keys.Bytes(first))
+		}
+	}
+	if r.table.Digest() != r.digest {
+		return nil, fmt.Errorf("lock: snapshot restores to digest %016x, expected %016x", r.table.Digest(), r.digest)
 	}
 	r.table.checkNow()
 	return r.table, nil
@@ -277,21 +284,17 @@ func (r *Restorer) addWaiter(kind byte) error {
 	}
 	w.profile, w.note = t.profiles.intern(p), t.notes.intern(note)
 	t.insertWaiter(id, keys)
+	if t.isLeftBehind(id) {
+		r.seemDue = append(r.seemDue, id)
+	}
 	r.waiters--
 	return nil
 }
 
-// keyOfForgottenWaiter returns the first key of a waiter that should have been granted, or 0. That can only be told
-// from the whole table, because a later record may have a stamp that puts it ahead.
-func (t *Table) keyOfForgottenWaiter() keyID {
-	for id := t.waiters.all.First; id != 0; id = t.waiters.allLinks(id).Next {
-		if w := t.waiters.At(id); t.attached(w) && t.keysDueTo(id, new(keyBuffer)) != nil {
-			if keys := t.waiterKeys(w, new(keyBuffer)); !t.heldUp(w, keys) {
-				return keys[0]
-			}
-		}
-	}
-	return 0
+// isLeftBehind reports whether a waiter can be granted, and no later entry will do that.
+func (t *Table) isLeftBehind(id waiterID) bool {
+	w := t.waiters.At(id)
+	return t.attached(w) && t.keysDueTo(id, new(keyBuffer)) != nil && !t.heldUp(w, t.waiterKeys(w, new(keyBuffer)))
 }
 
 // lastTransientAttached reports whether a detached waiter would be out of order in waiters.transient.

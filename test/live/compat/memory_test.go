@@ -213,7 +213,7 @@ func TestAMachineOfAReleaseCanComeLateToAClusterInMemory(t *testing.T) {
 		})
 		c.wantRules(today)
 		c.start(released, 3)
-		require.Eventually(t, "the release to say why it gets no place", func() bool { return strings.Contains(c.Log(3), tooOldToJoin) })
+		require.Eventually(t, "the release to say why it gets no place", func() bool { return strings.Contains(c.Log(3), tooOldToJoin(released)) })
 		c.wantRules(today)
 	})
 }

@@ -38,7 +38,7 @@ var (
 	release150 = version{cluster.Release150}
 	release160 = version{cluster.Release160}
 	release170 = version{cluster.Release170}
-	today      = version{cluster.Release{Name: "today", Rules: rules5}}
+	today      = version{cluster.Release{Name: "today", Rules: rules6}}
 )
 
 func (v version) String() string { return v.Name }
@@ -62,8 +62,11 @@ func since(first version) []version {
 // beforeRules4 are the releases whose members cannot change.
 var beforeRules4 = []version{release100, release110}
 
-// withRules4 are the releases whose members can change, and whose stores have the switch to rules 5 ahead of them.
+// withRules4 are the releases whose members can change, and whose stores have no pools.
 var withRules4 = []version{release120, release130, release140, release150}
+
+// withRules5 are the releases that have pools, and whose stores have the switch to rules 6 ahead of them.
+var withRules5 = []version{release160, release170}
 
 // oldestInCI and newestInCI keep CI short. They choose one version for a slow test, unless NIGHTLY=1.
 func oldestInCI(all []version) []version { return need.Size(all[:1], all) }

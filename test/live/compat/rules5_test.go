@@ -5,6 +5,7 @@ package compat
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os/exec"
 	"reflect"
 	"strings"
@@ -16,12 +17,14 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// tooOldToJoin is what a cluster on rules 5 tells a machine of a release with rules 4.
-const tooOldToJoin = "knows only rules up to 4: install the release that the other members run"
+// tooOldToJoin is what a cluster on newer rules tells a machine of a release.
+func tooOldToJoin(released version) string {
+	return fmt.Sprintf("knows only rules up to %d: install the release that the other members run", released.Rules)
+}
 
 // An operator upgrades, goes back, upgrades again and switches. All the while, the release's own
 // ticket holds one key and waits for it.
-func TestFromRules4ToRules5UnderLoad(t *testing.T) {
+func TestFromRules4UnderLoad(t *testing.T) {
 	fromEach(t, newestInCI(withRules4), func(t *testing.T, d *deployment, released version) {
 		l := startLoad(d)
 		handOver := holdAndWaitWithTicket(d, released)
@@ -139,7 +142,7 @@ func wantReleaseCannotJoin(d *deployment, released version) {
 	t.Helper()
 	secret := d.nodes[0].flag("--cluster-secret-file")
 	r := run(t, released.join(t, d.cluster.Machine(1).Peer, newMachine(t, d.cluster), secret))
-	if r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte(tooOldToJoin)) {
+	if r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte(tooOldToJoin(released))) {
 		t.Errorf("a join of the release: %s: %s", r.end, r.stderr)
 	}
 	awaitVoters(d, len(d.nodes)) // and no learner

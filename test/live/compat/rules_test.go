@@ -21,6 +21,7 @@ const (
 	rules3 = 3
 	rules4 = 4
 	rules5 = 5
+	rules6 = 6
 	// shortDelay replaces the ten minutes before the automatic switch.
 	shortDelay = 2 * time.Second
 )
@@ -181,7 +182,7 @@ func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 
 func TestNewStoreStartsWithNewestRules(t *testing.T) {
 	inBothModes(t, today, func(t *testing.T, d *deployment) {
-		for _, released := range slices.Concat(beforeRules4, newestInCI(withRules4)) {
+		for _, released := range slices.Concat(beforeRules4, newestInCI(withRules4), newestInCI(withRules5)) {
 			wantReleaseRefusesStores(d, released)
 		}
 		startLoad(d)
@@ -205,7 +206,7 @@ func TestReleasesCanTakeOverANewStoreThatStaysOnItsVersion(t *testing.T) {
 }
 
 func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
-	forEach(t, slices.Concat(newestInCI(beforeRules4), newestInCI(withRules4)), func(t *testing.T, released version) {
+	forEach(t, slices.Concat(newestInCI(beforeRules4), newestInCI(withRules4), newestInCI(withRules5)), func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		d.nodes[0].start(today.server(t))
 		d.nodes[1].start(today.server(t))

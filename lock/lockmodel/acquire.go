@@ -1,7 +1,6 @@
 package lockmodel
 
 import (
-	"cmp"
 	"math"
 	"slices"
 )
@@ -101,12 +100,15 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 		m.answer(Busy, c)
 	default:
 		m.enqueue(w)
+		if !capped && m.keeps(predecessor) {
+			m.changed = nil // a keeper that is resumed marks nothing
+		}
 	}
 }
 
 // newWaiter returns what c would be as the latest waiter.
 func (m *Model) newWaiter(c Command) *Waiter {
-	return &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.now, Until: m.until(c), legacy: !m.extended()}
+	return &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.since(c), Until: m.until(c), legacy: !m.extended()}
 }
 
 func (m *Model) claim(c Command) Claim {
@@ -138,14 +140,14 @@ const (
 )
 
 func (m *Model) availability(key string, w *Waiter) availability {
-	holders, queue := m.holders[key], m.queues[key]
+	holders := m.holders[key]
 	live := func(g *Grant) bool { return !m.settings.TakeOverExpired || !m.expired(g) }
 	switch {
 	case m.waitingPeriod():
 		return unavailable
 	case len(holders) > 0 && first(holders, live) == nil:
 		return byTakeover
-	case len(queue) > 0 && queue[0].Arrival < w.Arrival:
+	case m.somebodyAhead(key, w):
 		return unavailable
 	case hasRoom(holders, w.Limit):
 		return open
@@ -218,13 +220,13 @@ func (m *Model) capReached(keys []string, available bool) string {
 }
 
 func (m *Model) enqueue(w *Waiter) {
-	insert := func(list []*Waiter) []*Waiter {
-		i, _ := slices.BinarySearchFunc(list, w, func(a, b *Waiter) int { return cmp.Compare(a.Arrival, b.Arrival) })
+	insert := func(list []*Waiter, order func(a, b *Waiter) int) []*Waiter {
+		i, _ := slices.BinarySearchFunc(list, w, order)
 		return slices.Insert(list, i, w)
 	}
 	m.arrivals = max(m.arrivals, w.Arrival)
-	m.waiters = insert(m.waiters)
+	m.waiters = insert(m.waiters, byArrival)
 	for _, key := range w.Keys {
-		m.queues[key] = insert(m.queues[key])
+		m.queues[key] = insert(m.queues[key], byRank)
 	}
 }

@@ -6,6 +6,6 @@
 // It is not for serving: a command may scan the whole table. It reads no clock and
 // knows nothing of snapshots, digests or encodings.
 //
-// Start at Model.Apply in model.go. The files acquire.go, holderid.go, release.go and
-// leadership.go follow the sections of the document, and show.go has the queries.
+// Start at Model.Apply in model.go. The files acquire.go, rank.go, holderid.go, superseded.go,
+// release.go and leadership.go follow the sections of the document, and show.go has the queries.
 package lockmodel

@@ -1,7 +1,6 @@
 package lockmodel
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -156,7 +155,7 @@ func (m *Model) view(p probe) view {
 			v.Calls = append(v.Calls, tokens)
 		}
 		waiters := slices.Concat(k.Queue, m.DetachedAt(key))
-		slices.SortFunc(waiters, func(a, b Waiter) int { return cmp.Compare(a.Arrival, b.Arrival) })
+		slices.SortFunc(waiters, func(a, b Waiter) int { return byRank(&a, &b) })
 		for _, w := range waiters {
 			if w.legacy {
 				w.Since = unspecified
@@ -222,6 +221,7 @@ type contest struct {
 	challenger func() subject
 	large      bool  // logs with more waiters than one entry may time out, grant or remove
 	jobs       bool  // logs that switch to jobsVersion, and whose promises a referee checks
+	stamps     bool  // such logs that also switch to stampsVersion
 	reached    tally // if not nil, it counts the jobCases of such logs
 }
 

@@ -25,7 +25,7 @@ const jobCalls = `
 // Random logs may miss a short sequence, so this test tries them all.
 func TestEveryOrderOfAFewJobs(t *testing.T) {
 	calls := parseBatch(t, jobCalls)
-	for _, text := range []string{"start strict tie rules=5", "start lazy rules=5 keys=2 waiters=4"} {
+	for _, text := range []string{"start strict tie rules=5", "start lazy rules=5 keys=2 waiters=4", "start strict rules=6"} {
 		settings := parseSettings(t, text)
 		seen := map[string]bool{}
 		logs := [][]step{{{start: &settings}}}
@@ -109,6 +109,9 @@ func (r *referee) stateText() string {
 	}
 	for _, i := range r.validReceipts() {
 		fmt.Fprintln(&b, i.Owner, i.Receipt.Keys, left(i.until))
+	}
+	for _, e := range m.ended {
+		fmt.Fprintln(&b, e.number, left(e.until))
 	}
 	return b.String()
 }

@@ -29,6 +29,7 @@ type generator struct {
 	sharingFrom int      // the step that switches to extendedVersion
 	doneFrom    int      // the one that switches to releaseLaterVersion
 	jobsFrom    int      // the one that switches to jobsVersion
+	stampsFrom  int      // the one that switches to stampsVersion
 }
 
 func newGenerator(seed uint64, c contest) *generator {
@@ -52,6 +53,9 @@ func newGenerator(seed uint64, c contest) *generator {
 	if c.jobs {
 		g.planJobs()
 	}
+	if c.stamps {
+		g.planStamps()
+	}
 	return g
 }
 
@@ -73,7 +77,7 @@ func (g *generator) next() (s step, ok bool) {
 		s.snapshot = 1 + g.rng.IntN(pick(g, 100, 1000, 10_000))*g.scale()
 	}
 	switch {
-	case g.made == 1, g.made == 2 && g.one(4), g.made <= stepsPerRun && g.one(20), g.upgrade() != 0 && g.one(4):
+	case g.made == 1, g.made == 2 && g.one(4), g.made <= stepsPerRun && g.one(g.stepsPerLeader()), g.upgrade() != 0 && g.one(4):
 		s.start = g.settings()
 	case g.upgrade() != 0:
 		s.upgrade = g.upgrade()
@@ -89,6 +93,8 @@ func (g *generator) next() (s step, ok bool) {
 // upgrade is the version that this step switches to, or 0.
 func (g *generator) upgrade() uint32 {
 	switch g.made {
+	case g.stampsFrom:
+		return stampsVersion
 	case g.jobsFrom:
 		return jobsVersion
 	case g.doneFrom:
@@ -158,7 +164,7 @@ func (g *generator) advance() {
 	}
 }
 
-// deadline is an instant ahead at which a lease, a wait or the grace period ends, or now.
+// deadline is an instant ahead at which a lease, a wait, a record or the grace period ends, or now.
 func (g *generator) deadline() uint64 {
 	ahead := []uint64{g.model.graceEnd}
 	if g.model.waitingPeriod() {
@@ -169,6 +175,9 @@ func (g *generator) deadline() uint64 {
 	}
 	for _, w := range g.model.waiters {
 		ahead = append(ahead, w.Until)
+	}
+	for _, e := range g.model.ended {
+		ahead = append(ahead, e.until)
 	}
 	at := pick(g, ahead...)
 	if at < g.now || at == Forever {
@@ -205,6 +214,9 @@ func (g *generator) rush() []Command {
 }
 
 func (g *generator) command() Command {
+	if g.model.stamps() && g.one(3) {
+		return g.stampCommand()
+	}
 	if g.model.settings.Version >= jobsVersion && !g.one(3) {
 		return g.jobCommand()
 	}

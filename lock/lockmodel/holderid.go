@@ -13,6 +13,10 @@ func (m *Model) byHolder(c Command) ([]*Waiter, []*Grant) {
 
 // newRequest decides a Q or an S that has found no predecessor by its request number.
 func (m *Model) newRequest(c Command) {
+	if m.hasEnded(c) {
+		m.refuseFor(RefusedSuperseded, c.Set[0], c)
+		return
+	}
 	waiters, _ := m.byHolder(c)
 	for _, w := range filter(waiters, m.lapsed) {
 		m.dismiss(w)
@@ -54,6 +58,7 @@ func (m *Model) supersede(w *Waiter) {
 		m.refuseFor(RefusedSuperseded, w.Keys[0], Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
 	}
 	m.leave(w)
+	m.remember(w)
 }
 
 // refuseConflict refuses c at the first of its keys at which it has found something.
@@ -91,6 +96,7 @@ func (m *Model) findHolder(c Command) {
 		case len(grants) > 1:
 		case m.overdue(w):
 			m.dismiss(w)
+			m.remember(w)
 		default:
 			m.recordDismissal(w)
 			m.supersede(w)

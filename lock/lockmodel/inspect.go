@@ -15,7 +15,7 @@ func (m *Model) Inspect(key string) (r Refusal, waiters int) {
 		if g.Done {
 			r.Reason = RefusedDone
 		}
-	case waiters > 0:
+	case m.firstAt(key) != nil:
 		r.Reason = RefusedReserved
 	}
 	return r, waiters

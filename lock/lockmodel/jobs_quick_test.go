@@ -15,15 +15,17 @@ func jobsContest() contest {
 	return contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, jobs: true}
 }
 
-// This test goes on until the table has met every case.
 func TestTableAgreesWithModelOnJobs(t *testing.T) {
 	need.Slow(t)
+	mustAgreeOnCases(t, jobsContest(), jobCases, jobCasesWithSmallBounds)
+}
+
+// mustAgreeOnCases goes on until the table has met every case.
+func mustAgreeOnCases(t *testing.T, c contest, cases, withSmallBounds []string) {
 	const logsMax = 50_000
-	c := jobsContest()
 	c.reached = tally{}
-	cases := jobCases
 	if c.perEntry < poolMax {
-		cases = slices.Concat(jobCases, jobCasesWithSmallBounds)
+		cases = slices.Concat(cases, withSmallBounds)
 	}
 	missing := cases
 	logs := need.SizeUnlessShort[uint64](60, 2000)
@@ -83,6 +85,7 @@ func FuzzTableAgreesWithModel(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, steering []byte) {
 		c := jobsContest()
+		c.stamps = seed%2 == 1
 		g := newGenerator(seed, c)
 		g.rng = rand.New(&steeredSource{rand.NewPCG(seed, 1), steering})
 		if log, difference := c.follow(g); difference != "" {
@@ -91,9 +94,11 @@ func FuzzTableAgreesWithModel(f *testing.F) {
 	})
 }
 
-// playWithSmallBounds plays a random log on the model, in entries that often leave work over.
+// playWithSmallBounds plays a random log of jobs and one with stamps on the model, in entries that often leave work over.
 func playWithSmallBounds(seed uint64) {
-	contest{perEntry: 2 + int(seed%2)*2, jobs: true, reached: tally{}}.playAlone(seed)
+	for _, stamps := range []bool{false, true} {
+		contest{perEntry: 2 + int(seed%2)*2, jobs: true, stamps: stamps, reached: tally{}}.playAlone(seed)
+	}
 }
 
 func TestPromisesHoldWhenWorkIsLeftOver(t *testing.T) {

@@ -91,7 +91,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 	need.Slow(t)
 	first := need.Seed(t)
 	for seed := first; seed < first+need.Size[uint64](40, 400); seed++ {
-		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0})
+		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0, stamps: seed%8 == 0})
 		var log []step
 		for s, ok := g.next(); ok; s, ok = g.next() {
 			log = append(log, s)
@@ -141,6 +141,9 @@ func altered(g *generator, log []step) []step {
 			}
 		case JobRequest:
 			changes = append(changes, func() { a.Holder[7]++ }, func() { a.Take = 1 })
+			if a.Stamp > 1 {
+				changes = append(changes, func() { a.Stamp-- })
+			}
 		case RenewHolder:
 			changes = append(changes, func() { a.Op = FindHolder })
 		default:
@@ -172,6 +175,7 @@ func stateText(m *Model) string {
 	for _, w := range m.waiters {
 		text += fmt.Sprintf("; %v c%d o%d l%d n%d y%d until %d %v", w.Keys, w.Conn, w.Owner, w.Lease, w.Limit, w.Try, w.Until, w.Label)
 		text += fmt.Sprintf(" %t %x %t %x k%d", w.Detailed, w.CallID, w.Op == JobRequest, w.Holder, w.Take)
+		text += fmt.Sprint(" since ", w.rankedSince())
 	}
-	return text
+	return text + fmt.Sprint("\nended ", m.ended)
 }

@@ -11,7 +11,7 @@ import (
 // concurrent use.
 type Model struct {
 	// Watch, if set, is called after each command with its outcomes, and with a nil
-	// command whenever an entry has outcomes or ends grants before its commands.
+	// command whenever an entry has outcomes, or ends grants or waiters, before its commands.
 	Watch func(*Command, []Outcome)
 
 	perEntry   int
@@ -26,12 +26,13 @@ type Model struct {
 	grants  []*Grant             // by token
 	waiters []*Waiter            // by arrival, detached ones too
 	holders map[string][]*Grant  // by token
-	queues  map[string][]*Waiter // by arrival, only attached ones
+	queues  map[string][]*Waiter // by rank, only attached ones
 	labels  map[uint64]Label     // by connection
 	paused  []string
 	closing []uint64 // connections that are gone, and still have waiters or grants
 	history []End    // oldest first; under rules 4 it forgets nothing
 	losses  map[Loss]int
+	ended   []endedWaiter // oldest first
 
 	// Within one entry.
 	changed  []string
@@ -42,8 +43,8 @@ type Model struct {
 
 // New returns an empty table. perEntry is 4,096 in the real rules: the most time-outs,
 // lapsed waiters, other removals, resumed keys and hand-offs of shared keys in one entry. The
-// history of rules 3 has twice as many records, and the cap on the keys of large waiters is in
-// proportion too. A small number lets short tests reach these bounds.
+// history of rules 3 has twice as many records. The cap on the keys of large waiters and that on the records
+// of ended waiters are in proportion too. A small number lets short tests reach these bounds.
 func New(perEntry int) *Model {
 	return &Model{perEntry: perEntry, holders: map[string][]*Grant{}, queues: map[string][]*Waiter{}, labels: map[uint64]Label{}, losses: map[Loss]int{}}
 }
@@ -52,6 +53,7 @@ func New(perEntry int) *Model {
 func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 	m.advance(now)
 	m.outcomes, m.sharers, m.removals = nil, 0, 0
+	m.forgetEnded()
 	if m.waitingPeriod() && now >= m.grantsFrom {
 		m.endWaitingPeriod()
 	}
@@ -64,10 +66,12 @@ func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 		work += m.workOf(w.Claim)
 		m.step(nil, func() { m.dismiss(w) })
 	}
-	if !m.inGrace() {
-		m.dropDetached(m.perEntry)
-	}
-	m.dropUnwanted()
+	m.step(nil, func() {
+		if !m.inGrace() {
+			m.dropDetached(m.perEntry)
+		}
+		m.dropUnwanted()
+	})
 	m.step(nil, func() {
 		for len(m.closing) > 0 && m.close(slices.Min(m.closing)) {
 		}
@@ -117,10 +121,10 @@ func (m *Model) mayRemove(c Claim) bool {
 }
 
 func (m *Model) step(c *Command, do func()) {
-	before, grants := len(m.outcomes), len(m.grants)
+	before, grants, waiters := len(m.outcomes), len(m.grants), len(m.waiters)
 	do()
 	m.handOff()
-	if m.Watch != nil && (c != nil || len(m.outcomes) > before || len(m.grants) < grants) {
+	if m.Watch != nil && (c != nil || len(m.outcomes) > before || len(m.grants) < grants || len(m.waiters) < waiters) {
 		m.Watch(c, m.outcomes[before:])
 	}
 }
@@ -216,9 +220,9 @@ func (m *Model) handOff() {
 	}
 }
 
-// ready returns the keys at which w is in front and has room.
+// ready returns the keys at which w is first and has room.
 func (m *Model) ready(w *Waiter) []string {
-	return filter(w.Keys, func(key string) bool { return m.queues[key][0] == w && hasRoom(m.holders[key], w.Limit) })
+	return filter(w.Keys, func(key string) bool { return m.firstAt(key) == w && hasRoom(m.holders[key], w.Limit) })
 }
 
 func (m *Model) outOfTokens() bool {
@@ -319,7 +323,7 @@ func (m *Model) lose(w *Waiter, how string, inTheWay []string) {
 // giveUp counts a waiter that is about to leave for good.
 func (m *Model) giveUp(w *Waiter, how string) {
 	m.lose(w, how, filter(w.Keys, func(key string) bool {
-		return !hasRoom(m.holders[key], w.Limit) || !w.Detached && m.queues[key][0] != w
+		return !hasRoom(m.holders[key], w.Limit) || !w.Detached && m.firstAt(key) != w
 	}))
 }
 
@@ -349,7 +353,7 @@ func (m *Model) timeOut(w *Waiter) {
 			if m.waitingPeriod() {
 				return m.overdue(w)
 			}
-			return m.overdue(w) && (m.queues[key][0] != w || !hasRoom(m.holders[key], w.Limit))
+			return m.overdue(w) && (m.firstAt(key) != w || !hasRoom(m.holders[key], w.Limit))
 		}
 		m.refuse(w, filter(w.Keys, inTheWay))
 	}
@@ -396,6 +400,9 @@ func (m *Model) leave(w *Waiter) {
 	if !w.Detached {
 		m.leaveQueues(w)
 	}
+	if m.keeps(w) {
+		m.changed = append(m.changed, w.Keys...)
+	}
 }
 
 func (m *Model) leaveQueues(w *Waiter) {
@@ -409,6 +416,7 @@ func (m *Model) answer(v Result, c Command) {
 
 func (m *Model) extended() bool         { return m.settings.Version >= extendedVersion }
 func (m *Model) bounded() bool          { return m.settings.Version >= releaseLaterVersion }
+func (m *Model) stamps() bool           { return m.settings.Version >= stampsVersion }
 func (m *Model) lingers(g *Grant) bool  { return g.Done && !m.expired(g) }
 func (m *Model) expired(g *Grant) bool  { return m.now >= g.Deadline }
 func (m *Model) overdue(w *Waiter) bool { return m.now >= w.Until }

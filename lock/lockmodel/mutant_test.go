@@ -40,10 +40,10 @@ func (c contest) differs(seed uint64) bool {
 }
 
 // caught reports whether bug makes a difference within some logs.
-func caught(bug string, jobs bool, firstSeed, logs uint64) bool {
+func caught(bug string, c contest, firstSeed, logs uint64) bool {
 	for seed := firstSeed; seed < firstSeed+logs; seed++ {
-		perEntry := 1 + int(seed%2)
-		c := contest{perEntry: perEntry, challenger: func() subject { return mutant{New(perEntry), bug} }, jobs: jobs}
+		c.perEntry = 1 + int(seed%2)
+		c.challenger = func() subject { return mutant{New(c.perEntry), bug} }
 		if c.differs(seed) {
 			return true
 		}
@@ -51,15 +51,16 @@ func caught(bug string, jobs bool, firstSeed, logs uint64) bool {
 	return false
 }
 
-func TestMutantModels(t *testing.T)       { mustCatchModels(t, false) }
-func TestMutantModelsOnJobs(t *testing.T) { mustCatchModels(t, true) }
+func TestMutantModels(t *testing.T)         { mustCatchModels(t, contest{}) }
+func TestMutantModelsOnJobs(t *testing.T)   { mustCatchModels(t, contest{jobs: true}) }
+func TestMutantModelsOnStamps(t *testing.T) { mustCatchModels(t, contest{jobs: true, stamps: true}) }
 
-func mustCatchModels(t *testing.T, jobs bool) {
-	if caught("", jobs, 1, 50) {
+func mustCatchModels(t *testing.T, c contest) {
+	if caught("", c, 1, 50) {
 		t.Fatal("the intact model differs from itself")
 	}
 	for _, b := range mutation.Bugs() {
-		if b.Check == t.Name() && !caught(b.Name, jobs, b.Seed, 1000) {
+		if b.Check == t.Name() && !caught(b.Name, c, b.Seed, 1000) {
 			t.Errorf("%s was not caught: %s", b.Name, b.About)
 		}
 	}
@@ -88,12 +89,13 @@ func TestMutantPromises(t *testing.T) {
 }
 
 // These bugs are in rules of the table that the simulator does not reach.
-func TestMutantTables(t *testing.T)       { mustCatchTables(t, false) }
-func TestMutantTablesOnJobs(t *testing.T) { mustCatchTables(t, true) }
+func TestMutantTables(t *testing.T)         { mustCatchTables(t, contest{}) }
+func TestMutantTablesOnJobs(t *testing.T)   { mustCatchTables(t, contest{jobs: true}) }
+func TestMutantTablesOnStamps(t *testing.T) { mustCatchTables(t, contest{jobs: true, stamps: true}) }
 
-func mustCatchTables(t *testing.T, jobs bool) {
+func mustCatchTables(t *testing.T, c contest) {
 	defer func() { active.Bug = "" }()
-	c := contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, jobs: jobs}
+	c.perEntry, c.challenger = lock.TimeoutsPerEntry, newTable
 	exposes := func(bug string, seed uint64) bool {
 		active.Bug = bug
 		return c.differs(seed)

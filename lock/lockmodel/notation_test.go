@@ -13,7 +13,7 @@ import (
 // fields, each with a letter in front: c connection, o owner, t token, w wait, l lease,
 // n limit, y try, k take, h holder ID, p place. Times have the command's own unit. The keys of a set are
 // joined by a plus, and an outcome shows the first and how many there are. A refusal
-// follows in parentheses, and a receipt in brackets.
+// follows in parentheses, and a receipt in brackets. A stamp follows the keys, after an @.
 
 func keyName(key string) string {
 	if len(key) > 8 {
@@ -69,6 +69,9 @@ func commandText(c Command) string {
 		fields[i] = reflect.ValueOf(field).Elem()
 	}
 	text := strings.TrimSpace(string(c.Op) + fmt.Sprintf(format, fields...) + " " + setName(c.keys()))
+	if c.Stamp != 0 {
+		text += " @" + clockText(c.Stamp)
+	}
 	if c.Detailed || c.CallID != noCall {
 		text += fmt.Sprintf(" detailed=%t call=%x", c.Detailed, c.CallID[:1])
 	}
@@ -81,6 +84,13 @@ func commandText(c Command) string {
 func parseCommand(t *testing.T, text string) Command {
 	t.Helper()
 	c := Command{Op: Op(text[0])}
+	if _, stamp, stamped := strings.Cut(text, "@"); stamped {
+		since, err := time.ParseDuration(stamp)
+		if err != nil {
+			t.Fatalf("command %q: %v", text, err)
+		}
+		c.Stamp = uint64(since)
+	}
 	format, fields := layout(&c)
 	if c.Op != Gone && c.Op != Drain {
 		format, fields = format+" %s", append(fields, &c.Key)

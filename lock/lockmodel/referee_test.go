@@ -12,7 +12,9 @@ type promise string
 
 const (
 	exclusion    promise = "exclusion"     // holders keep within their limits, and get as many of their keys as they take
-	arrivalOrder promise = "order"         // nobody gets a key for which an earlier waiter stays in the queue
+	arrivalOrder promise = "order"         // nobody gets a key for which the waiter of an earlier job stays in the queue
+	keptReserved promise = "reservations"  // nor one that such a waiter has named among several, and is detached
+	staysEnded   promise = "ended"         // a waiter that was superseded, or released by its holder ID, does not come back
 	progress     promise = "progress"      // no waiter is left in front of enough free keys
 	noStarvation promise = "starvation"    // see runCrowd
 	risingTokens promise = "tokens"        // each Granted has a higher token than all before
@@ -52,7 +54,7 @@ type event struct {
 	command  Command // zero if there is none
 	outcomes []Outcome
 
-	// What there was before. It may include waiters that have since left without an outcome.
+	// What there was before.
 	waiters []*Waiter
 	grants  []Grant
 }
@@ -63,6 +65,8 @@ type referee struct {
 	reached   tally // see contest
 	lastToken uint64
 	receipts  []*issued
+	arrived   map[uint64]uint64 // the time of each waiter's job, by arrival number
+	endedAt   map[uint64]uint64 // by request number
 }
 
 // issued is a receipt for a holder ID.
@@ -74,7 +78,7 @@ type issued struct {
 }
 
 func newReferee(perEntry int, reached tally) *referee {
-	r := &referee{event: event{model: New(perEntry)}, reached: reached}
+	r := &referee{event: event{model: New(perEntry)}, reached: reached, arrived: map[uint64]uint64{}, endedAt: map[uint64]uint64{}}
 	r.model.Watch = r.watch
 	return r
 }
@@ -85,6 +89,7 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 		r.command = *c
 	}
 	r.outcomes = outcomes
+	r.noteArrivals()
 	for _, o := range outcomes {
 		r.checkGranted(o)
 		r.voidReceipts(o)
@@ -96,8 +101,11 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 	r.checkOnePerHolder()
 	r.checkReceipts()
 	r.checkReleaseByID()
+	r.checkEnded()
+	r.noteEnded()
 	if r.reached != nil {
 		countJobCases(r.reached, &r.event)
+		countStampCases(r.reached, &r.event)
 	}
 	r.waiters = slices.Clone(r.model.waiters)
 	r.grants = copies(r.model.grants)
@@ -171,18 +179,20 @@ func (r *referee) mayPassQueue(o Outcome, holder [16]byte, key string) bool {
 }
 
 func (r *referee) checkOrder(o Outcome, holder [16]byte, key string) {
-	for _, w := range r.waiters {
+	for _, w := range r.inTurn(r.waiters) {
 		switch {
 		case !slices.Contains(w.Keys, key):
-		case !r.stillWaits(w) && continues(w.Claim, o.Owner, holder):
+		case !r.stillWaits(w) && continues(w.Claim, o.Owner, holder), r.comesBefore(o, w):
 			return
 		case r.stillWaits(w) && !w.Detached:
 			arrivalOrder.broken("%s passes o%d at %s", outcomeText(o), w.Owner, key)
+		case r.stillWaits(w) && r.reserves(w):
+			keptReserved.broken("%s passes the detached o%d at %s", outcomeText(o), w.Owner, key)
 		}
 	}
 }
 
-// checkPositions checks that a new waiter stands behind all others, unless it continues one that has gone.
+// checkPositions checks that a new waiter has the latest arrival number, unless it continues one that has gone.
 func (r *referee) checkPositions() {
 	for i, w := range r.model.waiters {
 		if slices.Contains(r.waiters, w) || i == len(r.model.waiters)-1 {
@@ -218,8 +228,8 @@ func (r *referee) checkProgress() {
 		return // the leader proposes another entry
 	}
 	queued := map[string]bool{}
-	for _, w := range m.waiters {
-		if w.Detached {
+	for _, w := range r.inTurn(m.waiters) {
+		if w.Detached && !r.reserves(w) {
 			continue
 		}
 		free := 0
@@ -231,7 +241,7 @@ func (r *referee) checkProgress() {
 			}
 			queued[key] = true
 		}
-		if free >= w.Take {
+		if free >= w.Take && !w.Detached {
 			progress.broken("o%d takes %d keys, and is in front of %d", w.Owner, w.Take, free)
 		}
 	}

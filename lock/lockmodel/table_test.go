@@ -107,6 +107,7 @@ func encode(b []byte, commands []Command) []byte {
 			b = lock.AppendRequest(b, lock.Conn(c.Conn), &lock.Request{
 				Number: c.Owner, WaitMillis: c.WaitMillis, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try,
 				Keys: bytesOf(c.Set), Note: []byte(c.Note), Detailed: c.Detailed, CallID: c.CallID, Take: c.Take, Holder: c.Holder,
+				Stamp: lock.Time(c.Stamp),
 			})
 		case RenewHolder:
 			b = lock.AppendRenewHolder(b, lock.Conn(c.Conn), c.Owner, c.LeaseMillis, c.Holder, bytesOf(c.Set))

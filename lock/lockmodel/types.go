@@ -20,6 +20,9 @@ const extendedVersion = 3
 // surplus, a limit on the removals of one entry, and the waiting period.
 const releaseLaterVersion = 4
 
+// stampsVersion is the first with stamps, keepers and the records of ended waiters.
+const stampsVersion = 6
+
 // setMax is how many keys a grant can have. A waiter that names more is large.
 const setMax = 16
 
@@ -45,7 +48,7 @@ const (
 	Acquire      Op = 'A' // Conn, Owner, Wait, Lease, Key
 	AcquireSet   Op = 'a' // Conn, Owner, WaitMillis, Lease, Set
 	Request      Op = 'Q' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Detailed, CallID
-	JobRequest   Op = 'S' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Take, Holder or CallID
+	JobRequest   Op = 'S' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Take, Stamp, Holder or CallID
 	RenewHolder  Op = 'U' // Conn, Owner, LeaseMillis, Set, Holder
 	FindHolder   Op = 'O' // Conn, Owner, Set, Holder
 	Release      Op = 'R' // Conn, Token, Key
@@ -86,6 +89,7 @@ type Command struct {
 	Detailed    bool
 	CallID      [16]byte
 	Take        int
+	Stamp       uint64 // 0: none
 	Holder      [16]byte
 	Label
 }

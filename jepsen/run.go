@@ -79,7 +79,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
 		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP, Rules4: status.Rules.Active >= 4,
-		Addrs: o.Addrs, MaxLease: o.MaxLease, Relays: relays,
+		Addrs: o.Addrs, MaxLease: o.MaxLease, Relays: relays, Rules6: status.Rules.Active >= 6,
 	})
 	m := &nemesis{
 		cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator, memory: w.memory,
@@ -194,6 +194,9 @@ func least(o Options, rules uint32, asksForRelays bool) map[string]int {
 	}
 	if rules >= 4 && slices.Contains(o.Workloads, workload.Sharing) {
 		least[checker.LaterReleases] = seconds / leastEverySeconds
+	}
+	if rules >= 6 && slices.Contains(o.Workloads, workload.Pools) {
+		least[checker.StampedGrants] = seconds / leastEverySeconds
 	}
 	if asksForRelays && !o.Attached { // other people's members may rightly refuse, as when only their clients use TLS
 		least[checker.Relayed] = seconds / leastEverySeconds

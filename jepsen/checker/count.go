@@ -21,6 +21,7 @@ const (
 	SharedGrants   = "shared grants"  // with a limit other than 1, likewise
 	HTTPGrants     = "HTTP grants"
 	PoolGrants     = "grants from pools" // of fewer keys than were named
+	StampedGrants  = "grants with a stamp"
 	EnteredAgain   = "holders that entered again"
 	RenewalsByID   = "renewals by holder ID"
 	ReleasesByID   = "releases by holder ID" // that found a grant
@@ -112,6 +113,9 @@ func countOps(r *record.Run, of map[string]int) {
 				of[PoolGrants]++
 			} else if o.Set != nil && o.Take == 0 {
 				of[SetGrants]++
+			}
+			if o.Stamp != 0 {
+				of[StampedGrants]++
 			}
 			if o.Pinned {
 				of[EnteredAgain]++

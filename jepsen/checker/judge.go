@@ -57,6 +57,7 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 		verdict, explained := judgeLosses(r, o.Slack)
 		ofLosses = append(ofLosses, verdict)
 		forgetDenials(ops, explained, o.Slack)
+		forgetLogTimes(ops, explained)
 	}
 	rules := history.Rules{
 		Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: spansOf(r.Events, record.CalmKind),

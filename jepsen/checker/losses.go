@@ -132,3 +132,13 @@ func forgetDenials(ops []history.Op, losses []history.Interval, slack time.Durat
 		}
 	}
 }
+
+// forgetLogTimes voids the answers about the log time if a cluster was lost, because the next has a log time of its own.
+// An acquire with a stamp may then pass any waiter.
+func forgetLogTimes(ops []history.Op, losses []history.Interval) {
+	for i := range ops {
+		if len(losses) > 0 && ops[i].Outcome == history.ToldTime {
+			ops[i].Outcome = history.Moved
+		}
+	}
+}

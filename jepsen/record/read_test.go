@@ -24,6 +24,8 @@ func TestARunComesBackAsItWasWritten(t *testing.T) {
 		{Op: history.Op{Kind: history.Acquire, Key: "k", LeaseMillis: 50, Request: 8, Try: 1, Limit: 2, Place: new(0), Token: 1, Outcome: history.Granted}},
 		{Op: history.Op{Kind: history.Withdraw, Key: "k", Request: 8, Outcome: history.Withdrawn}},
 		{Op: history.Op{Kind: history.Acquire, Set: []string{"a", "b"}, LeaseMillis: 50, Request: 9, Take: 1, Holder: "job", Outcome: history.Superseded}},
+		{Op: history.Op{Kind: history.AskTime, Outcome: history.ToldTime, Stamp: 1 << 60}},
+		{Op: history.Op{Kind: history.Acquire, Key: "a", LeaseMillis: 50, Request: 10, Take: 1, Stamp: 1 << 60}},
 		{Op: history.Op{
 			Kind: history.FindByID, Key: "a", Holder: "job", SecretName: "team",
 			Outcome: history.Found, Token: 2, Got: []string{"a"}, RemainingMillis: 40, Place: new(1), Pinned: true,
@@ -82,6 +84,8 @@ func TestMalformedRequests(t *testing.T) {
 		{`:5`, `:5,"request":"1","take":2`, `"take" must be`},
 		{`"key":"k"`, `"set":["a","b"],"request":"1","take":1,"limit":2`, `"limit" must be 1`},
 		{`:5`, `:5,"holder":"job"`, `"holder" is required`},
+		{grant, `{"client":1,"conn":1,"kind":"ask-time","key":"k","call":1,"return":2}`, `not allowed for ask-time`},
+		{grant, `{"client":1,"conn":1,"kind":"ask-time","call":1,"return":2,"outcome":"C"}`, `"stamp" is required`},
 		{grant, `{"client":1,"conn":1,"kind":"find-by-id","key":"k","call":1,"return":2}`, `"holder" is required`},
 		{`:5`, `:5,"secret_name":"team"`, `"secret_name"`},
 		{`"A","token":"7"`, `"conflict"`, `"outcome" is "conflict", which requires`},

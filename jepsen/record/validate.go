@@ -27,13 +27,14 @@ var outcomes = map[history.Kind][]history.Outcome{
 	history.Inspect:  {history.Inspected, history.Moved, history.Unknown},
 	history.KeepByID: {history.Kept, history.NotHeld, history.Conflict, history.Busy, history.Moved, history.Unknown},
 	history.FindByID: {history.Found, history.NotHeld, history.Conflict, history.Moved, history.Unknown},
+	history.AskTime:  {history.ToldTime, history.Moved, history.Unknown},
 	history.Gone:     {history.Unknown},
 }
 
 func (o *Op) validate() error {
 	switch allowed := outcomes[o.Kind]; {
 	case allowed == nil:
-		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep, withdraw, inspect, keep-by-id, find-by-id or gone`, o.Kind)
+		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep, withdraw, inspect, keep-by-id, find-by-id, ask-time or gone`, o.Kind)
 	case !slices.Contains(allowed, o.Outcome):
 		return fmt.Errorf(`"outcome" is %q: for %s it must be one of %q`, o.Outcome, o.Kind, allowed)
 	case min(o.Client, o.Conn, o.Node) < 0 || o.Early < 0:
@@ -49,6 +50,12 @@ func (o *Op) validate() error {
 }
 
 func (o *Op) validKeys() error {
+	if o.Kind == history.AskTime {
+		if o.Key != "" || o.Set != nil {
+			return errors.New(`"key" and "set" are not allowed for ask-time`)
+		}
+		return nil
+	}
 	if (o.Key == "") == (o.Set == nil) {
 		return errors.New(`exactly one of "key" and "set" is required`)
 	}
@@ -116,6 +123,8 @@ func (o *Op) validJob() error {
 		return errors.New(`"limit" must be 1 for a pool`)
 	case o.Take == 0 && (o.Holder != "") != o.ByID():
 		return errors.New(`"holder" is required for keep-by-id and find-by-id, and otherwise only allowed with "take"`)
+	case o.Take == 0 && (o.Stamp != 0) != (o.Outcome == history.ToldTime):
+		return errors.New(`"stamp" is required for an answered ask-time, and otherwise only allowed with "take"`)
 	case o.SecretName != "" && o.Holder == "":
 		return errors.New(`"secret_name" is only allowed with "holder"`)
 	case (o.Outcome == history.Superseded || o.Outcome == history.Conflict) && o.Holder == "":

@@ -72,6 +72,8 @@ func asked(o *record.Op) string {
 		return fmt.Sprintf("renew %s, token %d, lease %g s", keys, o.Token, o.LeaseTime().Seconds())
 	case history.Inspect:
 		return "inspect " + keys
+	case history.AskTime:
+		return "ask for the log time"
 	case history.Withdraw:
 		return fmt.Sprintf("withdraw %s, request %d", keys, o.Request)
 	}
@@ -89,10 +91,13 @@ func extension(o *record.Op) string {
 	return fmt.Sprintf(", limit %d, request %d, try %d", max(o.Limit, 1), o.Request, o.Try)
 }
 
-// job describes a pool and a holder ID, if o has them.
+// job describes a pool, a stamp and a holder ID, if o has them.
 func job(o *record.Op) (text string) {
 	if o.Take > 0 && o.Take < len(o.Set) {
 		text = fmt.Sprint(", take ", o.Take)
+	}
+	if o.Stamp != 0 {
+		text += fmt.Sprint(", stamp ", o.Stamp)
 	}
 	if o.Holder != "" {
 		text += ", holder ID " + o.Holder
@@ -129,6 +134,8 @@ func answered(o *record.Op) string {
 	switch {
 	case o.Outcome == history.Granted || o.Got != nil:
 		return answers[o.Outcome] + grantOf(o)
+	case o.Outcome == history.ToldTime:
+		return fmt.Sprint("log time ", o.Stamp)
 	case o.Outcome == history.Inspected:
 		return fmt.Sprintf("holders: %d", o.Holders)
 	case o.Rejection != "":

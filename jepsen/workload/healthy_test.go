@@ -147,6 +147,9 @@ var purposes = map[string][]shown{
 		{"grants of some devices", 20, func(r *Result) int {
 			return count(r.Ops, func(o *record.Op) bool { return o.Workload == Pools && o.Got != nil && len(o.Got) < len(o.Set) })
 		}},
+		{"grants with a stamp", 5, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.Outcome == history.Granted && o.Stamp != 0 })
+		}},
 		{"releases", 20, answered(Pools, history.Released)},
 	},
 	HolderIDs: {

@@ -17,13 +17,26 @@ const (
 // the keys are replaced together, and the keyring holds their common prefix.
 func newPools(c *ClientPool, name string) workload { return guard(c, name, 1, setsHold).poolTurn }
 
+// poolTurn is one job. Under rules 6, most learn the log time first, and ask for devices several times with that stamp.
 func (w *guarded) poolTurn(c *client) error {
+	if !c.pool.rules6 || !c.percent(poolsStampPercent) {
+		return w.useDevices(c, 0)
+	}
+	told, err := c.ask(history.Op{Kind: history.AskTime, Owner: c.newNumber()})
+	for asks := 1 + c.rand.IntN(poolsAsksMost); asks > 0 && err == nil; asks-- {
+		err = w.useDevices(c, told.Stamp)
+	}
+	return err
+}
+
+func (w *guarded) useDevices(c *client, stamp uint64) error {
 	devices := lettered(w.keys.take(0, 3), poolsDevices)
 	if c.percent(poolsPartPercent) { // pools may overlap, and a job may ask for one device by name
 		first := c.rand.IntN(len(devices))
 		devices = devices[first : first+1+c.rand.IntN(len(devices)-first)]
 	}
 	o := c.jobAcquire(devices, 1+c.rand.IntN(min(len(devices), poolsTakeMost)), poolsWait)
+	o.Stamp = stamp
 	lease := c.seconds(setsLease)
 	o.LeaseMillis = 1000 * uint32(lease)
 	if c.percent(jobsWithdrawPercent) {

@@ -157,6 +157,7 @@ const (
 	poolsClients  = 4 // see deal
 	poolsDevices  = 5
 	poolsTakeMost = 4
+	poolsAsksMost = 4 // with one stamp
 	idsClients    = 6 // see deal
 	idsJobs       = 3 // for each kind of lock
 )
@@ -166,6 +167,7 @@ const (
 	jobsTryPercent      = 15 // do not wait
 	jobsWithdrawPercent = 10
 	poolsPartPercent    = 25 // name only some of the devices
+	poolsStampPercent   = 60
 	idsStrangerPercent  = 10 // acquire without a holder ID
 	idsReleasePercent   = 25
 	idsRenewPercent     = 20

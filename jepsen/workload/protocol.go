@@ -36,7 +36,9 @@ func (c *client) canWorkWith(offer *proto.Challenge) bool {
 	switch c.name {
 	case Sharing:
 		return offer.Detailed() || offer.Extended() && !c.pool.rules4
-	case Pools, HolderIDs:
+	case Pools:
+		return offer.Stamps() || offer.Jobs() && !c.pool.rules6
+	case HolderIDs:
 		return offer.Jobs()
 	}
 	return true

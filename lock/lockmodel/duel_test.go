@@ -52,6 +52,7 @@ type view struct {
 	Expires            []Command
 	Holders            []held // of each key: the first to expire, then all
 	Waiting            []waiting
+	Inspected          []inspected
 	History            []ended
 	Losses             map[Loss]int
 	Calls              [][]uint64 // for each key and each of callIDs, its first callTokensMax tokens
@@ -83,6 +84,11 @@ type waiting struct {
 	HasHolderID         bool
 	Take                int
 	Label
+}
+
+type inspected struct {
+	Refusal
+	Waiters int
 }
 
 type ended struct {
@@ -138,6 +144,8 @@ func (m *Model) view(p probe) view {
 		v.Held = append(v.Held, m.held(k.Name, &k.Grant))
 	}
 	for _, key := range p.keys {
+		found, count := m.Inspect(key)
+		v.Inspected = append(v.Inspected, inspected{found, count})
 		k, held := m.Key(key)
 		if held {
 			v.Holders = append(v.Holders, m.held(key, &k.Grant))

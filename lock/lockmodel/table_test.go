@@ -159,13 +159,17 @@ type sink []Outcome
 func (s *sink) Outcome(o *lock.Outcome) {
 	var why Refusal
 	if r := o.Refusal; r != nil {
-		why = Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
+		why = refusalOf(r)
 	}
 	var receipt *Receipt
 	if r := o.Receipt; r != nil {
 		receipt = &Receipt{r.Keys, uint64(r.Remaining), r.Pinned}
 	}
 	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, o.Delayed, why, receipt})
+}
+
+func refusalOf(r *lock.Refusal) Refusal {
+	return Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
 }
 
 // snapshot begins one; one that is still being read is given up.
@@ -247,6 +251,8 @@ func (b *table) view(p probe) view {
 	}
 	t.List(collect(&v.Held, heldOf))
 	for _, key := range p.keys {
+		found := t.Inspect([]byte(key))
+		v.Inspected = append(v.Inspected, inspected{refusalOf(found), found.Waiters})
 		if h, ok := t.Find(key); ok {
 			v.Holders = append(v.Holders, heldOf(&h))
 		}

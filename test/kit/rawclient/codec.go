@@ -66,7 +66,7 @@ func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 		var f proto.Reply
 		var found proto.Inspection
 		var receipt proto.Receipt
-		n, ok = proto.ParseJobReply(b, &f, &found, &receipt)
+		n, ok = proto.ParseStampReply(b, &f, &found, &receipt)
 		r = Reply{Op: f.Op, Token: f.Token, Owner: f.Owner, Text: string(f.Text), HasPlace: f.HasPlace, Place: f.Place}
 		switch {
 		case f.Op == proto.ReplyInspected:
@@ -99,6 +99,8 @@ func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 		return proto.AppendWithdraw(b, o.Request, keys[0])
 	case v == V2 && o.Kind == history.Inspect:
 		return proto.AppendInspect(b, o.Owner, keys[0])
+	case v == V2 && o.Kind == history.AskTime:
+		return proto.AppendAskTime(b, o.Owner)
 	case v == V2 && o.Kind == history.KeepByID:
 		return proto.AppendRenewHolder(b, o.Owner, o.LeaseMillis, []byte(o.Holder), bytes.Join(keys, []byte(" ")))
 	case v == V2 && o.Kind == history.FindByID:
@@ -113,7 +115,7 @@ func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 		}
 		return acquire(b, &proto.Request{
 			WaitMillis: o.WaitMillis, LeaseMillis: o.LeaseMillis, Owner: o.Request, Limit: uint16(limit), Try: o.Try, Keys: bytes.Join(keys, []byte(" ")),
-			Take: uint8(o.Take), HolderID: []byte(o.Holder),
+			Take: uint8(o.Take), HolderID: []byte(o.Holder), Stamp: o.Stamp,
 		})
 	case v == V2 && o.DelayMillis != 0:
 		return proto.AppendReleaseLater(b, o.Token, o.DelayMillis, keys[0])
@@ -142,6 +144,9 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 	if v == V3 {
 		f := wire3.Reply{Op: r.Op, Code: r.Code}
 		return r.ID == id && f.Answers(wire3.Op(v.Append(nil, id, o)[0])) // a frame starts with its opcode
+	}
+	if o.Kind == history.AskTime || r.Op == proto.ReplyTime {
+		return o.Kind == history.AskTime && r.Op == proto.ReplyTime && o.Owner == r.Owner
 	}
 	if o.Take > 0 || o.ByID() {
 		return answersJob(r, o)
@@ -197,6 +202,9 @@ func (r Reply) Record(o *history.Op) {
 	o.Outcome = r.Outcome()
 	if o.Outcome == history.Granted {
 		o.Token = r.Token
+	}
+	if o.Outcome == history.ToldTime {
+		o.Stamp = r.Token
 	}
 	o.Holders = r.Holders
 	if r.HasPlace {

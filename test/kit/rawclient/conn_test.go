@@ -46,7 +46,7 @@ func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
 	key, set := []string{"k"}, []string{"k", "l"}
 	pool := history.Op{Kind: history.Acquire, Request: id + 1, Set: set, Take: 1}
 	find := history.Op{Kind: history.FindByID, Owner: id + 2, Set: set, Holder: "job"}
-	requests := []history.Op{acquire.About(key), release.About(key), acquire.About(set), release.About(set), pool, find}
+	requests := []history.Op{acquire.About(key), release.About(key), acquire.About(set), release.About(set), pool, find, {Kind: history.AskTime, Owner: id}}
 	refusal := func(number uint64, why proto.Obstacle) []byte {
 		return proto.AppendRefused(nil, number, []byte("l"), &proto.Refusal{Obstacle: why})
 	}
@@ -63,6 +63,7 @@ func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
 		{V2, refusal(id+2, proto.ObstacleHolderConflict), 5, history.Conflict},
 		{V2, refusal(id+2, proto.ObstacleNothingHeld), 5, history.NotHeld},
 		{V2, refusal(id+2, proto.ObstacleHeld), -1, history.TimedOut},
+		{V2, proto.AppendTime(nil, id, token), 6, history.ToldTime},
 		{V2, proto.AppendNotHeld(nil, token, []byte("k")), 1, history.NotHeld},
 		{V2, proto.AppendKept(nil, token, []byte("k")), -1, history.Kept},
 		{V3, wire3.AppendAcquired(nil, id, token), 0, history.Granted},
@@ -76,7 +77,7 @@ func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
 			t.Errorf("%v: outcome %q, %v, want %q", r, r.Outcome(), err, tc.outcome)
 		}
 		for i := range requests {
-			if tc.version == V3 && requests[i].Take+len(requests[i].Holder) > 0 {
+			if tc.version == V3 && (requests[i].Take+len(requests[i].Holder) > 0 || requests[i].Kind == history.AskTime) {
 				continue // wire 3 has no job requests
 			}
 			if got := tc.version.Answers(r, id, &requests[i]); got != (i == tc.request) {

@@ -94,7 +94,9 @@ func Cheap(ops []Op, r Rules) []Finding {
 
 func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
 	f := &findings{ops: ops, keys: keys, drafts: map[string][]draft{}}
+	stamps := newStampLog(ops)
 	for i := range ops {
+		f.timeGoesBack(&ops[i], stamps)
 		f.implausibleAnswer(&ops[i], r)
 		f.implausibleForJob(&ops[i])
 		f.late(&ops[i], r)

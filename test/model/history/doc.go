@@ -14,6 +14,7 @@
 //
 // An acquire of a pool holds the keys that it got, and has only waited for the others (jobs.go). All who use
 // one holder ID are one holder, whom no stranger may overlap (promises.go), whatever becomes of its tokens (joblog.go).
+// A stamp moves an acquire forward in its queues (stamps.go).
 //
 // It does no I/O and uses no randomness.
 //

@@ -31,8 +31,14 @@ func queuedSince(ops []Op) map[*Op]int64 {
 	return since
 }
 
-// unfair finds an acquire that overtook a queued waiter. Only the takeover of an expired key
-// in a standalone server may, and a holder that enters again.
+// mayPassQueue reports whether the grant o may be the takeover of an expired key in a standalone server, or
+// is for a holder that enters again.
+func (r *Rules) mayPassQueue(o *Op, queued map[*Op]int64) bool {
+	_, waited := queued[o]
+	return o.Pinned || r.TakeOverExpired && !waited
+}
+
+// unfair finds an acquire that overtook a queued waiter.
 func (k *keyLog) unfair(f *findings, r *Rules, queued map[*Op]int64) {
 	var waiters, granted []*Op
 	for _, o := range k.passed {
@@ -44,12 +50,12 @@ func (k *keyLog) unfair(f *findings, r *Rules, queued map[*Op]int64) {
 		if _, ok := queued[o]; ok && (o.Outcome == Granted || o.Outcome == TimedOut) {
 			waiters = append(waiters, o)
 		}
-		if o.Kind != Acquire || o.Outcome != Granted || o.Pinned {
-			continue
-		}
-		if _, waited := queued[o]; waited || !r.TakeOverExpired {
+		if o.Kind == Acquire && o.Outcome == Granted && !r.mayPassQueue(o, queued) {
 			granted = append(granted, o)
 		}
+	}
+	for _, w := range waiters {
+		k.passedStamp(w, f, r, queued)
 	}
 	slices.SortStableFunc(waiters, func(a, b *Op) int { return cmp.Compare(queued[a], queued[b]) })
 	slices.SortStableFunc(granted, func(a, b *Op) int { return cmp.Compare(k.arrival(a), k.arrival(b)) })

@@ -69,7 +69,7 @@ type keyLog struct {
 	ops    []*Op // answered, by call
 	holds  []holdInterval
 	place  map[uint64]int // in holds, by token
-	ghosts times          // when an unanswered acquire may hold the key
+	ghosts times          // when an unanswered acquire may hold the key, or a redirected one keep it
 	// when a waiting set may have it reserved
 	reservers reservers
 	sure      times // when it is surely held
@@ -80,7 +80,8 @@ type keyLog struct {
 	// and what relies on the order is dated no earlier.
 	disorder int64
 
-	inherited map[*Op]int64 // see arrival
+	inherited map[*Op]int64 // see firstCall
+	stamps    *stampLog     // of the whole history
 	shared    bool          // see shared.go
 	rivals    []rival       // of a shared key, by call
 
@@ -95,9 +96,10 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 	r.mustBeInOrder()
 	logs := map[string]*keyLog{}
 	var list []*keyLog
+	stamps := newStampLog(ops)
 	logOf := func(key string) *keyLog {
 		if logs[key] == nil {
-			logs[key] = &keyLog{name: key, place: map[uint64]int{}}
+			logs[key] = &keyLog{name: key, place: map[uint64]int{}, stamps: stamps}
 			list = append(list, logs[key])
 		}
 		return logs[key]
@@ -113,6 +115,9 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 		}
 		if o.Kind == Withdraw {
 			continue // link has noted its effect
+		}
+		if o.Kind == AskTime {
+			continue
 		}
 		for _, key := range o.Keys() {
 			logOf(key).add(o)
@@ -242,6 +247,8 @@ func (k *keyLog) findGhosts(r *Rules) {
 	for _, o := range k.ops {
 		if o.Kind == Acquire && o.mayHaveActed() {
 			ghosts = append(ghosts, Interval{o.Call, r.by(r.settled(o), o.lease())})
+		} else if o.mayKeepKeys() {
+			ghosts = append(ghosts, Interval{o.Call, r.settled(o)})
 		}
 	}
 	k.ghosts = newTimes(ghosts)

@@ -104,23 +104,31 @@ func (k *keyLog) findInherited(r *Rules) {
 		if o.Holder != "" && o.wait() > 0 {
 			position, ok := keptForID[o.holder()]
 			if ok && o.Call <= position.Until {
-				k.inherited[o] = min(k.arrival(o), position.From)
+				k.inherited[o] = min(k.firstCall(o), position.From)
 			}
 			if !o.hasReceipt() { // a grant has used its position up
-				keptForID[o.holder()] = Interval{k.arrival(o), max(position.Until, r.decided(o))}
+				keptForID[o.holder()] = Interval{k.firstCall(o), max(position.Until, r.decided(o))}
 			}
 		}
 		switch {
 		case o.Request != 0:
-			kept[id] = Interval{k.arrival(o), Never}
+			kept[id] = Interval{k.firstCall(o), Never}
 		case !o.known() && o.Set == nil && (o.wait() > 0 || r.mayBlock(o)):
-			kept[id] = Interval{k.arrival(o), max(place.Until, r.settled(o))}
+			kept[id] = Interval{k.firstCall(o), max(place.Until, r.settled(o))}
 		}
 	}
 }
 
 // arrival returns the earliest time that can count for the position of o in the queue.
 func (k *keyLog) arrival(o *Op) int64 {
+	if stamp := k.stamps.rangeOf(o).lowest; stamp != noStamp {
+		return min(k.firstCall(o), k.stamps.lastAtMost(stamp))
+	}
+	return k.firstCall(o)
+}
+
+// firstCall returns the earliest call of o and the acquires whose position it may have.
+func (k *keyLog) firstCall(o *Op) int64 {
 	if at, ok := k.inherited[o]; ok {
 		return at
 	}

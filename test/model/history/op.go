@@ -23,6 +23,8 @@ const (
 	// Holder, and Owner as their request number. Their Token is that of their receipt.
 	KeepByID Kind = "keep-by-id"
 	FindByID Kind = "find-by-id"
+	// AskTime has no key, and Owner as its request number. Its answer has Stamp.
+	AskTime Kind = "ask-time"
 	// Gone is the end of a connection, as early as the server can have
 	// noticed it: Conn and Call. It matters only with Rules.ReleaseOnDisconnect.
 	Gone Kind = "gone"
@@ -43,6 +45,7 @@ const (
 	Kept      Outcome = "K"
 	Withdrawn Outcome = "W"
 	Inspected Outcome = "I"
+	ToldTime  Outcome = "C"
 	// Moved: the request never holds or ends a key. An acquire may have waited.
 	Moved Outcome = "M"
 	// Mismatched: the release named other keys than those that its token holds,
@@ -88,6 +91,8 @@ type Op struct {
 	Holders int    `json:"holders,omitempty"` // in the answer to an inspect
 	// Take, if not 0, makes a Q an S. If it is less than the number of keys, they are a pool.
 	Take int `json:"take,omitempty"`
+	// Stamp is log time: that of an S, if it has one, or the answer to AskTime.
+	Stamp uint64 `json:"stamp,omitempty,string"`
 	// Holder is the holder ID of an S, U or O. SecretName matters only beside it, and only if the clients have several.
 	Holder     string `json:"holder,omitempty"`
 	SecretName string `json:"secret_name,omitempty"`
@@ -158,6 +163,9 @@ func (o *Op) String() string {
 		if o.Take > 0 {
 			s += fmt.Sprintf(" take %d", o.Take)
 		}
+		if o.Stamp != 0 {
+			s += fmt.Sprintf(" stamp %d", o.Stamp)
+		}
 	case Withdraw:
 		s += fmt.Sprintf(" request %d", o.Request)
 	case Release:
@@ -184,6 +192,8 @@ func (o *Op) answer() string {
 	switch {
 	case o.Outcome == Unknown:
 		return "no answer"
+	case o.Outcome == ToldTime:
+		return fmt.Sprintf("C time %d", o.Stamp)
 	case o.Outcome == Inspected:
 		return fmt.Sprintf("I holders %d", o.Holders)
 	case o.Outcome == Granted || o.hasReceipt():
@@ -207,6 +217,12 @@ func (o *Op) known() bool { return o.Outcome != Unknown && o.Outcome != Moved &&
 // mayHaveActed reports whether o took effect for all that the client knows, and
 // was not answered.
 func (o *Op) mayHaveActed() bool { return o.Outcome == Unknown && o.Kind != Gone }
+
+// mayKeepKeys reports whether o may have been left as a detached waiter for several keys, which under
+// rules 6 keeps later acquires from them.
+func (o *Op) mayKeepKeys() bool {
+	return o.Kind == Acquire && o.Request != 0 && o.Set != nil && o.wait() > 0 && !o.known() && !o.hasReceipt()
+}
 
 // In nanoseconds.
 const (

@@ -70,6 +70,8 @@ func (k *keyLog) findRivals(r *Rules) {
 			until = r.unnoticed(max(lapsed[o.Token], k.holds[k.place[o.Token]].over))
 		case o.mayHaveActed():
 			until = r.unnoticed(r.by(r.settled(o), o.lease()))
+		case o.mayKeepKeys():
+			until = r.settled(o)
 		case o.Outcome == Busy || o.wait() == 0 && !r.mayBlock(o):
 			continue
 		default:

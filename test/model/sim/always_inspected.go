@@ -37,13 +37,13 @@ func (c *client) keepInspecting() {
 			Kind: history.Inspect, Owner: firstInspectNumber + uint64(sim.requests), Key: sim.keys.use(r.IntN(sim.params.Client.Keys)),
 		}}
 		c.send(o)
-		sim.checks.inspected.open = append(sim.checks.inspected.open, &openInspect{op: o})
+		sim.checks.inspected.sent(o)
 	}
 	sim.after(r.around(sim.params.InspectEvery), c.keepInspecting)
 }
 
 // alwaysInspected checks that the answer to an inspect is what lockmodel has after an entry that
-// the answering process has proposed since the request was sent.
+// the answering process has proposed since the request was sent. A request for the log time is an inspect too.
 type alwaysInspected struct {
 	open []*openInspect
 }
@@ -53,6 +53,8 @@ type openInspect struct {
 	right [][]byte // the frames that may answer it so far
 }
 
+func (a *alwaysInspected) sent(o *op) { a.open = append(a.open, &openInspect{op: o}) }
+
 // replayed is called when the model has applied e.
 func (a *alwaysInspected) replayed(sim *Simulation, e *consensus.Chosen) {
 	a.open = slices.DeleteFunc(a.open, func(o *openInspect) bool { return !o.session.up && o.session.conn == nil })
@@ -60,11 +62,18 @@ func (a *alwaysInspected) replayed(sim *Simulation, e *consensus.Chosen) {
 	for _, o := range a.open {
 		s := o.session
 		if s.conn != nil && replay.session(uint64(s.conn.ID())) == s && proposed >= Time(o.Call) {
-			found, waiters := replay.model.Inspect(o.Key)
-			frame := proto.Inspection{Refusal: refusalOnWire(&found), Waiters: uint32(waiters)}
-			o.right = append(o.right, proto.AppendInspected(nil, o.Owner, []byte(o.Key), &frame))
+			o.right = append(o.right, o.answerNow(replay))
 		}
 	}
+}
+
+// answerNow returns the frame that answers o after the latest entry.
+func (o *openInspect) answerNow(replay *alwaysReplay) []byte {
+	if o.Kind == history.AskTime {
+		return proto.AppendTime(nil, o.Owner, max(1, uint64(replay.entry.Now)))
+	}
+	found, waiters := replay.model.Inspect(o.Key)
+	return proto.AppendInspected(nil, o.Owner, []byte(o.Key), &proto.Inspection{Refusal: refusalOnWire(&found), Waiters: uint32(waiters)})
 }
 
 // replied takes an answer to an inspect as it leaves the edge.
@@ -85,19 +94,28 @@ func (a *alwaysInspected) replied(s *session, f *reply) {
 		panic(failure)
 	}
 	stats := &s.sim.checks.stats
-	if stats.Inspects++; f.Holders > 0 {
+	if o.Kind == history.AskTime {
+		stats.TimesTold++
+	} else if stats.Inspects++; f.Holders > 0 {
 		stats.InspectsOfHeldKeys++
 	}
 }
 
 func describeInspection(frame []byte) string {
 	var i proto.Inspection
-	proto.ParseInspectReply(frame, new(proto.Reply), &i)
+	var r proto.Reply
+	proto.ParseStampReply(frame, &r, &i, new(proto.Receipt))
+	if r.Op == proto.ReplyTime {
+		return fmt.Sprint("log time ", r.Token)
+	}
 	return fmt.Sprintf("state %d, %d holders, %d waiters, held for %d ms, %d ms left, address %q, note %q",
 		i.Obstacle, i.Holders, i.Waiters, i.HeldMillis, i.RemainingMillis, i.Address, i.Note)
 }
 
 // sentInspect reports whether s has carried an inspect with that number.
 func (s *session) sentInspect(number uint64) bool {
-	return s.request(func(o *op) bool { return o.Kind == history.Inspect && o.Owner == number }) != nil
+	return s.request(func(o *op) bool { return o.inspects() && o.Owner == number }) != nil
 }
+
+// inspects reports whether o only reads, and so is in no entry.
+func (o *op) inspects() bool { return o.Kind == history.Inspect || o.Kind == history.AskTime }

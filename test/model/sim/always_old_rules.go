@@ -44,6 +44,8 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 			h.sim.checks.stats.UpgradesFromRules3++
 		case lock.ReleaseLaterVersion:
 			h.sim.checks.stats.UpgradesFromRules4++
+		case lock.JobsVersion:
+			h.sim.checks.stats.UpgradesFromRules5++
 		}
 	}
 	list := h.node.List()

@@ -9,18 +9,46 @@ import (
 	"ticketing/lock/lockmodel"
 )
 
-// alwaysQueueOrder checks that no acquire passes a waiter that came before it, including one
-// that has come back after a change of leader. It sees only the requests in log order and
-// their answers, delivered or not. It knows nothing of holders or room.
+// alwaysQueueOrder checks that no acquire passes a waiter that came before it, by its stamp if it has one. That
+// includes one that has come back after a change of leader, and under rules 6 one for several keys that may still do so.
+// It sees only the requests in log order and their answers, delivered or not. It knows nothing of holders or room.
 type alwaysQueueOrder struct {
 	now      Time // log time
 	graceEnd Time
 	sharing  bool
+	rules6   bool
 	arrivals int
 	waiters  []*waiter
 	askers   map[askerID]*asker
 	// unansweredByID are the acquires with a holder ID that may still have a position, whether or not that is promised.
 	unansweredByID []*waiter
+	// takenOver are the detached waiters whose position the current command takes by their holder ID, unless it is refused.
+	takenOver []*waiter
+	ended     alwaysEnded
+}
+
+// position is a place in all queues.
+type position struct {
+	since   Time
+	arrival int
+}
+
+func (p position) before(other position) bool {
+	return cmp.Or(cmp.Compare(p.since, other.since), cmp.Compare(p.arrival, other.arrival)) < 0
+}
+
+func earlier(p, q position) position {
+	if q.before(p) {
+		return q
+	}
+	return p
+}
+
+func later(p, q position) position {
+	if p.before(q) {
+		return q
+	}
+	return p
 }
 
 // isNumbered reports whether c is an acquire with a request number.
@@ -44,8 +72,8 @@ type askerID struct {
 }
 
 type asker struct {
-	firstArrival int // it can have no better position
-	granted      bool
+	best, worst position // that its tries can have had
+	granted     bool
 }
 
 // waiter is an unanswered acquire.
@@ -53,7 +81,7 @@ type waiter struct {
 	*lockmodel.Command
 	*asker
 	keys      []string
-	position  int // it is entitled to this one
+	position  position // it is entitled to this one
 	until     Time
 	resumable bool
 	resumed   bool
@@ -67,6 +95,7 @@ func (a *alwaysQueueOrder) remove(match func(*waiter) bool) {
 // entry is called before the commands of each effective entry. rules is the version that it activates.
 func (a *alwaysQueueOrder) entry(sim *Simulation, e *consensus.Chosen, rules uint32) {
 	a.now, a.sharing = Time(e.Now), a.sharing || rules >= lock.ExtendedVersion
+	a.rules6 = a.rules6 || rules >= lock.StampsVersion
 	if e.Kind == consensus.KindLeaderStart {
 		if a.sharing {
 			a.graceEnd = a.now + gracePeriod
@@ -74,6 +103,7 @@ func (a *alwaysQueueOrder) entry(sim *Simulation, e *consensus.Chosen, rules uin
 		a.detach(sim, a.graceEnd, func(*waiter) bool { return true })
 	}
 	a.remove(func(x *waiter) bool { return x.keptUntil != 0 && min(x.keptUntil, x.until) <= a.now })
+	a.ended.entry(a.now, a.graceEnd)
 }
 
 // detach keeps the positions of the waiters that have lost their connection, if it is promised.
@@ -109,12 +139,44 @@ func (a *alwaysQueueOrder) step(sim *Simulation, c *lockmodel.Command, outcomes 
 		x := a.waiters[i]
 		a.waiters = slices.Delete(a.waiters, i, i+1)
 		a.unansweredByID = slices.DeleteFunc(a.unansweredByID, func(other *waiter) bool { return other == x })
-		if o.Result == lockmodel.Granted {
-			a.granted(sim, x, x.Command == c, o.Receipt)
+		switch atOnce := x.Command == c; {
+		case o.Result == lockmodel.Granted:
+			a.granted(sim, x, atOnce, o.Receipt)
+		case o.Refusal.Reason == lockmodel.RefusedReserved && a.onlyDetachedAt(o.Refusal.Key):
+			sim.checks.stats.KeptByDetached++
+		case o.Refusal.Reason != lockmodel.RefusedSuperseded:
+		case atOnce:
+			sim.checks.stats.EndedRefused++
+		default:
+			a.endedByID(x)
 		}
 		if c != nil && c.Op == lockmodel.FindHolder && o.Refusal.Reason == lockmodel.RefusedSuperseded {
 			sim.checks.stats.WaitsEndedByID++
 		}
+	}
+	if n := len(a.waiters); n > 0 && a.waiters[n-1].Command == c {
+		a.admitted(sim, a.waiters[n-1])
+	}
+}
+
+func (a *alwaysQueueOrder) onlyDetachedAt(key string) bool {
+	at := func(detached bool) bool {
+		return slices.ContainsFunc(a.waiters, func(x *waiter) bool { return (x.keptUntil != 0) == detached && slices.Contains(x.keys, key) })
+	}
+	return at(true) && !at(false)
+}
+
+// admitted is called if the acquire x was granted at once, or has begun to wait.
+func (a *alwaysQueueOrder) admitted(sim *Simulation, x *waiter) {
+	a.ended.admitted(sim, x)
+	for _, old := range a.takenOver {
+		a.endedByID(old)
+	}
+}
+
+func (a *alwaysQueueOrder) endedByID(x *waiter) {
+	if a.rules6 {
+		a.ended.ended(x, a.now)
 	}
 }
 
@@ -124,6 +186,9 @@ func (a *alwaysQueueOrder) releasedByID(sim *Simulation, c *lockmodel.Command) {
 		found := x.Holder == c.Holder && intersect(x.keys, c.Set)
 		if found && x.keptUntil == 0 {
 			checkGhosts.failf("%v still waits after a release by its holder ID", x.request(sim))
+		}
+		if found {
+			a.endedByID(x)
 		}
 		return found
 	})
@@ -143,7 +208,12 @@ func (a *alwaysQueueOrder) command(sim *Simulation, c *lockmodel.Command) {
 
 func (a *alwaysQueueOrder) arrive(sim *Simulation, c *lockmodel.Command) {
 	a.arrivals++
-	x := &waiter{Command: c, asker: &asker{firstArrival: a.arrivals}, keys: c.Set, position: a.arrivals, until: lockmodel.Forever}
+	a.takenOver = nil
+	own := position{arrival: a.arrivals} // a waiter from before rules 3 is ahead of any stamp
+	if a.sharing {
+		own.since = min(cmp.Or(Time(c.Stamp), a.now), a.now)
+	}
+	x := &waiter{Command: c, asker: &asker{best: own}, keys: c.Set, position: own, until: lockmodel.Forever}
 	if c.Set == nil {
 		x.keys = []string{c.Key}
 	}
@@ -155,11 +225,14 @@ func (a *alwaysQueueOrder) arrive(sim *Simulation, c *lockmodel.Command) {
 		id := askerID{c.Op, c.Owner, x.keys[0]}
 		x.asker = cmp.Or(a.askers[id], x.asker)
 		a.askers[id] = x.asker
+		// If it has a predecessor, its own stamp does not count, even if that is earlier.
+		x.best, x.position = earlier(x.best, own), later(x.worst, own)
 		a.inherit(sim, x)
 	}
 	if c.Holder != (lock.HolderID{}) && c.WaitMillis != 0 {
 		a.inheritByID(sim, x)
 	}
+	x.worst = later(x.worst, x.position)
 	a.waiters = append(a.waiters, x)
 }
 
@@ -168,7 +241,10 @@ func (a *alwaysQueueOrder) inheritByID(sim *Simulation, x *waiter) {
 	a.unansweredByID = slices.DeleteFunc(a.unansweredByID, func(old *waiter) bool { return old.until <= a.now })
 	for _, old := range a.unansweredByID {
 		if sameDemand(old.Command, x.Command) {
-			x.firstArrival = min(x.firstArrival, old.firstArrival)
+			x.best = earlier(x.best, old.best)
+			if !x.resumed {
+				x.position = later(x.position, old.position)
+			}
 		}
 	}
 	a.unansweredByID = append(a.unansweredByID, x)
@@ -178,7 +254,10 @@ func (a *alwaysQueueOrder) inheritByID(sim *Simulation, x *waiter) {
 			return false
 		}
 		sim.checks.stats.ResumedByID++
-		x.position = min(x.position, old.position)
+		x.position = earlier(x.position, old.position)
+		if old.keptUntil != 0 {
+			a.takenOver = append(a.takenOver, old)
+		}
 		return old.keptUntil != 0 // an attached one still gets its answer
 	})
 }
@@ -198,7 +277,7 @@ func (a *alwaysQueueOrder) inherit(sim *Simulation, x *waiter) {
 		default:
 			return false
 		}
-		x.position, x.resumed = min(x.position, old.position), true
+		x.position, x.resumed = earlier(x.position, old.position), true
 		return detached // an attached one still gets its answer
 	})
 }
@@ -211,6 +290,9 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool, rece
 	}
 	if len(keys) < len(x.keys) && !atOnce {
 		sim.checks.stats.PoolsWaited++
+	}
+	if atOnce {
+		a.admitted(sim, x)
 	}
 	entersAgain := atOnce && receipt != nil && receipt.Pinned
 	replaces := atOnce && isNumbered(x.Command) && x.granted
@@ -225,8 +307,16 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool, rece
 		return
 	}
 	for _, y := range a.waiters {
-		if y.position < x.firstArrival && y.keptUntil == 0 && a.now < y.until && intersect(keys, y.keys) {
-			checkQueueOrder.failf("%v was granted before %v, whose client had asked first", x.request(sim), y.request(sim))
+		switch {
+		case a.now >= y.until || !intersect(keys, y.keys):
+		case !y.position.before(x.best):
+			if y.keptUntil == 0 && y.position.arrival < x.best.arrival {
+				sim.checks.stats.PassedByStamp++
+			}
+		case y.keptUntil == 0:
+			checkQueueOrder.failf("%v was granted before %v, whose job had come first", x.request(sim), y.request(sim))
+		case a.rules6 && isNumbered(y.Command) && len(y.keys) > 1:
+			checkQueueOrder.failf("%v got a key of %v, which the detached waiter with number %04x had reserved", x.request(sim), keyList(y.keys), uint16(y.Owner))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/lock/lockmodel"
+	"ticketing/proto"
 )
 
 // alwaysReplay checks every answer against lockmodel, which is fed the chosen log. Each answer
@@ -94,7 +95,7 @@ func (a *alwaysReplay) replied(s *session, frames []byte) {
 		h.sim.checks.notified.replied(s, &f)
 		if s.isOutcome(&f) {
 			a.claim(s, &f)
-		} else if f.Inspected() {
+		} else if f.Inspected() || f.Op == proto.ReplyTime {
 			h.sim.checks.inspected.replied(s, &f)
 		}
 	}
@@ -186,7 +187,7 @@ func modelCommand(c lock.Command) lockmodel.Command {
 	m := lockmodel.Command{
 		Op: lockmodel.Op(c.Op), Conn: uint64(c.Conn), Owner: c.Owner, Token: c.Token, Wait: c.Wait, WaitMillis: c.WaitMillis,
 		Lease: c.Lease, Key: c.Key, Set: c.Set, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try, Detailed: c.Detailed, CallID: c.CallID,
-		Take: c.Take, Holder: c.Holder, Label: lockmodel.Label{Address: c.Address, SecretName: c.SecretName, Note: c.Note},
+		Take: c.Take, Stamp: uint64(c.Stamp), Holder: c.Holder, Label: lockmodel.Label{Address: c.Address, SecretName: c.SecretName, Note: c.Note},
 	}
 	if m.Set != nil {
 		m.Key = ""

@@ -95,6 +95,9 @@ func (c *call) send() {
 
 // offers reports whether the server has announced the frame of an acquire with a request number.
 func (s *session) offers(acquire *history.Op) bool {
+	if acquire.Stamp != 0 {
+		return s.stamps
+	}
 	if acquire.Take > 0 {
 		return s.jobs
 	}

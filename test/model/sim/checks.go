@@ -54,7 +54,7 @@ func (c *checks) newLog() {
 	c.log, c.counts, c.members, c.asked = alwaysAgreement{}, alwaysEffective{}, alwaysMembers{}, alwaysAsked{}
 	c.digests, c.ghosts, c.votes, c.clock = alwaysEqualDigests{}, alwaysNoGhosts{}, alwaysDurableBeforeSend{}, alwaysLogTime{}
 	c.lists = alwaysLists{proposedStores: map[consensus.StoreID]bool{}}
-	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}}
+	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}, ended: alwaysEnded{until: map[uint64]Time{}}}
 	c.replay = alwaysReplay{conns: map[consensus.Ballot]map[lock.Conn]*session{}, model: lockmodel.New(lock.TimeoutsPerEntry)}
 	c.replay.model.Watch = c.step
 	if !c.tokens.begun { // the seed of a log that granted nothing binds no successor

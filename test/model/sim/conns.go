@@ -17,8 +17,8 @@ const linger = second
 func (h *host) accept(s *session) {
 	s.edge = h.edges[h.sim.edgeRand.IntN(len(h.edges))]
 	s.extended, s.detailed = s.edge.Extended(), s.edge.Detailed()
-	s.jobs = s.edge.Jobs()
-	var codec edge.Codec = edge.V2{Extended: s.extended, Detailed: s.detailed, Jobs: s.jobs}
+	s.jobs, s.stamps = s.edge.Jobs(), s.edge.Stamps()
+	var codec edge.Codec = edge.V2{Extended: s.extended, Detailed: s.detailed, Jobs: s.jobs, Stamps: s.stamps}
 	if s.wire3 {
 		codec = edge.V3{}
 	}

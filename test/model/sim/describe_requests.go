@@ -54,6 +54,8 @@ func (o *op) String() string {
 		return fmt.Sprintf("#%d (c%d find %v%s)", o.number, o.Client, keys, o.asHolder())
 	case history.Inspect:
 		return fmt.Sprintf("#%d (c%d inspect %v)", o.number, o.Client, keys)
+	case history.AskTime:
+		return fmt.Sprintf("#%d (c%d ask for the log time)", o.number, o.Client)
 	case history.Withdraw:
 		return fmt.Sprintf("#%d (c%d withdraw %v, number %04x)", o.number, o.Client, keys, uint16(o.Request))
 	}
@@ -71,6 +73,9 @@ func (o *op) extras() string {
 	text := fmt.Sprintf(", limit %d, number %04x, try %d", max(o.Limit, 0), uint16(o.Request), o.Try)
 	if o.Take > 0 {
 		text += fmt.Sprint(", take ", o.Take)
+	}
+	if o.Stamp != 0 {
+		text += fmt.Sprint(", stamp ", o.Stamp)
 	}
 	return text + o.asHolder()
 }
@@ -115,6 +120,8 @@ func (r reply) String() string {
 		if r.HasPlace {
 			meaning += fmt.Sprint(", place ", r.Place)
 		}
+	case 'C':
+		meaning = fmt.Sprint("log time ", r.Token)
 	case 'E':
 		meaning = r.Text + errorNames[r.Code]
 	case 'M', 'L':

@@ -15,7 +15,9 @@ var short = Reduction{Requests: 500, HealAt: 10 * second}
 func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
 	need.Slow(t)
 	// An inspect is not in the log, and so has no explanation.
-	seeds := jobSeeds(2, func(p *Params) bool { return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && p.InspectEvery == 0 })
+	seeds := jobSeeds(2, func(p *Params) bool {
+		return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && p.InspectEvery == 0 && p.Jobs.Stamped == 0
+	})
 	for i := range uint64(8) {
 		seeds = append(seeds, *firstSeed+i)
 	}

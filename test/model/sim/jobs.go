@@ -34,11 +34,11 @@ func (t *task) startsJobTurn() bool {
 	r, p := sim.jobRand, &sim.params.Jobs
 	switch {
 	case !c.sendsJobs():
-		if sim.params.hasJobs() && r.chance(0.02) { // the server may have been upgraded
-			s := c.session
-			sim.after(c.think(), func() { c.awake(func() { c.leaveIf(s) }) })
+		if sim.params.hasJobs() {
+			c.perhapsLookForUpgrade()
 		}
 		return false
+	case t.asksTime():
 	case r.chance(p.ByID):
 		t.workFor(sim.pickJob())
 	case r.chance(p.Pool):
@@ -50,6 +50,13 @@ func (t *task) startsJobTurn() bool {
 		c.sendMalformedJob()
 	}
 	return true
+}
+
+// perhapsLookForUpgrade now and then gives up a connection that lacks a request, because the next may have it.
+func (c *client) perhapsLookForUpgrade() {
+	if s := c.session; c.sim.jobRand.chance(0.02) {
+		c.sim.after(c.think(), func() { c.awake(func() { c.leaveIf(s) }) })
+	}
 }
 
 func (sim *Simulation) pickJob() *sharedJob {
@@ -151,6 +158,7 @@ func (t *task) acquireJob(id string, d demand) {
 	c := t.c
 	request := c.sim.newRequest(d.keys, d.limit, c.sim.drawWaitMillis(), c.drawLeaseMillis())
 	request.Take = d.take
+	request.Stamp = t.nextStamp()
 	if id != "" {
 		request.Holder = id
 		request.SecretName = c.secretName()

@@ -42,6 +42,12 @@ func TestRunsWithPoolsAndHolderIDsKeepTheirPromises(t *testing.T) {
 	requireSituations(t, seeds, "PoolGrants", "EnteredAgain", "SupersededByID", "RenewalsByID", "ReleasesByID")
 }
 
+func TestRunsWithStampsKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
+	seeds := jobSeeds(need.Size(4, 40), func(p *Params) bool { return p.Jobs.Stamped > 0 && p.Jobs.ByID > 0 && !p.changesMembers() })
+	requireSituations(t, seeds, "TimesTold", "PassedByStamp", "KeptByDetached", "EndedRefused", "UpgradesFromRules5")
+}
+
 // In this run, a name at its quota sends an acquire with the keys of two locks of one holder ID.
 func TestAQuotaMayRefuseAHolderConflict(t *testing.T) {
 	need.Slow(t)

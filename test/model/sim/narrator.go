@@ -78,7 +78,7 @@ func describeCommand(s *session, c *lockmodel.Command) phrase {
 func (s *session) requestIn(c *lockmodel.Command) *op {
 	return s.request(func(o *op) bool {
 		switch {
-		case o.logSays != "" || o.replied || o.Kind == history.Inspect:
+		case o.logSays != "" || o.replied || o.inspects():
 			return false
 		case s.wire3:
 			return o.id == c.Owner

@@ -7,11 +7,12 @@ import (
 	"ticketing/node/edge"
 )
 
-// JobParams say how clients use rules 5. The zero value is a run without pools and holder IDs.
+// JobParams say how clients use rules 5 and 6. The zero value is a run without pools and holder IDs.
 type JobParams struct {
 	// These are probabilities for each turn of a client that can send job requests.
-	ByID float64 // it works for a job, with that job's holder ID
-	Pool float64 // otherwise, it acquires from a pool
+	ByID    float64 // it works for a job, with that job's holder ID
+	Pool    float64 // otherwise, it acquires from a pool
+	Stamped float64 // before either, it asks for the log time, unless it still has a stamp
 
 	Jobs      int  // how many holder IDs there are
 	SpareKeys int  // how many keys only large pools have
@@ -31,10 +32,10 @@ func drawJobs(r rng, p *Params) {
 	}
 	switch {
 	case p.changesMembers() && r.chance(0.25):
-		p.beginOnRules4(r)
+		p.beginOn(lock.ReleaseLaterVersion, r)
 		p.StayOnOldRules = true
 	case r.chance(0.25):
-		p.beginOnRules4(r)
+		p.beginOn(lock.ReleaseLaterVersion, r)
 	}
 	p.Jobs = JobParams{
 		ByID:     oneOf(r, []float64{0, 0.2, 0.5, 0.5, 0.9}),
@@ -55,8 +56,8 @@ func drawJobs(r rng, p *Params) {
 	}
 }
 
-func (p *Params) beginOnRules4(r rng) {
-	p.OldRules = lock.ReleaseLaterVersion
+func (p *Params) beginOn(rules uint32, r rng) {
+	p.OldRules = rules
 	p.UpgradeDelay = r.span(100*millisecond, 3*second)
 	p.NewProgramAt = r.span(0, p.Duration/4)
 	p.Fault.Stop = cmp.Or(min(p.Fault.Stop, 5*second), 5*second)

@@ -35,6 +35,7 @@ const (
 	streamJobParams
 	streamJobs
 	streamWaiterDelay
+	streamStampParams
 )
 
 func newRNG(seed, name uint64) rng {

@@ -152,6 +152,9 @@ func paramsOf(seed uint64, opt *Options) Params {
 	if usesJobs(seed) {
 		drawJobs(newRNG(seed, streamJobParams), &p)
 	}
+	if usesStamps(seed) {
+		drawStamps(newRNG(seed, streamStampParams), &p)
+	}
 	if opt.Members != 0 {
 		p.Members, p.Changes.ClusterOfOne = opt.Members, p.Changes.ClusterOfOne && opt.Members == 1
 	}

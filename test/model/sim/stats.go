@@ -47,6 +47,11 @@ type Stats struct {
 	WaitsEndedByID              int // by a release
 	PinnedWithdrawals           int // that left a grant, because another call relied on it
 
+	TimesTold      int // answers to a request for the log time
+	PassedByStamp  int // grants past a waiter that had asked first
+	KeptByDetached int // refusals at a key that only a detached waiter had reserved
+	EndedRefused   int // retries of a waiter that another call with its holder ID had ended
+
 	Deferrals int // rounds that left routine renewals or acquires for a later entry
 
 	Overslept               int // leaders that woke up after another had taken over
@@ -69,6 +74,7 @@ type Stats struct {
 	Upgrades                    int // switches to newer rules
 	UpgradesFromRules3          int // of these
 	UpgradesFromRules4          int
+	UpgradesFromRules5          int
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
 

@@ -16,6 +16,8 @@ type task struct {
 	owner uint64 // to use again for a retry, for the same keys
 	keys  []string
 	tries int // failures since the last grant
+
+	arrival arrival
 }
 
 // plan lets f be the next step unless something else comes first.

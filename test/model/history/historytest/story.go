@@ -36,10 +36,10 @@ func Story(text string) ([]history.Op, error) {
 //	from to conn key request = answer
 //
 // Times are seconds, requests are A/wait/lease, R/token, K/token/lease, gone,
-// Q/wait/lease/limit/request/try, P/token/lease, D/token/delay, W/request and I. Answers
-// are those of the protocol, A with its token and place, I with its holders, mismatch, and ? for none.
-// The job requests are S/wait/lease/limit/request/try/take/id, U/lease/id and O/id, where an id may be left out or
-// begin with a secret's name and a colon. Their receipt is "G token keys remaining", perhaps with a place and the word pinned.
+// Q/wait/lease/limit/request/try, P/token/lease, D/token/delay, W/request, I and C. Answers
+// are those of the protocol, A with its token and place, I with its holders, C with the log time, mismatch, and ? for none.
+// The job requests are S/wait/lease/limit/request/try/take/id/stamp, U/lease/id and O/id, where a stamp may be left out. An id may be
+// empty, or begin with a secret's name and a colon. Their receipt is "G token keys remaining", perhaps with a place and the word pinned.
 // A set is its keys with a plus between them. Owner and client are the connection's
 // number.
 func Line(line string) (o history.Op, err error) {
@@ -53,7 +53,7 @@ func Line(line string) (o history.Op, err error) {
 	if strings.Contains(o.Key, "+") {
 		o.Key, o.Set = "", strings.Split(o.Key, "+")
 	}
-	parts := append(strings.Split(f[4], "/"), make([]string, 7)...)
+	parts := append(strings.Split(f[4], "/"), make([]string, 8)...)
 	millis := func(s string) uint32 { return uint32(Seconds(s, &err) / (Second / 1000)) }
 	switch parts[0] {
 	case "A":
@@ -68,6 +68,7 @@ func Line(line string) (o history.Op, err error) {
 		if parts[0] == "S" {
 			o.Take = int(Number(parts[6], &err))
 			setHolder(&o, parts[7])
+			o.Stamp = Number(cmp.Or(parts[8], "0"), &err)
 		}
 	case "U":
 		o.Kind = history.KeepByID
@@ -84,6 +85,8 @@ func Line(line string) (o history.Op, err error) {
 		o.Kind, o.Request = history.Withdraw, Number(parts[1], &err)
 	case "I":
 		o.Kind = history.Inspect
+	case "C":
+		o.Kind, o.Key = history.AskTime, ""
 	case "gone":
 		o.Kind = history.Gone
 	default:
@@ -106,6 +109,8 @@ func Line(line string) (o history.Op, err error) {
 		if a[4] != "" && a[4] != "pinned" {
 			o.Place = new(int(Number(a[4], &err)))
 		}
+	case a[0] == "C":
+		o.Outcome, o.Stamp = history.ToldTime, Number(a[1], &err)
 	case a[0] == "I" && o.Kind == history.Inspect:
 		o.Outcome, o.Holders = history.Inspected, int(Number(a[1], &err))
 	default:

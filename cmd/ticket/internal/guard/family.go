@@ -8,6 +8,7 @@ import (
 type process struct {
 	pid, parent, group int
 	running            bool   // known not to be suspended
+	dead               bool   // known to wait only for its parent to collect it
 	ignored            uint64 // bit n-1 is set if it is known to ignore signal n
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -16,9 +17,11 @@ type guard struct {
 	status   syscall.WaitStatus
 	reports  chan message // a queue, because ticket may be stopped
 	reported map[kind]bool
+
+	namesSurvivors bool // see nameSurvivorsArg
 }
 
-func runGuard(ticket link, signals chan os.Signal, endLeftovers bool) {
+func runGuard(ticket link, signals chan os.Signal, args []string) {
 	// The parent-death signal comes when the thread that forked exits.
 	runtime.LockOSThread()
 	children := watchChildren()
@@ -26,8 +29,8 @@ func runGuard(ticket link, signals chan os.Signal, endLeftovers bool) {
 	if err != nil {
 		return
 	}
-	g := &guard{machine: newMachine(p.settings), reports: make(chan message, 16), reported: map[kind]bool{}}
-	g.endLeftovers = endLeftovers
+	g := &guard{machine: newMachine(p.settings), reports: make(chan message, 32), reported: map[kind]bool{}}
+	g.endLeftovers, g.namesSurvivors = slices.Contains(args, endLeftoversArg), slices.Contains(args, nameSurvivorsArg)
 	if Now() >= g.termTime() {
 		ticket.send(msgLost, 0)
 		return
@@ -101,17 +104,22 @@ func (g *guard) act() (wake time.Duration) {
 	g.empty = collect(g.childChanged) && !g.family.hasStrays()
 	now := Now()
 	due := g.step(now)
-	g.reportLeftovers(msgEnding, g.endLeftovers && g.draining) // before a signal takes their names away
+	g.reportLeftovers(msgEnding, g.endLeftovers && g.draining, leftovers.all) // before a signal takes their names away
 	for _, a := range due {
 		g.send(a)
 	}
 	g.reportOnce(msgLost, g.lost)
 	slow := g.draining && now >= g.settled+time.Second // a short wait needs no message
 	if g.endLeftovers {
-		g.reportLeftovers(msgAwaiting, slow)
+		g.reportLeftovers(msgAwaiting, slow && !g.killed(), leftovers.killable)
 	} else {
 		g.reportOnce(msgDraining, slow)
 	}
+	if g.namesSurvivors {
+		g.reportLeftovers(msgRefused, slow, leftovers.refusal)
+		g.reportLeftovers(msgStuck, g.stuck, leftovers.whyStuck)
+	}
+	g.reportOnce(msgTimedOut, g.timedOut)
 	g.reportOnce(msgInterrupted, g.stop != 0 || g.diedOf == syscall.SIGINT)
 	g.reportOnce(msgGotSIGINT, g.gotSIGINT)
 	return g.wake(now)
@@ -129,7 +137,7 @@ func (g *guard) send(a action) {
 		}
 	}
 	for _, id := range f.recipients(members, a.to, g.stop) {
-		_ = syscall.Kill(id, a.signal) // it has exited, or belongs to another user
+		_ = syscall.Kill(id, a.signal) // it has exited, or reportLeftovers will name it
 	}
 }
 
@@ -141,6 +149,8 @@ func (g *guard) obey(m message) {
 		g.Lease = time.Duration(m.Value)
 	case msgStopBefore:
 		g.StopBefore = time.Duration(m.Value)
+	case msgTimeLimit:
+		g.timeLimit = time.Duration(m.Value)
 	case msgRevoked:
 		g.revoke(Now())
 	case msgSignal:

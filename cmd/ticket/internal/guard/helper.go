@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"strconv"
 	"syscall"
 )
@@ -15,8 +14,12 @@ const (
 	witnessName = "lock-witness"
 )
 
-// endLeftoversArg is an argument of the guard. The plan has no room for it, because all releases share its layout.
-const endLeftoversArg = "--end-leftovers"
+// These are arguments of the guard. The plan has no room for them, because all releases share its layout.
+const (
+	endLeftoversArg = "--end-leftovers"
+	// A ticket before release 1.8.0 does not give this one, and would take the texts that it asks for as messages.
+	nameSurvivorsArg = "--name-survivors"
+)
 
 // Main must be called at the start of main. In a helper it does not return.
 func Main() {
@@ -33,7 +36,7 @@ func Main() {
 	ticket := newLink(fd)
 	ticket.send(msgReady, 0)
 	if os.Args[0] == guardName {
-		runGuard(ticket, signals, slices.Contains(os.Args[2:], endLeftoversArg))
+		runGuard(ticket, signals, os.Args[2:])
 	} else {
 		runWitness(ticket, signals)
 	}

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"os/signal"
@@ -39,7 +40,8 @@ type Job struct {
 	// Background keeps the command off the terminal and out of job control. A Job that another will follow needs
 	// that, because ticket cannot undo what it does to the signals of job control.
 	Background bool
-	// TimeLimit, unless it is 0, is how long after its start the command's process group gets SIGKILL.
+	// TimeLimit, unless it is 0, is how long after its start the command and all its descendants get SIGKILL.
+	// Such a Job does not wait for a process that SIGKILL fails to end, even before that limit: see Result.Stuck.
 	TimeLimit time.Duration
 
 	guard, witness helper
@@ -47,6 +49,7 @@ type Job struct {
 	placement      placement
 	command        int // process id
 	result         Result
+	survivors      string // the latest warning about processes that cannot be ended
 
 	sawSIGINT, gotSIGINT bool // ticket and the command, respectively
 }
@@ -60,9 +63,13 @@ type Result struct {
 	Interrupted  bool           // it was asked to stop by a signal
 	TimedOut     bool           // it reached its TimeLimit
 	MissedSIGINT bool           // SIGINT came too late for the command to handle it
+
+	// Stuck says which processes a Job with a TimeLimit has left behind because they cannot be ended, and why.
+	// Unless it is empty, Status means nothing, since the command may be one of them.
+	Stuck string
 }
 
-// Run returns when the lock is no longer needed, except with ErrGuardDied.
+// Run returns when the lock is no longer needed, except with ErrGuardDied or Result.Stuck.
 func (j *Job) Run() (Result, error) {
 	j.tty = noTerminal
 	if !j.Background {
@@ -95,7 +102,7 @@ func (j *Job) timing() Timing {
 }
 
 func (j *Job) startHelpers() (err error) {
-	var args []string
+	args := []string{nameSurvivorsArg}
 	if j.EndLeftovers {
 		args = append(args, endLeftoversArg)
 	}
@@ -147,9 +154,8 @@ func (j *Job) awaitStart() error {
 
 // relay keeps the guard informed until it has finished.
 func (j *Job) relay() error {
-	var timeout <-chan time.Time
 	if j.TimeLimit > 0 {
-		timeout = time.After(j.TimeLimit)
+		j.guard.send(msgTimeLimit, int64(Now()+j.TimeLimit))
 	}
 	for revoked, witnessed := j.Lock.Lost(), j.witness.reports; ; {
 		select {
@@ -161,9 +167,6 @@ func (j *Job) relay() error {
 		case <-revoked:
 			revoked = nil
 			j.guard.send(msgRevoked, 0)
-		case <-timeout:
-			j.result.TimedOut = true
-			j.forward(syscall.SIGKILL)
 		case s := <-j.Signals:
 			j.forward(s.(syscall.Signal))
 		case m, open := <-witnessed:
@@ -199,13 +202,17 @@ func (j *Job) handle(m message) {
 		j.followSuspension(syscall.Signal(m.Value))
 	case msgLost:
 		j.result.Lost, j.result.RenewalErr = true, j.Lock.RenewalErr()
-		j.Warn("lock lost or about to expire: sent SIGTERM to the command, SIGKILL follows")
+		j.Warn("lock lost or about to expire: " + cmp.Or(j.survivors, "sent SIGTERM to the command, SIGKILL follows"))
 	case msgDraining:
 		j.Warn("the command has ended; waiting for the processes that it started")
 	case msgEnding:
 		j.Warn("ending what the command has left running: " + m.Text)
 	case msgAwaiting:
 		j.Warn("still waiting for " + m.Text + "; SIGKILL follows within the lease of " + j.Lock.Lease().String())
+	case msgRefused, msgStuck:
+		j.handleSurvivors(m)
+	case msgTimedOut:
+		j.result.TimedOut = true
 	case msgInterrupted:
 		j.result.Interrupted = true
 	case msgGotSIGINT:
@@ -218,6 +225,19 @@ func (j *Job) handle(m message) {
 		// In a shared group the command may handle Ctrl-C and exit before the guard hears of it.
 		j.result.MissedSIGINT = j.sawSIGINT && !j.gotSIGINT && j.placement != sharedGroup
 	}
+}
+
+func (j *Job) handleSurvivors(m message) {
+	switch {
+	case m.Kind == msgStuck && j.TimeLimit > 0:
+		j.result.Stuck = m.Text
+	case m.Text == j.survivors: // it has been said
+	case j.result.Lost:
+		j.Warn(m.Text + "; waiting without the lock")
+	default:
+		j.Warn(m.Text + "; waiting, and not releasing the lock")
+	}
+	j.survivors = m.Text
 }
 
 // followSuspension shows the shell that the command has stopped by stopping ticket

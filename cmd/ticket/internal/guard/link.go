@@ -67,9 +67,18 @@ const (
 	// From a guard with endLeftoversArg. The value is the size of a text that follows, which names processes.
 	msgEnding
 	msgAwaiting
+
+	// From a guard with nameSurvivorsArg. Their text says which processes cannot be ended, and why.
+	msgRefused // those of other users, as soon as the guard waits for them
+	msgStuck   // all that are left after killGrace
+
+	msgTimeLimit // from ticket: when it is reached, by Now
+	msgTimedOut  // from the guard
 )
 
-func (k kind) hasText() bool { return k == msgEnding || k == msgAwaiting }
+func (k kind) hasText() bool {
+	return k == msgEnding || k == msgAwaiting || k == msgRefused || k == msgStuck
+}
 
 type message struct {
 	Kind  kind

@@ -18,6 +18,8 @@ const (
 	revokeGrace = 5 * time.Second
 	// leftoverGrace is for processes that end with the command anyway, such as a tee that still has output to write.
 	leftoverGrace = 500 * time.Millisecond
+	// killGrace is how long SIGKILL may take to end a process, which may have much memory to free.
+	killGrace = 5 * time.Second
 	// clockCheck bounds every sleep: Go's timers stop while the machine is suspended.
 	clockCheck = 100 * time.Millisecond
 
@@ -61,11 +63,13 @@ type sighting struct {
 // through its methods, and step returns what to do. Times are readings of Now.
 type machine struct {
 	settings
-	endLeftovers bool // see Job.EndLeftovers
+	endLeftovers bool          // see Job.EndLeftovers
+	timeLimit    time.Duration // when Job.TimeLimit is reached, or never
 
 	limit     time.Duration // an end that renewals do not move, or never
 	graceEnd  time.Duration // of resumeGrace, once granted
 	settled   time.Duration // when a signal that ended the command has been seen, or leftoverGrace is over
+	stuckTime time.Duration // killGrace after everyone's first SIGKILL, or never
 	sightings []sighting
 
 	suspended bool
@@ -79,11 +83,15 @@ type machine struct {
 	terminated bool // everyone has had SIGTERM
 	draining   bool // waiting for what the command left behind
 	lost       bool // the command was stopped for lack of a lease
+	timedOut   bool // everyone has had SIGKILL for the time limit
+	stuck      bool // some process has outlived killGrace
 	gotSIGINT  bool // the command had a chance to handle it
 	done       bool
 }
 
-func newMachine(s settings) *machine { return &machine{settings: s, limit: never} }
+func newMachine(s settings) *machine {
+	return &machine{settings: s, timeLimit: never, limit: never, stuckTime: never}
+}
 
 func (m *machine) renew(deadline time.Duration) { m.Deadline = max(m.Deadline, deadline) }
 
@@ -127,6 +135,9 @@ func (m *machine) exit(now time.Duration, diedOf syscall.Signal) {
 
 func (m *machine) exitedByItself() bool { return m.exited && m.stop == 0 && m.diedOf == 0 && !m.lost }
 
+// killed reports whether everyone has had SIGKILL.
+func (m *machine) killed() bool { return m.stuckTime != never }
+
 func (m *machine) notice() time.Duration { return max(m.StopBefore, 2*killMargin) }
 
 func (m *machine) termTime() time.Duration { return min(m.Deadline, m.limit) - m.notice() }
@@ -146,6 +157,9 @@ func (m *machine) step(now time.Duration) (due []action) {
 		m.done = !undecided && (m.empty || now >= m.settled)
 		return due
 	}
+	m.stuck = now >= m.stuckTime
+	// Without a time limit the guard waits on, because the survivor may still use what the lock protects.
+	m.done = m.stuck && m.timeLimit != never
 	if m.exited && !m.draining && !undecided && now >= m.settled {
 		due = append(due, m.drain(now)...)
 	}
@@ -193,8 +207,8 @@ func (m *machine) terminate() []action {
 	return []action{{syscall.SIGTERM, everyone}}
 }
 
-// enforce applies the deadline. SIGKILL is repeated until no process is left, which
-// catches processes that were forked meanwhile.
+// enforce applies the deadline and the time limit. SIGKILL is repeated until no process
+// is left, which catches processes that were forked meanwhile.
 func (m *machine) enforce(now time.Duration) (due []action) {
 	if !m.exitedByItself() { // otherwise it has finished under the lock, and keeps its exit code
 		m.lost = m.lost || m.revoked || now >= m.Deadline-m.notice()
@@ -202,10 +216,12 @@ func (m *machine) enforce(now time.Duration) (due []action) {
 	if m.lost || now >= m.termTime() {
 		due = m.terminate()
 	}
+	m.timedOut = now >= m.timeLimit
 	switch expired := now >= m.killTime(); {
-	case expired && m.suspended && !m.abandoned:
+	case expired && m.suspended && !m.abandoned && !m.timedOut:
 		return append(due, action{syscall.SIGKILL, unsuspended})
-	case expired:
+	case expired, m.timedOut:
+		m.stuckTime = min(m.stuckTime, now+killGrace)
 		return append(due, action{syscall.SIGKILL, everyone})
 	case m.suspended && m.abandoned: // nobody can type fg any more
 		m.suspended = false
@@ -217,10 +233,10 @@ func (m *machine) enforce(now time.Duration) (due []action) {
 // wake returns when step is due if nothing happens.
 func (m *machine) wake(now time.Duration) time.Duration {
 	next := now + clockCheck
-	if m.suspended && now >= m.killTime() {
+	if m.stuck || m.suspended && now >= m.killTime() {
 		next = now + time.Second // this may last for days, and each step lists all processes
 	}
-	for _, t := range []time.Duration{m.termTime(), m.killTime(), m.settled} {
+	for _, t := range []time.Duration{m.termTime(), m.killTime(), m.settled, m.timeLimit, m.stuckTime} {
 		if t > now {
 			next = min(next, t)
 		}

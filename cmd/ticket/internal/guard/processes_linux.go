@@ -64,12 +64,14 @@ func descendants() []process {
 
 // parseStat counts fields from the end of the name, which may contain anything.
 func parseStat(pid int, stat string) (p process, ok bool) {
-	const state, parent, group, ignored = 0, 1, 2, 30
+	const state, parent, group, threads, ignored = 0, 1, 2, 17, 30
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	if len(fields) <= ignored {
 		return p, false
 	}
 	p.pid, p.running = pid, fields[state] != "T"
+	// The state is that of the first thread, and another may hang in a driver.
+	p.dead = fields[state] == "Z" && fields[threads] == "1"
 	p.parent, _ = strconv.Atoi(fields[parent])
 	p.group, _ = strconv.Atoi(fields[group])
 	p.ignored, _ = strconv.ParseUint(fields[ignored], 10, 64)

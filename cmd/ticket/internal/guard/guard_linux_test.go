@@ -85,6 +85,11 @@ func TestParseStat(t *testing.T) {
 	if !ok || p != (process{pid: 7, parent: 3, group: 5, ignored: 6}) {
 		t.Errorf("got %+v", p)
 	}
+	for threads, want := range map[string]bool{"1": true, "2": false} {
+		if p, _ := parseStat(7, "7 (a) Z "+strings.Repeat("0 ", 16)+threads+strings.Repeat(" 0", 13)); p.dead != want {
+			t.Errorf("a zombie with %s threads is read as %+v", threads, p)
+		}
+	}
 	if _, ok := parseStat(7, ""); ok {
 		t.Error("a process that has vanished is listed")
 	}

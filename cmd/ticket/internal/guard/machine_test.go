@@ -17,6 +17,7 @@ func play(m *machine, script string) string {
 	var trace []string
 	var now time.Duration
 	var last action
+	var wasStuck bool
 	runUntil := func(end time.Duration) {
 		for ; now < end && !m.done; now = min(m.wake(now), end) {
 			for _, a := range m.step(now) {
@@ -25,6 +26,9 @@ func play(m *machine, script string) string {
 					trace = append(trace, fmt.Sprint(now.Milliseconds(), " ", unix.SignalName(a.signal)[3:], " ", to))
 				}
 				last = a
+			}
+			if m.stuck && !wasStuck {
+				trace, wasStuck = append(trace, fmt.Sprint(now.Milliseconds(), " stuck")), true
 			}
 			if m.done {
 				trace = append(trace, fmt.Sprint(now.Milliseconds(), map[bool]string{false: " done", true: " lost"}[m.lost]))
@@ -126,6 +130,48 @@ func TestEndingLeftovers(t *testing.T) {
 		if got := play(m, c[0]); got != c[1] {
 			t.Errorf("%s: %s\n got %s\nwant %s", name, c[0], got, c[1])
 		}
+	}
+}
+
+// The time limit is 10 s. Unless a script says "empty", some process cannot be ended.
+func TestAJobWithATimeLimitAlwaysEnds(t *testing.T) {
+	const atTheLimit = "10000 KILL all, 15000 stuck, 15000 "
+	for name, c := range map[string][2]string{
+		"in time":              {"9999 exit, 9999 empty", "9999 done"},
+		"killed":               {"10001 exit KILL, 10001 empty", "10000 KILL all, 10001 done"},
+		"slow to die":          {"14999 exit KILL, 14999 empty", "10000 KILL all, 14999 done"},
+		"leftover is killed":   {"0 exit, 10001 empty", "500 TERM all, 10000 KILL all, 10001 done"},
+		"the command is stuck": {"9000 renew, 60000 wait", atTheLimit + "done"},
+		"a leftover is stuck":  {"0 exit, 60000 wait", "500 TERM all, " + atTheLimit + "done"},
+		"asked to stop":        {"0 ticket TERM, 9000 renew, 60000 wait", "30 TERM all, " + atTheLimit + "done"},
+		"suspended":            {"1 suspend, 9000 renew, 60000 wait", atTheLimit + "done"},
+		"ticket dies":          {"7 abandon, 60000 wait", "7 TERM all, " + atTheLimit + "lost"},
+		"lost":                 {"0 revoke, 60000 wait", "0 TERM all, 4950 KILL all, 9950 stuck, 9950 lost"},
+		"lost while suspended": {"0 suspend, 0 revoke, 60000 wait", "0 TERM all, 4950 KILL unsuspended, " + atTheLimit + "lost"},
+		"continued too late":   {"0 suspend, 0 revoke, 9000 resume, 60000 wait", "0 TERM all, 4950 KILL unsuspended, " + atTheLimit + "lost"},
+	} {
+		m := testMachine(backgroundGroup)
+		m.endLeftovers, m.timeLimit = true, 10*time.Second
+		if got := play(m, c[0]); got != c[1] {
+			t.Errorf("%s: %s\n got %s\nwant %s", name, c[0], got, c[1])
+		}
+	}
+}
+
+func TestALeftoverThatCannotBeEndedKeepsTheLock(t *testing.T) {
+	const script = "0 exit, 10000 renew, 20000 renew, 30000 renew"
+	m := testMachine(backgroundGroup)
+	m.endLeftovers = true
+	if got := play(m, script); got != "500 TERM all, 20450 KILL all, 25450 stuck" || m.lost {
+		t.Errorf("got %s, lost: %v", got, m.lost)
+	}
+	const now = 31 * time.Second
+	if pause := m.wake(now) - now; pause < time.Second {
+		t.Errorf("the guard lists all processes every %v", pause)
+	}
+	m.empty = true
+	if m.step(now); !m.done {
+		t.Error("the guard waits on after the last process has exited")
 	}
 }
 

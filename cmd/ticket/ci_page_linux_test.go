@@ -31,13 +31,28 @@ sleep 1000
 exit 1
 `
 
-// nvidiaSMI knows the page's two calls. The first of its four GPUs is dead.
+// nvidiaSMI lists four GPUs. Like the real one, it can succeed for a GPU that has crashed.
 const nvidiaSMI = `#!/bin/sh
 case $* in
 '--query-gpu=index,uuid --format=csv,noheader') printf '%s, GPU-%s\n' 0 1f0c 1 77a2 2 c9e4 3 e5b8 ;;
-'-i GPU-77a2' | '-i GPU-c9e4' | '-i GPU-e5b8') ;;
-*) exit 15 ;;
+*) echo 'ERR!' ;;
 esac
+`
+
+// torch stands for PyTorch. The first GPU has crashed, which shows only when a program waits for a result from it.
+const torch = `import os
+
+class ones:
+    def __init__(self, size, device="cpu"):
+        self.size, self.device = size, device
+
+    def sum(self):
+        return self
+
+    def item(self):
+        if self.device == "cuda" and os.environ["CUDA_VISIBLE_DEVICES"] == "GPU-1f0c":
+            raise RuntimeError("CUDA error: unspecified launch failure\nFor debugging consider passing CUDA_LAUNCH_BLOCKING=1")
+        return self.size
 `
 
 // The tests keep the page's /etc/ticket in their own directory.
@@ -141,7 +156,9 @@ func (r *repository) asReader(line string) (string, error) {
 }
 
 func TestTheCIPageShowsRealOutput(t *testing.T) {
+	need.Program(t, "python3")
 	r := newRepository(t)
+	r.save(ownConfig+"torch.py", torch) // Python looks beside the check first
 	transcripts := markdown.Texts(string(require.Value(os.ReadFile(ciPage))), "console", "ci")
 	for _, transcript := range transcripts {
 		if strings.Contains(transcript, "$ ticket inspect --pool") {

@@ -58,6 +58,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	for _, n := range octal.Numbers(command) {
 		out.Warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
+	warnOfForgottenPool(out, command)
 	flags.UseSecretsDir(command)
 	return exit.Report(out, command.Run())
 }

@@ -20,12 +20,16 @@ type File struct {
 // appendedOut matches a comment to which somebody has appended "out", perhaps with a further comment.
 var appendedOut = regexp.MustCompile(`(?i)\sout\s*(#|$)`)
 
-// Warnings names the devices that were probably meant to be out. They are no errors, because a comment may say anything.
+// Warnings names the probable mistakes. They are no errors, because a comment may say anything, and devices may share
+// a controller.
 func (f *File) Warnings() (warnings []string) {
 	for _, d := range f.Devices {
 		if !d.Out && appendedOut.MatchString(d.Comment) {
 			warnings = append(warnings, fmt.Sprintf(`%s: line %d: jobs still get %s, because "out" counts only before the first #`, f.Path, d.Line, d.Key))
 		}
+	}
+	for _, shared := range f.Devices.sharedPaths() {
+		warnings = append(warnings, f.Path+": "+shared)
 	}
 	return warnings
 }

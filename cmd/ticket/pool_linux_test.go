@@ -68,17 +68,19 @@ func TestCommandLinesWithAPool(t *testing.T) {
 		"leftovers":            {run + "-- sh -c 'sleep 1000 & exit 7'", 7, "", "has left running"},
 		"leftovers stay":       {run + "--end-leftovers=false -- sh -c 'work plain >/dev/null 2>&1 &'", 0, "", "^$"},
 
-		"failed check":       {run + `-n --take 2 --check 'echo "[$TICKET_KEYS]"; test $DEV != 1'` + show, 0, "b c=2,3\n", `(?s)^\[a]\n\[b]\n.*a failed its check`},
-		"quiet":              {run + `-q --check 'test $DEV = 3'` + show, 0, "c=3\n", "^$"},
-		"check has no input": {run + "--take 2 --check cat -- cat <p", 0, threeDevices, "^$"},
-		"check is locked":    {run + "-n --check 'ticket renew $TICKET_KEYS $TICKET_TOKEN'" + show, 0, "a=1\n", "^$"},
-		"out during a check": {run + `--check 'sed -i "/^a/s/$/ out/" p'` + show, 0, "b=2\n", "a is out"},
-		"changed in a check": {run + `--check 'sed -i s/1/9/ p'` + show, 0, "a=9\n", "has changed"},
-		"lost in a check":    {run + `--no-keep --check 'if mkdir once; then ticket release a $TICKET_TOKEN; fi'` + show, 0, "a=1\n", "during --check"},
-		"rebooting":          {"env DEV=1 " + run + "--check '! mkdir once'" + show, 0, "a=1\n", "too few are good"},
-		"all dead":           {run + "-n -q -E 0 --at-least 1h --check false" + show, 75, "", "a failed.*b failed.*c failed"},
-		"wait ends":          {run + "-w 300ms --json -E 0 --check false" + show, 75, "", `^{.*a failed.*"reason":"no_devices"}\n$`},
-		"conflict":           {"ticket run 'b c' -- " + run + "-n -E 9 --check false" + show, 9, "", "held by.*a failed"},
+		"failed check":        {run + `-n --take 2 --check 'echo "[$TICKET_KEYS]"; test $DEV != 1'` + show, 0, "b c=2,3\n", `(?s)^\[a]\n\[b]\n.*a failed its check`},
+		"quiet":               {run + `-q --check 'test $DEV = 3'` + show, 0, "c=3\n", "^$"},
+		"check has no input":  {run + "--take 2 --check cat -- cat <p", 0, threeDevices, "^$"},
+		"check is locked":     {run + "-n --check 'ticket renew $TICKET_KEYS $TICKET_TOKEN'" + show, 0, "a=1\n", "^$"},
+		"out during a check":  {run + `--check 'sed -i "/^a/s/$/ out/" p'` + show, 0, "b=2\n", "a is out"},
+		"changed in a check":  {run + `--check 'sed -i s/1/9/ p'` + show, 0, "a=9\n", "has changed"},
+		"lost in a check":     {run + `--no-keep --check 'if mkdir once; then ticket release a $TICKET_TOKEN; fi'` + show, 0, "a=1\n", "during --check"},
+		"no such check":       {run + "--check ./missing" + show, 127, "", "could not be run for any device"},
+		"check is no program": {run + "--take 2 --check ./p" + show, 126, "", "could not be run for any device"},
+		"rebooting":           {"env DEV=1 " + run + "--check '! mkdir once'" + show, 0, "a=1\n", "too few are good"},
+		"all dead":            {run + "-n -q -E 0 --at-least 1h --check false" + show, 75, "", "a failed.*b failed.*c failed"},
+		"wait ends":           {run + "-w 300ms --json -E 0 --check false" + show, 75, "", `^{.*a failed.*"reason":"no_devices"}\n$`},
+		"conflict":            {"ticket run 'b c' -- " + run + "-n -E 9 --check false" + show, 9, "", "held by.*a failed"},
 
 		"key first":      {"ticket run k --pool p -- true", 2, "", "not both"},
 		"key last":       {run + "k -- true", 2, "", "not both"},
@@ -117,9 +119,8 @@ func TestCommandLinesWithAPool(t *testing.T) {
 func TestAWaitingJobFollowsItsFile(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ content, device, says string }{
-		"out":     {"a DEV=1 out # smoke\nb DEV=2", "2", "a is out (smoke)"},
-		"gone":    {"b DEV=2", "2", "a is no longer in the pool"},
-		"invalid": {"a DEV", "1", "last valid reading"},
+		"out":  {"a DEV=1 out # smoke\nb DEV=2", "2", "a is out (smoke)"},
+		"gone": {"b DEV=2", "2", "a is no longer in the pool"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newPoolScene(t, "a DEV=1\nb DEV=2")
@@ -131,7 +132,7 @@ func TestAWaitingJobFollowsItsFile(t *testing.T) {
 			s.must(b.Release(t.Context()))
 			s.wantEnd(job, "exit status 0")
 			s.awaitFile("got", c.device)
-			if said := s.read("said"); !strings.Contains(said, c.says) || strings.Count(said, "last valid") > 1 {
+			if said := s.read("said"); !strings.Contains(said, c.says) {
 				t.Errorf("it said %q", said)
 			}
 		})

@@ -84,6 +84,8 @@ func undelivered(key string, err error) error {
 type acquirer struct {
 	acquire func(ctx context.Context, c *client.Client, wait time.Duration) error // it tries once unless wait is positive
 	undo    func() error                                                          // for an acquire that has succeeded just when a signal came
+
+	ownsWait bool // acquire may outlast the wait, and says itself what it waits for
 }
 
 // lock is await for a lock that belongs to this process.
@@ -164,11 +166,13 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *remote.Globals, ou
 	if rest != input.Forever {
 		rest -= time.Since(log.Began)
 	}
-	stopShowing := func() {}
-	if rest > 0 {
+	acquiring, stopShowing := waiting, func() {}
+	if a.ownsWait {
+		acquiring = ctx
+	} else if rest > 0 {
 		stopShowing = f.showQueueing(out, c, keys)
 	}
-	err = a.acquire(waiting, c, rest)
+	err = a.acquire(acquiring, c, rest)
 	stopShowing()
 	if err == nil {
 		return c, nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/signal"
 	"strconv"
 	"syscall"
@@ -15,45 +14,48 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/pool"
-	"ticketing/internal/caller"
 )
 
 const checkTimeLimit = time.Minute
 
 var errLostInCheck = exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("%w during --check", client.ErrLost)}
 
-// deviceCheck runs --check for the devices of one grant.
-type deviceCheck struct {
-	flags   *RunFlags
-	lock    *client.Lock
-	signals chan os.Signal // those that end the wait
-	warn    func(text string)
-	limit   time.Duration // for each device
+// checkFailure is how a check has failed.
+type checkFailure struct {
+	text     string
+	exitCode int  // 0 or less unless the check has exited by itself
+	isStuck  bool // SIGKILL has not ended it, so each further check would leave another process behind
 }
 
-// runAll returns, by key, how each check has ended that has failed. It renews the lease even with --no-keep,
-// whose lease is meant for the command. When ctx is done, the check gets SIGTERM, and keeps the lock until it has ended.
-func (c deviceCheck) runAll(ctx context.Context, devices pool.Devices) (failures map[string]string, err error) {
-	failures = map[string]string{}
-	loss := c.lock.Hold(caller.StopBefore(context.Background(), c.stopBefore), func(held context.Context) error {
-		for _, d := range devices {
-			var failure string
-			if failure, err = c.run(ctx, d); err != nil {
-				return nil
-			}
-			if failure != "" {
-				failures[d.Key] = failure
-			}
+func (f *checkFailure) couldNotRun() bool {
+	return f.exitCode == exit.CannotRun || f.exitCode == exit.NoCommand
+}
+
+// mayPass reports whether the failure can be that of a device which is rebooting.
+func (f *checkFailure) mayPass() bool { return !f.isStuck && !f.couldNotRun() }
+
+// deviceCheck runs --check for the devices of one grant.
+type deviceCheck struct {
+	flags *RunFlags
+	lock  *client.Lock
+	warn  func(text string)
+	limit time.Duration // for each device
+}
+
+// runAll is deviceGrant.check. If ctx ends with errMainEnded, the check gets SIGTERM. It gets ticket's own signals anyway.
+func (c deviceCheck) runAll(ctx context.Context, devices pool.Devices) (map[string]*checkFailure, error) {
+	failures := map[string]*checkFailure{}
+	for _, d := range devices {
+		failure, err := c.run(ctx, d)
+		if err != nil {
+			return nil, err
 		}
-		if c.flags.NoKeep {
-			return c.lock.Keep(held)
-		}
-		return nil
-	})
-	if err == nil && loss != nil {
-		err = errLostInCheck
+		failures[d.Key] = failure
 	}
-	return failures, err
+	if c.flags.NoKeep && c.lock.Keep(context.WithoutCancel(ctx)) != nil || c.lock.Err() != nil {
+		return nil, errLostInCheck
+	}
+	return failures, nil
 }
 
 // stopBefore leaves time for renewals, which --stop-before need not do with --no-keep.
@@ -61,18 +63,22 @@ func (c deviceCheck) stopBefore(lease time.Duration) time.Duration {
 	return min(c.flags.stopBefore(lease), lease/2)
 }
 
-// run returns "" if the device is good.
-func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure string, err error) {
+// run returns nil if the device is good.
+func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure *checkFailure, err error) {
 	variables := variablesFor(pool.Devices{d})
 	variables["TICKET_TOKEN"] = strconv.FormatUint(c.lock.Token(), 10)
 	defer export(variables)()
 	// The job subscribes its channel to signals such as SIGWINCH, which must not end a later wait.
 	forwarded := exit.CatchSignals()
 	defer signal.Stop(forwarded)
-	if err := c.interruption(); err != nil {
-		return "", err
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
 	}
-	defer context.AfterFunc(ctx, func() { forwarded <- syscall.SIGTERM })()
+	defer context.AfterFunc(ctx, func() {
+		if context.Cause(ctx) == errMainEnded {
+			forwarded <- syscall.SIGTERM
+		}
+	})()
 	job := guard.Job{
 		Path: "/bin/sh", Args: []string{"sh", "-c", "exec </dev/null >&2; " + *c.flags.Check},
 		Lock: c.lock, StopBefore: c.stopBefore, Signals: forwarded,
@@ -82,23 +88,17 @@ func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure string, er
 	result, err := job.Run()
 	switch {
 	case errors.Is(err, guard.ErrGuardDied):
-		return "", exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("--check: %w", err)}
+		return nil, exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("--check: %w", err)}
+	case result.Stuck != "": // whatever else has happened, the job must remember this
+		return &checkFailure{text: result.Stuck, isStuck: true}, nil
 	case result.Lost, errors.Is(err, guard.ErrTooLate):
 		err = errLostInCheck
 	case err != nil:
 		err = notStarted(fmt.Errorf("--check: %w", err))
 	case result.TimedOut && result.Status.Signaled():
-		failure = fmt.Sprint("killed after ", c.limit)
+		failure = &checkFailure{text: fmt.Sprint("killed after ", c.limit)}
 	case result.Status != 0:
-		failure = describeStatus(result.Status)
+		failure = &checkFailure{text: describeStatus(result.Status), exitCode: result.Status.ExitStatus()}
 	}
-	return failure, cmp.Or(c.interruption(), ctx.Err(), err)
-}
-
-// interruption returns an error if ticket has got a signal that ends the wait.
-func (c deviceCheck) interruption() error {
-	if pending := guard.Pending(c.signals); len(pending) > 0 {
-		return endedBy(pending[0])
-	}
-	return nil
+	return failure, cmp.Or(context.Cause(ctx), err)
 }

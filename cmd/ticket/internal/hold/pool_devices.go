@@ -1,12 +1,15 @@
 package hold
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
 )
@@ -17,12 +20,18 @@ const heldDevicesVariable = "TICKET_HELD_DEVICES"
 // savingTime is how long after its last change a file may be only half saved.
 const savingTime = time.Second
 
+// spreadingTime is how long all waiting jobs take to read a change of the file, and to ask again.
+const spreadingTime = rereadEvery + rereadEvery/4
+
 // deviceList is what one job knows about the devices of its pool.
 type deviceList struct {
 	file      pool.File
 	take      int
-	first     []string          // the keys that were allowed at the first reading
-	failures  map[string]string // by key, how the device's latest check has failed
+	hasCheck  bool
+	first     []string             // the keys that were allowed at the first reading
+	invalid   error                // why the file that is there now cannot be used, or nil
+	cameIn    map[string]time.Time // by key, when the job saw the device come in
+	health    map[string]*health   // by key, for the devices that have been checked
 	warn      func(text string)
 	hasWarned bool
 }
@@ -32,16 +41,25 @@ func (f *RunFlags) openPool(warn func(text string)) (*deviceList, error) {
 	if f.Pool == "" {
 		return nil, nil
 	}
-	l := &deviceList{file: pool.File{Path: f.Pool}, take: *f.Take, failures: map[string]string{}, warn: warn}
-	err := l.readFirst()
-	if err != nil && mayBeHalfSaved(f.Pool) {
-		time.Sleep(savingTime)
-		err = l.readFirst()
+	l := &deviceList{
+		file: pool.File{Path: f.Pool}, take: *f.Take, hasCheck: f.Check != nil,
+		cameIn: map[string]time.Time{}, health: map[string]*health{}, warn: warn,
 	}
+	err := l.whenSaved(l.readFirst)
 	for _, warning := range l.file.Warnings() {
 		warn(warning)
 	}
 	return l, err
+}
+
+// whenSaved calls read, and once more if an editor may have been writing the file.
+func (l *deviceList) whenSaved(read func() error) error {
+	err := read()
+	if err != nil && mayBeHalfSaved(l.file.Path) {
+		time.Sleep(savingTime)
+		err = read()
+	}
+	return err
 }
 
 func mayBeHalfSaved(path string) bool {
@@ -74,24 +92,49 @@ func (l *deviceList) readFirst() error {
 	return nil
 }
 
+// readAgain allows no device while the file is invalid, because the mistyped line may be meant to take one out.
+// A file that has vanished keeps its last reading, since scripts delete theirs.
 func (l *deviceList) readAgain() {
-	if err := l.file.Read(); err != nil && !l.hasWarned {
+	before := l.in()
+	switch err := l.whenSaved(l.file.Read); {
+	case !errors.Is(err, fs.ErrNotExist):
+		l.invalid = err
+	case !l.hasWarned:
 		l.hasWarned = true
-		l.warn(fmt.Sprintf("going on with the last valid reading of the pool: %v", err))
+		l.warn(fmt.Sprintf("going on with the last reading of the pool: %v", err))
+	}
+	for _, key := range l.in() {
+		if slices.Contains(before, key) {
+			continue
+		}
+		l.cameIn[key] = time.Now()
+		if failure := l.failureOf(key); failure != nil && !failure.isStuck { // it was probably repaired
+			delete(l.health, key)
+		}
 	}
 }
 
+// knownToAllAt returns when each waiting job will have seen that these devices are in.
+func (l *deviceList) knownToAllAt(keys []string) (at time.Time) {
+	for _, key := range keys {
+		if known := l.cameIn[key].Add(spreadingTime); known.After(at) {
+			at = known
+		}
+	}
+	return at
+}
+
 // allowed are the devices to which the job's environment confines it.
-func (l *deviceList) allowed() pool.Devices { return l.file.Devices.Narrow(os.LookupEnv) }
+func (l *deviceList) allowed() pool.Devices {
+	if l.invalid != nil {
+		return nil
+	}
+	return l.file.Devices.Narrow(os.LookupEnv)
+}
 
 // in returns the keys of the allowed devices that are not out.
 func (l *deviceList) in() []string {
 	return slices.DeleteFunc(l.allowed(), func(d pool.Device) bool { return d.Out }).Keys()
-}
-
-// good returns the keys of the devices that are in, and have not failed their latest check.
-func (l *deviceList) good() []string {
-	return slices.DeleteFunc(l.in(), func(key string) bool { return l.failures[key] != "" })
 }
 
 // find returns those devices with these keys that are in, in the order of keys.
@@ -107,6 +150,9 @@ func (l *deviceList) find(keys []string) (devices pool.Devices) {
 
 // faults says what is wrong with each of these devices that is not good.
 func (l *deviceList) faults(keys []string) (faults []string) {
+	if l.invalid != nil {
+		return []string{l.invalid.Error()}
+	}
 	allowed := l.allowed()
 	for _, key := range keys {
 		switch d, found := allowed.Find(key); {
@@ -116,8 +162,8 @@ func (l *deviceList) faults(keys []string) (faults []string) {
 			faults = append(faults, fmt.Sprintf("%s is out (%s)", key, output.Printable(d.Comment)))
 		case d.Out:
 			faults = append(faults, key+" is out")
-		case l.failures[key] != "":
-			faults = append(faults, fmt.Sprintf("%s failed its check (%s)", key, l.failures[key]))
+		case l.failureOf(key) != nil:
+			faults = append(faults, fmt.Sprintf("%s failed its check (%s)", key, l.failureOf(key).text))
 		}
 	}
 	return faults
@@ -126,6 +172,11 @@ func (l *deviceList) faults(keys []string) (faults []string) {
 // withFaults adds to text what is wrong with any device of the pool.
 func (l *deviceList) withFaults(text string) string {
 	return strings.Join(append([]string{text}, l.faults(union(l.first, l.allowed().Keys()))...), "; ")
+}
+
+func (l *deviceList) tooFewGood() error {
+	text := l.withFaults(l.wanted() + " not acquired: too few good ones were found")
+	return exit.Error{Code: exit.NotAcquired, Err: exit.WithReason(errors.New(text), exit.ReasonNoDevices)}
 }
 
 // wanted says what the job asks for.

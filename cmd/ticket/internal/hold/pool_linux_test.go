@@ -31,7 +31,7 @@ func TestACheckThatHangsFails(t *testing.T) {
 	lock := require.Value(c.Acquire(t.Context(), "a", client.WithLease(time.Hour)))
 	for _, command := range []string{"trap '' TERM; sleep 1000", "kill -STOP $$"} {
 		check := deviceCheck{flags: &RunFlags{Check: &command}, lock: lock, warn: func(string) {}, limit: 200 * time.Millisecond}
-		if failures, err := check.runAll(t.Context(), pool.Devices{{Key: "a"}}); err != nil || failures["a"] != "killed after 200ms" {
+		if failures, err := check.runAll(t.Context(), pool.Devices{{Key: "a"}}); err != nil || failures["a"].text != "killed after 200ms" {
 			t.Errorf("%s: got %v, %v", command, failures, err)
 		}
 	}

@@ -3,270 +3,362 @@ package hold
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ticketing/client"
-	"ticketing/cmd/ticket/internal/exit"
-	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/input"
-	"ticketing/cmd/ticket/internal/look"
-	"ticketing/cmd/ticket/internal/output"
-	"ticketing/cmd/ticket/internal/remote"
+	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 )
 
 const (
-	// rereadEvery is how often a waiting job reads its pool's file.
+	// rereadEvery is how often a waiting job reads its pool's file, and checks a failed grant that it keeps.
 	rereadEvery = 2 * time.Second
-	// The pause before failed devices are tried again doubles, because each try reserves good devices too.
-	firstRetryPause = 2 * time.Second
-	lastRetryPause  = time.Minute
-	// queuedRetryPause is that pause for a job that waits in the queue for the other devices.
-	queuedRetryPause = 30 * time.Second
+	// idleCheckEvery is how often a job for several devices looks for idle ones that it has not checked yet.
+	idleCheckEvery = 30 * time.Second
 )
 
-var (
-	// errAskAgain ends a round without ending the search.
-	errAskAgain = errors.New("the grant was of no use")
-	// errPoolChanged makes a job leave the queue.
-	errPoolChanged = errors.New("the pool has changed")
-)
+// errMainEnded stops the check of a failed device, which would keep a good grant waiting.
+var errMainEnded = errors.New("the request for good devices has ended")
 
-// deviceSearch is ticket run --pool until it holds good devices. In each round it asks for devices, and examines
-// those that it is granted. Between two rounds it holds nothing.
+// deviceSearch is ticket run --pool until it holds good devices.
+//
+// Each of its requests carries the stamp of the job's arrival, so asking again costs no position. The job therefore
+// always asks for exactly the devices that it takes to be good. It sends a new request before it gives up anything,
+// or a later job would get what it had reserved. Before rules 6 there are no stamps, and it asks again only if it must.
 type deviceSearch struct {
-	flags   *RunFlags
-	globals *remote.Globals
 	devices *deviceList
-	signals chan os.Signal
-	notices notices
+	wait    time.Duration // 0 tries each free device once
+	acquire func(ctx context.Context, a deviceAsk) (deviceGrant, error)
+	report  func(text string)
 
-	began      time.Time
-	skipped    []string // the keys that have failed a check since the last pause, and passed none since
-	retryPause time.Duration
+	began   time.Time
+	arrival caller.Arrival
+	main    *deviceRequest // for the good devices; nil while there are too few
+	side    *deviceRequest // for one device that is due for a check; nil if none is
+	kept    []*candidate   // grants that the job cannot start on yet
+
+	wasAdmitted bool      // a server has let one of its requests in
+	wasBusy     bool      // the latest main request has met a quota or a cap
+	sideAt      time.Time // the end of the pause after a side request that has failed
+	idleCheckAt time.Time
+	reportAt    time.Time // when it next says that it waits outside the queue
 }
 
-// lock is lockFlags.lock for a pool. It also exports the variables of the devices.
-func (s *deviceSearch) lock(ctx context.Context) (*client.Client, *client.Set, error) {
-	s.began, s.retryPause = time.Now(), firstRetryPause
-	for {
-		if err := s.awaitCandidates(); err != nil {
-			return nil, nil, err
-		}
-		c, set, err := s.round(ctx)
-		switch {
-		case err == nil:
-			export(variablesFor(s.devices.find(set.Keys())))
-			s.showGrant(set)
-			return c, set, nil
-		case exit.ReasonOf(err) == exit.ReasonHeld:
-			return nil, nil, s.explainRefusal(err)
-		case errors.Is(err, errPoolChanged):
-		case !errors.Is(err, errAskAgain):
-			return nil, nil, err
-		case s.flags.wait() > 0 && s.waitLeft() == 0: // a single try goes on until each free device has had its turn
-			return nil, nil, s.noGoodDevices()
-		}
-	}
+// candidate is a grant on which the job might start.
+type candidate struct {
+	deviceGrant
+	purpose   purpose
+	contended bool // its request had to wait, so another job has just had the devices
+	outcome   outcome
+	dueAt     time.Time // if it is kept: when it is checked again, or is no longer too new
 }
 
-// showGrant tells a person that the shell which follows holds devices, and a log that its wait is over.
-func (s *deviceSearch) showGrant(set *client.Set) {
-	if s.globals.Out.HasAudience() || time.Since(s.began) >= firstWaitReport {
-		s.report(fmt.Sprintf("holding %s until %s exits", strings.Join(set.Keys(), " "), output.Printable(s.flags.commandLine()[0])))
+// outcome is what the examination of a candidate has found.
+type outcome int
+
+const (
+	usable   outcome = iota // the job starts on it
+	tooNew                  // a device has just come in, and an earlier job may not have read that yet
+	failed                  // a device has failed its check, but it may only be rebooting
+	unwanted                // it is of no further use
+)
+
+// run returns a grant of good devices, and leaves no other grant or request behind.
+func (s *deviceSearch) run(ctx context.Context) (deviceGrant, error) {
+	s.began = time.Now()
+	s.idleCheckAt = s.began.Add(firstWaitReport)
+	defer s.giveUpAll()
+	for ; ; s.devices.readAgain() {
+		if err := s.ask(ctx); err != nil {
+			return nil, err
+		}
+		c, err := s.nextCandidate(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if c == nil {
+			continue
+		}
+		if c.outcome, err = s.examine(ctx, c); err == nil && c.outcome == usable {
+			return c.deviceGrant, nil
+		}
+		s.kept = append(s.kept, c) // even an unwanted one, until the next request is on its way
+		if err != nil {
+			return nil, err
+		}
 	}
 }
 
 func (s *deviceSearch) waitLeft() time.Duration {
-	if s.flags.wait() == input.Forever {
+	if s.wait == input.Forever {
 		return input.Forever
 	}
-	return max(s.flags.wait()-time.Since(s.began), 0)
+	return max(s.wait-time.Since(s.began), 0)
 }
 
-// candidates are the keys to ask for.
-func (s *deviceSearch) candidates() []string {
-	return slices.DeleteFunc(s.devices.in(), func(key string) bool { return slices.Contains(s.skipped, key) })
-}
+func (s *deviceSearch) hasStamp() bool { return s.arrival.Stamp() != 0 }
 
-// awaitCandidates waits outside the queue, where the job is in nobody's way, until there are enough.
-func (s *deviceSearch) awaitCandidates() error {
-	retry := time.After(s.retryPause)
-	for nextReport := time.Now(); len(s.candidates()) < s.devices.take; s.devices.readAgain() {
-		if s.waitLeft() == 0 {
-			return s.noGoodDevices()
+// ask brings the job's requests and kept grants into line with what it knows about the devices.
+func (s *deviceSearch) ask(ctx context.Context) error {
+	if err := s.devices.checkCannotRun(); err != nil {
+		return err
+	}
+	if s.waitLeft() == 0 {
+		return s.askOnce(ctx)
+	}
+	var spent []*candidate
+	s.kept = slices.DeleteFunc(s.kept, func(c *candidate) bool {
+		if s.keeps(c) {
+			return false
 		}
-		if !time.Now().Before(nextReport) {
-			nextReport = time.Now().Add(waitReportEvery)
-			s.report(s.devices.withFaults("waiting outside the queue for " + s.devices.wanted() + ", because too few are good"))
-		}
-		select {
-		case signal := <-s.signals:
-			return endedBy(signal)
-		case <-retry:
-			s.skipped, s.retryPause = nil, min(2*s.retryPause, lastRetryPause)
-		case <-time.After(min(rereadEvery, s.waitLeft())):
-		}
-	}
-	return nil
-}
-
-// report is silent with --json, where a script expects only the error.
-func (s *deviceSearch) report(text string) {
-	if !s.globals.JSON {
-		s.notices.warn(text)
-	}
-}
-
-func (s *deviceSearch) noGoodDevices() error {
-	text := s.devices.withFaults(s.devices.wanted() + " not acquired: too few good ones were found")
-	return exit.Error{Code: exit.NotAcquired, Err: exit.WithReason(errors.New(text), exit.ReasonNoDevices)}
-}
-
-// explainRefusal blames the holders only if the job could have run without them.
-func (s *deviceSearch) explainRefusal(held error) error {
-	s.devices.readAgain()
-	if len(s.devices.good()) < s.devices.take {
-		return s.noGoodDevices()
-	}
-	return fmt.Errorf("%w%s", held, s.devices.withFaults(""))
-}
-
-func (s *deviceSearch) round(ctx context.Context) (*client.Client, *client.Set, error) {
-	c, set, err := s.queue(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	faults, err := s.examine(ctx, set, s.signals)
-	if err == nil && len(faults) == 0 {
-		return c, set, nil
-	}
-	defer c.Close()
-	s.giveBack(set, err)
-	if err != nil {
-		return nil, nil, err
-	}
-	s.report(fmt.Sprintf("%s, so this job gives back %s", strings.Join(faults, "; "), strings.Join(set.Keys(), " ")))
-	return nil, nil, errAskAgain
-}
-
-// giveBack releases a grant for which examine has returned examineErr.
-func (s *deviceSearch) giveBack(set *client.Set, examineErr error) {
-	if errors.Is(examineErr, guard.ErrGuardDied) { // survivors of the check get the rest of the lease
-		return
-	}
-	if err := release(set.Lock); err != nil {
-		s.report(err.Error())
-	}
-}
-
-// queue waits for a grant of some of the candidates.
-func (s *deviceSearch) queue(ctx context.Context) (*client.Client, *client.Set, error) {
-	asked := s.candidates()
-	keys := keyList(strings.Join(asked, " "))
-	flags := s.flags.lockFlags
-	flags.Wait = input.WaitTime(s.waitLeft())
-	flags.wantedOfPool = s.devices.withFaults(s.devices.wanted())
-	var set *client.Set
-	c, err := flags.await(ctx, s.globals, s.globals.Out, keys, s.signals, acquirer{
-		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
-			ctx, cancel := context.WithCancelCause(ctx)
-			var watcher sync.WaitGroup
-			watcher.Go(func() { cancel(s.watchFile(ctx, c, asked)) })
-			set, err = flags.acquireSet(ctx, c, keys, wait)
-			cancel(nil)
-			watcher.Wait()
-			if err != nil && errors.Is(context.Cause(ctx), errPoolChanged) {
-				return errPoolChanged
-			}
-			return err
-		},
-		undo: func() error { return release(set.Lock) },
+		spent = append(spent, c)
+		return true
 	})
-	return c, set, err
-}
-
-// watchFile returns errPoolChanged when the job should leave the queue, or nil when ctx is done.
-// Leaving costs the job its position, so not every change is a reason.
-func (s *deviceSearch) watchFile(ctx context.Context, c *client.Client, asked []string) error {
-	for checked := time.Now(); sleep.For(ctx, rereadEvery); {
-		s.devices.readAgain()
-		if len(s.devices.find(asked)) < s.devices.take {
-			return errPoolChanged
-		}
-		if time.Since(checked) >= queuedRetryPause {
-			for _, d := range s.devices.find(s.skipped) {
-				s.checkAgain(ctx, c, d.Key)
-			}
-			checked = time.Now()
-		}
-		if s.wouldHelp(ctx, c, asked) {
-			return errPoolChanged
-		}
+	s.main = s.update(ctx, s.main, toRun, s.notKept(s.devices.good()))
+	if !time.Now().Before(s.sideAt) {
+		s.side = s.update(ctx, s.side, toRecheck, s.notKept(s.devices.dueForCheck()))
+	}
+	giveBack(spent)
+	if s.devices.hasEnoughGood() {
+		s.reportAt = time.Time{}
+	} else if now := time.Now(); !now.Before(s.reportAt) {
+		s.reportAt = now.Add(waitReportEvery)
+		s.report(s.devices.withFaults("waiting outside the queue for " + s.devices.wanted() + ", because too few are good"))
 	}
 	return nil
 }
 
-// checkAgain makes a skipped device a candidate again if it is free and passes its check: a board that was rebooting
-// may be back, while the others are held for hours. The job stays in the queue, so a dead device costs it no position.
-func (s *deviceSearch) checkAgain(ctx context.Context, c *client.Client, key string) {
-	flags := s.flags.lockFlags
-	flags.Take = nil
-	set, err := flags.acquireSet(ctx, c, keyList(key), 0)
-	if err != nil {
-		return
+// askOnce is ask after the end of the wait. A single try cannot queue for what the job still has, so that goes first.
+func (s *deviceSearch) askOnce(ctx context.Context) error {
+	if s.main != nil { // it is about to end
+		return nil
 	}
-	faults, err := s.examine(ctx, set, nil) // the wait in the queue reads the signals, and ends ctx
-	s.giveBack(set, err)
-	if err == nil && len(faults) == 0 {
-		s.skipped = slices.DeleteFunc(s.skipped, func(skipped string) bool { return skipped == key })
+	s.giveUpAll()
+	if !s.devices.hasEnoughGood() {
+		return s.devices.tooFewGood()
 	}
+	s.main = s.send(ctx, toRun, s.devices.good(), 0)
+	return nil
 }
 
-// wouldHelp reports whether the job should rather ask for its present candidates: one of the added ones is free,
-// and enough have no holder.
-func (s *deviceSearch) wouldHelp(ctx context.Context, c *client.Client, asked []string) bool {
-	keys := s.candidates()
-	added := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return slices.Contains(asked, key) })
-	found, err := look.InspectAll(ctx, c, added)
-	if err != nil || !slices.ContainsFunc(found, func(i *client.Inspection) bool { return look.StateOf(i) == look.StateFree }) {
+// keeps reports whether the job holds on to a candidate for now.
+func (s *deviceSearch) keeps(c *candidate) bool {
+	keys := c.Keys()
+	switch {
+	case len(s.devices.find(keys)) < len(keys):
 		return false
+	case c.outcome == tooNew:
+		return time.Now().Before(c.dueAt)
+	case c.outcome == failed: // its good devices belong in the main request, if there is one
+		return s.devices.mayBeRebooting(keys) && !(s.devices.hasEnoughGood() && overlap(keys, s.devices.good()))
 	}
-	found, err = look.InspectAll(ctx, c, keys)
-	unheld := slices.DeleteFunc(found, func(i *client.Inspection) bool { return i.Holders > 0 })
-	return err == nil && len(unheld) >= s.devices.take
+	return false
 }
 
-// examine returns why the job cannot use a grant. An error means that the checks have no result.
-func (s *deviceSearch) examine(ctx context.Context, set *client.Set, signals chan os.Signal) (faults []string, err error) {
-	keys := set.Keys()
+// notKept leaves out the devices of kept grants, for which a request would wait behind the job itself.
+func (s *deviceSearch) notKept(keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool {
+		return slices.ContainsFunc(s.kept, func(c *candidate) bool { return slices.Contains(c.Keys(), key) })
+	})
+}
+
+// update returns the request for these keys that takes the place of old, or old if that will do. Either may be nil.
+func (s *deviceSearch) update(ctx context.Context, old *deviceRequest, p purpose, keys []string) *deviceRequest {
+	var next *deviceRequest
+	switch {
+	case len(keys) < s.takeFor(p):
+	case old != nil && containsAll(old.keys, keys) && (len(keys) == len(old.keys) || !s.hasStamp()):
+		return old
+	default:
+		next = s.send(ctx, p, keys, s.waitLeft())
+	}
+	old.withdraw()
+	return next
+}
+
+func (s *deviceSearch) takeFor(p purpose) int {
+	if p == toRun {
+		return s.devices.take
+	}
+	return 1
+}
+
+func (s *deviceSearch) send(ctx context.Context, p purpose, keys []string, wait time.Duration) *deviceRequest {
+	turn := &caller.Turn{Ahead: p != toRun} // a check must get a device that the main request has reserved
+	if s.wait > 0 {
+		turn.Arrival = &s.arrival
+	}
+	ask := deviceAsk{purpose: p, keys: keys, take: s.takeFor(p), wait: wait, what: s.devices.withFaults(s.devices.wanted())}
+	return sendRequest(ctx, turn, ask, s.acquire)
+}
+
+// nextCandidate returns nil if it is time to read the file again.
+func (s *deviceSearch) nextCandidate(ctx context.Context) (*candidate, error) {
+	pause := rereadEvery
+	if s.main == nil {
+		pause = min(pause, s.waitLeft())
+	}
+	for _, c := range s.kept {
+		pause = min(pause, time.Until(c.dueAt))
+	}
+	if !s.isIdleCheckDue() {
+		select {
+		case <-ctx.Done():
+		case <-s.main.done():
+		case <-s.side.done():
+		case <-time.After(pause):
+		}
+	}
+	due := slices.IndexFunc(s.kept, func(c *candidate) bool { return c.outcome == failed && !time.Now().Before(c.dueAt) })
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case s.main.hasEnded():
+		return s.endMain(ctx)
+	case s.side.hasEnded():
+		return s.endSide(), nil
+	case due >= 0:
+		c := s.kept[due]
+		s.kept, c.purpose = slices.Delete(s.kept, due, due+1), toRecheck
+		return c, nil
+	case s.isIdleCheckDue():
+		return s.tryIdleDevice(ctx), nil
+	}
+	s.wasAdmitted = s.wasAdmitted || s.main != nil
+	return nil, nil
+}
+
+// endMain takes the result of the main request. A job that asks again has more than one request for a moment, which
+// a quota may not allow. It then gives up the rest and asks once more, and goes on asking while others fill the quota.
+func (s *deviceSearch) endMain(ctx context.Context) (*candidate, error) {
+	r, wasBusy := s.main, s.wasBusy
+	s.main, s.wasBusy = nil, errors.Is(r.err, client.ErrBusy)
+	if !s.wasBusy || !s.wasAdmitted || r.wait == 0 {
+		s.wasAdmitted = true
+		return r.candidate(), r.err
+	}
+	s.giveUpAll()
+	if wasBusy {
+		sleep.For(ctx, min(rereadEvery, s.waitLeft()))
+	}
+	return nil, nil
+}
+
+// endSide takes the result of the side request. Its errors end no search, because the job may not need that device.
+func (s *deviceSearch) endSide() *candidate {
+	r := s.side
+	if s.side = nil; r.err != nil {
+		s.sideAt = time.Now().Add(rereadEvery)
+	}
+	return r.candidate()
+}
+
+// isIdleCheckDue is for a job that needs several devices. A dead device is idle, so it is the first that the job
+// reserves. Unless the job finds that out, it keeps others from good devices for a grant that it cannot use.
+func (s *deviceSearch) isIdleCheckDue() bool {
+	return s.devices.take > 1 && s.main != nil && s.hasStamp() && s.waitLeft() > 0 &&
+		!time.Now().Before(s.idleCheckAt) && len(s.devices.unchecked()) > 0
+}
+
+// tryIdleDevice returns nil if no unchecked device is free for this job.
+func (s *deviceSearch) tryIdleDevice(ctx context.Context) *candidate {
+	r := s.send(ctx, toCheckIdle, s.devices.unchecked(), 0)
+	if <-r.done(); r.err != nil {
+		s.idleCheckAt = time.Now().Add(idleCheckEvery)
+	}
+	return r.candidate()
+}
+
+// examine reads the file and runs the checks. An error ends the search.
+func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, error) {
+	keys := c.Keys()
 	s.devices.readAgain()
 	granted := s.devices.find(keys)
-	if s.flags.Check == nil || len(granted) < len(keys) {
-		return s.devices.faults(keys), nil
+	if len(granted) < len(keys) {
+		return s.reject(c, unwanted, s.devices.faults(keys)...), nil
 	}
-	check := deviceCheck{flags: s.flags, lock: set.Lock, signals: signals, warn: s.notices.warn, limit: checkTimeLimit}
-	failures, err := check.runAll(ctx, granted)
+	c.dueAt = s.devices.knownToAllAt(keys)
+	if rest := time.Until(c.dueAt); s.hasStamp() && rest > 0 && rest+rereadEvery < s.waitLeft() {
+		return tooNew, nil
+	}
+	began := time.Now()
+	failures, err := s.check(ctx, c)
+	c.dueAt = time.Now().Add(rereadEvery)
 	switch {
+	case errors.Is(err, errMainEnded):
+		return c.outcomeWithoutCheck(), nil
 	case errors.Is(err, client.ErrLost) && s.waitLeft() > 0:
-		return []string{err.Error()}, nil
+		return s.reject(c, unwanted, err.Error()), nil
 	case err != nil:
-		return nil, err
+		return unwanted, err
 	}
 	for _, key := range keys {
-		s.devices.failures[key] = failures[key]
+		s.devices.record(key, failures[key])
+		if s.hasStamp() {
+			s.devices.allowReboot(key, began, c.contended)
+		}
 	}
-	s.skipped = union(s.skipped, slices.Collect(maps.Keys(failures)))
 	s.devices.readAgain() // the checks may have taken minutes
-	faults = s.devices.faults(keys)
-	if len(faults) == 0 && !maps.Equal(granted.Variables(), s.devices.find(keys).Variables()) {
-		return []string{"a variable has changed in the file during the check"}, nil
+	switch faults := s.devices.faults(keys); {
+	case len(faults) > 0:
+		return s.reject(c, failed, faults...), nil
+	case !maps.Equal(granted.Variables(), s.devices.find(keys).Variables()):
+		return s.reject(c, unwanted, "a variable has changed in the file during the check"), nil
+	case len(keys) < s.devices.take:
+		return unwanted, nil
 	}
-	return faults, nil
+	return usable, nil
+}
+
+// outcomeWithoutCheck leaves a kept grant as it was.
+func (c *candidate) outcomeWithoutCheck() outcome {
+	if c.outcome == failed {
+		return failed
+	}
+	return unwanted
+}
+
+// check withdraws the side request first. Checks run one at a time, so a device that it got would lie idle.
+func (s *deviceSearch) check(ctx context.Context, c *candidate) (map[string]*checkFailure, error) {
+	s.side.withdraw()
+	s.side = nil
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	if c.purpose == toRecheck && s.main != nil {
+		defer context.AfterFunc(s.main.ended, func() { stop(errMainEnded) })()
+	}
+	return c.check(ctx, s.devices.find(c.Keys()))
+}
+
+// reject says why the job does not start on a grant of its main request, and returns o.
+func (s *deviceSearch) reject(c *candidate, o outcome, faults ...string) outcome {
+	if c.purpose == toRun {
+		s.report(strings.Join(faults, "; ") + ", so this job does not start on " + strings.Join(c.Keys(), " "))
+	}
+	return o
+}
+
+func (s *deviceSearch) giveUpAll() {
+	s.main.withdraw()
+	s.side.withdraw()
+	giveBack(s.kept)
+	s.main, s.side, s.kept = nil, nil, nil
+}
+
+func giveBack(candidates []*candidate) {
+	for _, c := range candidates {
+		c.giveBack()
+	}
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(key string) bool { return slices.Contains(b, key) })
+}
+
+func containsAll(all, some []string) bool {
+	return !slices.ContainsFunc(some, func(key string) bool { return !slices.Contains(all, key) })
 }

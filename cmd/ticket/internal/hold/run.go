@@ -43,8 +43,7 @@ func (f *RunFlags) Run(g *remote.Globals, out *output.Streams) error {
 	if devices == nil {
 		c, set, err = f.lock(ctx, g, out, f.Key, signals)
 	} else {
-		search := deviceSearch{flags: f, globals: g, devices: devices, signals: signals, notices: notices}
-		c, set, err = search.lock(ctx)
+		c, set, err = poolJob{flags: f, globals: g, devices: devices, notices: notices}.lock(ctx, signals)
 	}
 	if err != nil {
 		exit.RestoreSignals(signals)

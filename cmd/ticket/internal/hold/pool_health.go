@@ -1,0 +1,112 @@
+package hold
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ticketing/cmd/ticket/internal/exit"
+)
+
+const (
+	// rebootTime is how long a job keeps a device that has failed, so that a board which reboots after each job stays
+	// with the first one. Only time tells such a board from a dead one.
+	rebootTime = 20 * time.Second
+	// recheckPauseMax bounds the pause between two checks of a failed device, which grows as it goes on failing.
+	recheckPauseMax = 30 * time.Second
+)
+
+// health is what a job's checks have found out about one device.
+type health struct {
+	failure   *checkFailure // of the latest check; nil if it has passed
+	since     time.Time     // the first of its failures in a row
+	checkAt   time.Time     // when it is due again
+	keepUntil time.Time     // the end of the latest rebootTime
+}
+
+// failureOf returns nil unless the device has failed its latest check.
+func (l *deviceList) failureOf(key string) *checkFailure {
+	if h := l.health[key]; h != nil {
+		return h.failure
+	}
+	return nil
+}
+
+// record takes the result of a check. failure is nil if it has passed.
+func (l *deviceList) record(key string, failure *checkFailure) {
+	if failure == nil || l.failureOf(key) == nil {
+		l.health[key] = &health{since: time.Now()}
+	}
+	h := l.health[key]
+	h.failure, h.checkAt = failure, time.Now().Add(min(max(time.Since(h.since)/4, rereadEvery), recheckPauseMax))
+}
+
+// allowReboot follows record. It gives a device rebootTime from the start of its first failed check.
+//
+// It does so again if another job has just had the device. Otherwise a repaired board would fail each check of
+// this job, because a busy one is always rebooting when it is granted. The pauses between those times double,
+// since the fault may lie with this job's check, which then keeps others from a good device.
+func (l *deviceList) allowReboot(key string, began time.Time, contended bool) {
+	h := l.health[key]
+	if h.failure == nil || !h.failure.mayPass() {
+		return
+	}
+	if h.keepUntil.IsZero() || contended && began.Sub(h.keepUntil) > max(h.keepUntil.Sub(h.since), rebootTime) {
+		h.keepUntil = began.Add(rebootTime)
+	}
+}
+
+// mayBeRebooting reports whether it is worth waiting for the failed ones among these devices.
+func (l *deviceList) mayBeRebooting(keys []string) (isWorth bool) {
+	for _, key := range keys {
+		if failure := l.failureOf(key); failure != nil {
+			if !failure.mayPass() {
+				return false
+			}
+			isWorth = isWorth || time.Now().Before(l.health[key].keepUntil)
+		}
+	}
+	return isWorth
+}
+
+// good returns the keys of the devices that are in, and have not failed their latest check.
+func (l *deviceList) good() []string {
+	return slices.DeleteFunc(l.in(), func(key string) bool { return l.failureOf(key) != nil })
+}
+
+func (l *deviceList) hasEnoughGood() bool { return len(l.good()) >= l.take }
+
+// unchecked returns the keys of the devices that are in, and still lack their first check.
+func (l *deviceList) unchecked() []string {
+	return slices.DeleteFunc(l.in(), func(key string) bool { return !l.hasCheck || l.health[key] != nil })
+}
+
+// dueForCheck returns the keys of the devices that the job should check although it cannot run on them yet.
+func (l *deviceList) dueForCheck() []string {
+	in := l.in()
+	// Only the devices that no main request will bring can still show that the check is missing.
+	wantsUnchecked := !l.hasEnoughGood() && slices.ContainsFunc(in, l.couldNotCheck)
+	return slices.DeleteFunc(in, func(key string) bool {
+		h := l.health[key]
+		if h == nil {
+			return !wantsUnchecked
+		}
+		return h.failure == nil || h.failure.isStuck || time.Now().Before(h.checkAt) && !l.mayBeRebooting([]string{key})
+	})
+}
+
+func (l *deviceList) couldNotCheck(key string) bool {
+	failure := l.failureOf(key)
+	return failure != nil && failure.couldNotRun()
+}
+
+// checkCannotRun returns an error if the shell could not run the check for any device. With only some, the fault may
+// be theirs, as when the check runs a program on the board.
+func (l *deviceList) checkCannotRun() error {
+	in := l.in()
+	if len(in) == 0 || slices.ContainsFunc(in, func(key string) bool { return !l.couldNotCheck(key) }) {
+		return nil
+	}
+	failure := l.failureOf(in[0])
+	return exit.Error{Code: failure.exitCode, Err: fmt.Errorf("--check could not be run for any device (%s)", failure.text)}
+}

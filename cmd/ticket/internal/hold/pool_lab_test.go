@@ -1,0 +1,288 @@
+package hold
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/client"
+	"ticketing/cmd/ticket/internal/pool"
+	"ticketing/internal/caller"
+	"ticketing/internal/sleep"
+	"ticketing/lock"
+	"ticketing/test/kit/require"
+)
+
+// lab is a host with devices, whose jobs search for them in virtual time, and at a real lock table.
+type lab struct {
+	*testing.T
+	path string
+	ctx  context.Context
+	jobs sync.WaitGroup
+
+	mu       sync.Mutex
+	table    *lock.Table
+	began    time.Time
+	requests []chan lock.Outcome // by number
+	devices  map[string]*labDevice
+	reboot   time.Duration // how long a device is down after each job
+	started  []*labJob
+}
+
+type labDevice struct {
+	isDead, isOut bool
+	upAt          time.Time
+	user          *labJob // whose check or command runs on it
+}
+
+type labJob struct {
+	name         string
+	take         int
+	length, wait time.Duration
+	check        func(key string) *checkFailure // nil judges by the device
+
+	ended     chan struct{}
+	came, ran time.Time
+	keys      []string
+	checks    int
+	err       error
+}
+
+const labCheckTime = 200 * time.Millisecond
+
+// inLab runs test with that many devices, whose keys are "0", "1" and so on. change may alter the server's settings.
+func inLab(t *testing.T, devices int, change func(*lock.Settings), test func(l *lab)) {
+	path := filepath.Join(t.TempDir(), "pool")
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		l := &lab{T: t, path: path, ctx: ctx, table: lock.New(), began: time.Now(), devices: map[string]*labDevice{}}
+		settings := lock.Settings{Version: lock.Version, MaxKeys: 1000, MaxWaiters: 10_000, MaxWaitersPerKey: 1000}
+		if change != nil {
+			change(&settings)
+		}
+		l.table.Start(0, settings)
+		for i := range devices {
+			l.devices[fmt.Sprint(i)] = &labDevice{}
+		}
+		l.takeOut()
+		defer l.jobs.Wait()
+		defer cancel()
+		test(l)
+	})
+}
+
+// takeOut saves the file with these devices out, and all others in.
+func (l *lab) takeOut(keys ...string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var lines []string
+	for key, d := range l.devices {
+		if d.isOut = slices.Contains(keys, key); d.isOut {
+			key += " out"
+		}
+		lines = append(lines, key)
+	}
+	l.save(strings.Join(lines, "\n"))
+}
+
+func (l *lab) save(content string) {
+	require.NoError(l, os.WriteFile(l.path+".new", []byte(content), 0o600))
+	require.NoError(l, os.Chtimes(l.path+".new", time.Time{}, time.Now().Add(-time.Hour)))
+	require.NoError(l, os.Rename(l.path+".new", l.path))
+}
+
+func (l *lab) setDead(key string, isDead bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.devices[key].isDead = isDead
+}
+
+// apply needs l.mu.
+func (l *lab) apply(batch []byte) {
+	l.table.Apply(lock.Time(time.Since(l.began)+time.Second), batch, l)
+}
+
+func (l *lab) Outcome(o *lock.Outcome) {
+	if o.Result == lock.Granted || o.Result == lock.TimedOut || o.Result == lock.Busy {
+		l.requests[o.Owner] <- *o
+	}
+}
+
+// acquire does what the Go client does for a job.
+func (l *lab) acquire(ctx context.Context, job *labJob, ask deviceAsk) (deviceGrant, error) {
+	time.Sleep(time.Millisecond)
+	turn, answer := caller.TurnOf(ctx), make(chan lock.Outcome, 1)
+	r := lock.Request{WaitMillis: uint32(ask.wait.Milliseconds()), LeaseMillis: 1 << 30, Limit: 1, Take: ask.take}
+	for _, key := range slices.Sorted(slices.Values(ask.keys)) {
+		r.Keys = append(r.Keys, []byte(key))
+	}
+	l.mu.Lock()
+	if l.apply(nil); turn.Arrival != nil && l.table.Version() >= lock.StampsVersion {
+		turn.Arrival.Observe(uint64(l.table.Stamp()))
+		if r.Stamp = lock.Time(turn.Arrival.Stamp()); turn.Ahead {
+			r.Stamp--
+		}
+	}
+	l.requests = append(l.requests, answer, answer)
+	r.Number = uint64(len(l.requests) - 1)
+	l.apply(lock.AppendRequest(nil, 1, &r))
+	l.mu.Unlock()
+	turn.Sent()
+	for timeout := time.After(ask.wait); ; {
+		select {
+		case o := <-answer:
+			switch o.Result {
+			case lock.Busy:
+				return nil, client.ErrBusy
+			case lock.TimedOut:
+				return nil, client.ErrTimeout
+			}
+			return &labGrant{l, job, o.Token, o.Receipt.Keys}, nil
+		case <-timeout:
+			l.send(nil)
+		case <-ctx.Done():
+			l.send(lock.AppendWithdraw(nil, 1, r.Number, r.Keys[0]))
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (l *lab) send(batch []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.apply(batch)
+}
+
+type labGrant struct {
+	*lab
+	job   *labJob
+	token uint64
+	keys  []string
+}
+
+func (g *labGrant) Keys() []string { return slices.Clone(g.keys) }
+
+func (g *labGrant) giveBack() { g.send(lock.AppendRelease(nil, 1, g.token, []byte(g.keys[0]))) }
+
+func (g *labGrant) check(ctx context.Context, devices pool.Devices) (map[string]*checkFailure, error) {
+	failures := map[string]*checkFailure{}
+	for _, key := range devices.Keys() {
+		g.job.checks++
+		if !g.use(ctx, []string{key}, labCheckTime) {
+			return nil, context.Cause(ctx)
+		}
+		g.mu.Lock()
+		if d := g.devices[key]; g.job.check != nil {
+			failures[key] = g.job.check(key)
+		} else if d.isDead || time.Now().Before(d.upAt) {
+			failures[key] = &checkFailure{text: "no answer", exitCode: 1}
+		}
+		g.mu.Unlock()
+	}
+	return failures, nil
+}
+
+// use reports false if ctx has cut it short.
+func (g *labGrant) use(ctx context.Context, keys []string, length time.Duration) bool {
+	g.setUser(keys, nil, g.job)
+	defer g.setUser(keys, g.job, nil)
+	return sleep.For(ctx, length)
+}
+
+func (l *lab) setUser(keys []string, before, after *labJob) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, key := range keys {
+		if l.devices[key].user != before {
+			l.Errorf("two jobs share the device %s", key)
+		}
+		l.devices[key].user = after
+	}
+}
+
+// start lets a job arrive. It waits for an hour, unless it has a wait.
+func (l *lab) start(job labJob) *labJob {
+	job.ended, job.came, job.take = make(chan struct{}), time.Now(), max(job.take, 1)
+	flags := RunFlags{Pool: l.path, Check: new(""), lockFlags: lockFlags{Take: &job.take}}
+	s := deviceSearch{devices: require.Value(flags.openPool(func(string) {})), wait: job.wait, report: func(string) {}}
+	if s.wait == 0 {
+		s.wait = poolWait
+	}
+	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return l.acquire(ctx, &job, ask) }
+	l.jobs.Go(func() {
+		defer close(job.ended)
+		var grant deviceGrant
+		if grant, job.err = s.run(l.ctx); job.err == nil {
+			grant.(*labGrant).runCommand()
+		}
+	})
+	time.Sleep(37 * time.Millisecond) // so that the jobs read their file at different times
+	return &job
+}
+
+func (g *labGrant) runCommand() {
+	g.mu.Lock()
+	g.job.ran, g.job.keys, g.started = time.Now(), g.keys, append(g.started, g.job)
+	if len(g.keys) != g.job.take || slices.ContainsFunc(g.keys, func(key string) bool { return g.devices[key].isOut }) {
+		g.Errorf("job %s wants %d devices that are in, and has started on %v", g.job.name, g.job.take, g.keys)
+	}
+	g.mu.Unlock()
+	g.use(g.ctx, g.keys, g.job.length)
+	g.mu.Lock()
+	for _, key := range g.keys {
+		g.devices[key].upAt = time.Now().Add(g.reboot)
+	}
+	g.mu.Unlock()
+	g.giveBack()
+}
+
+// queue starts that many jobs for one device, whose names are their numbers.
+func (l *lab) queue(count int, length time.Duration) (jobs []*labJob) {
+	for i := range count {
+		jobs = append(jobs, l.start(labJob{name: fmt.Sprint(i), length: length}))
+	}
+	return jobs
+}
+
+// occupy holds devices without a job.
+func (l *lab) occupy(keys ...string) deviceGrant {
+	ctx := caller.InTurn(l.ctx, &caller.Turn{Sent: func() {}})
+	return require.Value(l.acquire(ctx, nil, deviceAsk{keys: keys, take: len(keys)}))
+}
+
+func (l *lab) wantToRun(jobs ...*labJob) {
+	l.Helper()
+	for _, job := range jobs {
+		if <-job.ended; job.err != nil {
+			l.Fatalf("job %s for %d devices has not run: %v", job.name, job.take, job.err)
+		}
+	}
+}
+
+func (l *lab) wantToRunInOrder(jobs []*labJob) {
+	l.Helper()
+	l.wantToRun(jobs...)
+	for i, job := range jobs[1:] {
+		if job.ran.Before(jobs[i].ran) {
+			l.Errorf("job %s has started %v before job %s", job.name, jobs[i].ran.Sub(job.ran), jobs[i].name)
+		}
+	}
+}
+
+// keepQueueFull lets small jobs arrive until the test ends, so that this many of them are there at any time.
+func (l *lab) keepQueueFull(count int, length time.Duration) {
+	for range count {
+		l.jobs.Go(func() {
+			for l.ctx.Err() == nil {
+				<-l.start(labJob{name: "small", length: length}).ended
+			}
+		})
+	}
+}

@@ -1,0 +1,321 @@
+package hold
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/client"
+	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/lock"
+	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
+)
+
+func beforeStamps(s *lock.Settings) { s.Version = lock.JobsVersion }
+
+func alwaysFails(string) *checkFailure { return &checkFailure{text: "a typo", exitCode: 1} }
+
+func seconds(random *rand.Rand, most int) time.Duration {
+	return time.Duration(random.Int64N(int64(most) * int64(time.Second)))
+}
+
+// The lab itself fails if two jobs share a device, or one starts on a device that is out.
+func TestEachJobThatCanRunDoesSoWhateverHappensToTheDevices(t *testing.T) {
+	t.Parallel()
+	seed := need.Seed(t)
+	for run := range need.Size(uint64(20), 1000) {
+		random := rand.New(rand.NewPCG(seed, run))
+		devices := 2 + random.IntN(5)
+		t.Run(fmt.Sprint(run), func(t *testing.T) {
+			inLab(t, devices, nil, func(l *lab) { troubleTheDevices(l, random, devices) })
+		})
+	}
+}
+
+func troubleTheDevices(l *lab, random *rand.Rand, devices int) {
+	anyDevice := func() string { return fmt.Sprint(random.IntN(devices)) }
+	l.reboot = seconds(random, 15) * time.Duration(random.IntN(2))
+	deadForGood := random.IntN(2)
+	l.keepQueueFull(devices+2, 5*time.Second+seconds(random, 30))
+	var jobs []*labJob
+	for i := range 30 {
+		time.Sleep(seconds(random, 15))
+		switch random.IntN(6) {
+		case 0:
+			l.takeOut([]string{anyDevice(), anyDevice(), anyDevice()}[random.IntN(4):]...)
+		case 1, 2:
+			l.setDead(anyDevice(), random.IntN(2) == 0)
+		default:
+			take := 1 + random.IntN(devices-deadForGood)
+			jobs = append(jobs, l.start(labJob{name: fmt.Sprint(i), take: take, length: seconds(random, 20)}))
+		}
+	}
+	l.takeOut()
+	for i := range devices {
+		l.setDead(fmt.Sprint(i), i < deadForGood)
+	}
+	if deadForGood > 0 {
+		l.start(labJob{name: "hopeless", take: devices})
+	}
+	l.wantToRun(jobs...)
+}
+
+func TestEditsOfTheFileLeaveTheOrderAlone(t *testing.T) {
+	t.Parallel()
+	inLab(t, 4, nil, func(l *lab) {
+		first, _ := l.occupy("0"), l.occupy("1", "2", "3")
+		l.takeOut("0")
+		jobs := l.queue(24, time.Second)
+		for _, out := range [][]string{{"1"}, {"0", "1", "2", "3"}, {"2"}, {"1", "2"}, nil} {
+			l.takeOut(out...)
+			time.Sleep(2500 * time.Millisecond)
+		}
+		l.save("0 out of order")
+		time.Sleep(5 * time.Second)
+		l.takeOut()
+		time.Sleep(time.Second) // only some jobs have read that
+		first.giveBack()
+		l.wantToRunInOrder(jobs)
+	})
+}
+
+func TestARepairedDeviceServesTheLongestWaiterWhoeverReadsTheFileFirst(t *testing.T) {
+	t.Parallel()
+	for delay := time.Duration(0); delay < rereadEvery; delay += 70 * time.Millisecond {
+		inLab(t, 2, nil, func(l *lab) {
+			l.occupy("0")
+			l.takeOut("1")
+			jobs := l.queue(6, time.Second)
+			time.Sleep(delay)
+			l.takeOut()
+			l.wantToRunInOrder(jobs)
+		})
+	}
+}
+
+func TestARebootingBoardStaysWithTheFirstJob(t *testing.T) {
+	t.Parallel()
+	for _, dead := range []string{"0", "1"} {
+		inLab(t, 2, nil, func(l *lab) {
+			l.reboot = 15 * time.Second
+			l.setDead(dead, true)
+			time.Sleep(time.Second)
+			var jobs []*labJob
+			for i := range 8 { // each job has found out which is dead before the next one comes
+				jobs = append(jobs, l.start(labJob{name: fmt.Sprint(i), length: time.Minute}))
+				time.Sleep(time.Second)
+			}
+			l.wantToRunInOrder(jobs)
+		})
+	}
+}
+
+func TestAJobGetsABusyBoardThatWasDeadAtItsFirstTurn(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, nil, func(l *lab) {
+		l.reboot = 10 * time.Second
+		l.setDead("0", true)
+		job := l.start(labJob{name: "first", wait: 15 * time.Minute})
+		time.Sleep(5 * time.Minute)
+		l.keepQueueFull(3, 30*time.Second)
+		l.setDead("0", false)
+		l.wantToRun(job)
+	})
+}
+
+func TestGoodDevicesStayAsBusyBesideADeadOne(t *testing.T) {
+	t.Parallel()
+	timeFor := func(devices int, change func(*lock.Settings)) (took time.Duration) {
+		inLab(t, devices, change, func(l *lab) {
+			l.setDead("0", devices == 4)
+			l.wantToRun(l.queue(30, 5*time.Second)...)
+			took = time.Since(l.began)
+		})
+		return took
+	}
+	for _, change := range []func(*lock.Settings){nil, beforeStamps} {
+		if without, with := timeFor(3, change), timeFor(4, change); with > without+without/10 {
+			t.Errorf("three devices need %v, and %v beside a dead one", without, with)
+		}
+	}
+}
+
+func TestAJobThatCannotRunReservesNothing(t *testing.T) {
+	t.Parallel()
+	for name, longJobIsFirst := range map[string]bool{"it was granted the dead device": false, "it has only reserved it": true} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, 4, nil, func(l *lab) {
+				l.setDead("3", true)
+				if longJobIsFirst {
+					l.occupy("0")
+				}
+				large := l.start(labJob{name: "large", take: 4, wait: 10 * time.Minute})
+				for range 50 {
+					time.Sleep(7 * time.Second)
+					l.wantToRun(l.start(labJob{name: "short", wait: rebootTime}))
+				}
+				if <-large.ended; exit.ReasonOf(large.err) != exit.ReasonNoDevices {
+					l.Errorf("the large job has ended with %v", large.err)
+				}
+			})
+		})
+	}
+}
+
+func TestAJobWhoseCheckAlwaysFailsCostsOthersLittle(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, nil, func(l *lab) {
+		l.start(labJob{name: "mistyped", check: alwaysFails})
+		l.keepQueueFull(2, 10*time.Second)
+		time.Sleep(poolWait)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if most := int(poolWait / (10*time.Second + labCheckTime)); len(l.started) < most*9/10 {
+			l.Errorf("%d jobs have run beside it, and %d would without it", len(l.started), most)
+		}
+	})
+	inLab(t, 1, nil, func(l *lab) {
+		l.start(labJob{name: "mistyped", check: alwaysFails})
+		time.Sleep(rebootTime)
+		for range 200 { // it does not keep an idle device again
+			time.Sleep(7 * time.Second)
+			l.wantToRun(l.start(labJob{name: "hurried", wait: time.Second}))
+		}
+	})
+}
+
+func TestAskingAgainNeedsNoRoomForASecondRequest(t *testing.T) {
+	t.Parallel()
+	const jobCount, devices = 5, 3
+	inLab(t, devices, func(s *lock.Settings) { s.MaxWaitersPerKey = jobCount }, func(l *lab) {
+		first, _ := l.occupy("0"), l.occupy("1", "2")
+		jobs := l.queue(jobCount, time.Second)
+		if oneTooMany := l.start(labJob{}); !errors.Is(oneTooMany.wantToFail(l), client.ErrBusy) {
+			l.Errorf("a job that finds the queue full has ended with %v", oneTooMany.err)
+		}
+		l.takeOut("2")
+		time.Sleep(time.Minute)
+		first.giveBack()
+		l.wantToRunInOrder(jobs)
+	})
+}
+
+func (job *labJob) wantToFail(l *lab) error {
+	l.Helper()
+	if <-job.ended; job.err == nil {
+		l.Fatalf("job %s has run on %v", job.name, job.keys)
+	}
+	return job.err
+}
+
+func TestWithoutStampsADeviceThatGoesOutCostsNoPosition(t *testing.T) {
+	t.Parallel()
+	inLab(t, 3, beforeStamps, func(l *lab) {
+		first, _ := l.occupy("0"), l.occupy("1", "2")
+		jobs := l.queue(12, time.Second)
+		time.Sleep(1700 * time.Millisecond) // the later jobs read the file first
+		l.takeOut("2")
+		time.Sleep(time.Minute)
+		first.giveBack()
+		l.wantToRunInOrder(jobs)
+	})
+}
+
+func TestAJobFindsADeviceThatHasRecovered(t *testing.T) {
+	t.Parallel()
+	for _, change := range []func(*lock.Settings){nil, beforeStamps} {
+		for take := 1; take <= 2; take++ {
+			inLab(t, 3, change, func(l *lab) {
+				l.occupy([]string{"1", "2"}[:3-take]...)
+				l.setDead("0", true)
+				job := l.start(labJob{take: take, wait: 10*time.Minute + recheckPauseMax + 2*rereadEvery})
+				time.Sleep(10 * time.Minute)
+				l.setDead("0", false)
+				l.wantToRun(job)
+			})
+		}
+	}
+}
+
+func TestADeviceWithAStuckCheckIsNeverCheckedAgain(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, nil, func(l *lab) {
+		job := l.start(labJob{check: func(string) *checkFailure { return &checkFailure{text: "it hangs", isStuck: true} }})
+		l.wantToRun(l.start(labJob{name: "next", wait: time.Second}))
+		l.takeOut("0")
+		time.Sleep(time.Minute)
+		l.takeOut()
+		if err := job.wantToFail(l); job.checks != 1 || !strings.Contains(err.Error(), "0 failed its check (it hangs)") {
+			l.Errorf("after %d checks: %v", job.checks, err)
+		}
+	})
+}
+
+func TestOnlyACheckThatIsMissingForAllDevicesEndsTheJob(t *testing.T) {
+	t.Parallel()
+	for take := 1; take <= 3; take++ {
+		for _, code := range []int{exit.CannotRun, exit.NoCommand} {
+			inLab(t, 4, nil, func(l *lab) {
+				missingFor := func(keys string) func(string) *checkFailure {
+					return func(key string) *checkFailure {
+						if strings.Contains(keys, key) {
+							return &checkFailure{text: "not found", exitCode: code}
+						}
+						return nil
+					}
+				}
+				l.wantToRun(l.start(labJob{take: take, check: missingFor("0")}))
+				l.takeOut("3")
+				job := l.start(labJob{take: take, check: missingFor("012")})
+				if err, ok := errors.AsType[exit.Error](job.wantToFail(l)); !ok || err.Code != code || time.Since(job.came) > 10*labCheckTime {
+					l.Errorf("a job for %d has ended after %v with %v", take, time.Since(job.came), job.err)
+				}
+			})
+		}
+	}
+}
+
+func TestNoJobStartsWhileItsFileIsInvalid(t *testing.T) {
+	t.Parallel()
+	for name, spoil := range map[string]func(l *lab){
+		"a reason after out":          func(l *lab) { l.save("0 out memory errors") },
+		"the only line commented out": func(l *lab) { l.save("# 0") },
+		"unreadable": func(l *lab) {
+			require.NoError(l, errors.Join(os.Remove(l.path), os.Mkdir(l.path, 0o700)))
+		},
+		"invalid, and then deleted": func(l *lab) {
+			l.save("")
+			time.Sleep(2 * rereadEvery)
+			require.NoError(l, os.Remove(l.path))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, 1, nil, func(l *lab) {
+				held := l.occupy("0")
+				job := l.start(labJob{})
+				spoil(l)
+				held.giveBack()
+				if err := job.wantToFail(l); exit.ReasonOf(err) != exit.ReasonNoDevices || strings.Count(err.Error(), l.path) < 2 {
+					l.Errorf("the error does not blame the file: %v", err)
+				}
+			})
+		})
+	}
+}
+
+func TestAFileThatHasVanishedKeepsItsLastReading(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, nil, func(l *lab) {
+		held := l.occupy("0")
+		job := l.start(labJob{})
+		require.NoError(l, os.Remove(l.path))
+		time.Sleep(time.Minute)
+		held.giveBack()
+		l.wantToRun(job)
+	})
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/client"
-	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
 )
 
@@ -139,6 +138,33 @@ func TestAWaitingJobFollowsItsFile(t *testing.T) {
 	}
 }
 
+func TestAJobThatAsksAgainLastIsStillFirst(t *testing.T) {
+	t.Parallel()
+	s := newPoolScene(t, "a\nb out")
+	c := require.Value(client.Dial(t.Context(), []string{s.server.Addr}))
+	defer c.Close()
+	awaitWaiters := func(key string, count int) {
+		require.Eventually(t, "the jobs wait", func() bool { return require.Value(c.Inspect(t.Context(), key)).Waiters == count })
+	}
+	a, _ := s.holdKey("a"), s.holdKey("b")
+	first := s.start("ticket run --pool p -- sh -c 'echo first >>order'")
+	awaitWaiters("a", 1)
+	second := s.start("ticket run --pool p -- sh -c 'echo second >>order'")
+	awaitWaiters("a", 2)
+	s.must(first.Process.Signal(syscall.SIGSTOP))
+	s.savePool("a\nb")
+	awaitWaiters("b", 1)
+	s.must(first.Process.Signal(syscall.SIGCONT))
+	awaitWaiters("b", 2)
+	awaitWaiters("a", 2)
+	s.must(a.Release(t.Context()))
+	s.wantEnd(second, "exit status 0")
+	s.wantEnd(first, "exit status 0")
+	if order := s.read("order"); !strings.HasPrefix(order, "first") {
+		t.Errorf("the order was %q", order)
+	}
+}
+
 func TestAJobLeavesTheQueueWhileTooFewDevicesAreIn(t *testing.T) {
 	s := newPoolScene(t, "a\nb")
 	a := s.holdKey("a")
@@ -162,7 +188,7 @@ func TestAWaitingJobSaysWhyAndTakesADeviceThatComesBack(t *testing.T) {
 }
 
 func TestAWaitingJobTriesARebootedDeviceAgain(t *testing.T) {
-	need.Nightly(t)
+	t.Parallel()
 	s := newPoolScene(t, "a\nb")
 	s.holdKey("b")
 	s.start("ticket run b -w 5m -- true")
@@ -171,7 +197,7 @@ func TestAWaitingJobTriesARebootedDeviceAgain(t *testing.T) {
 }
 
 func TestAGrantEndsTheCheckOfAnotherDevice(t *testing.T) {
-	need.Nightly(t)
+	t.Parallel()
 	s := newPoolScene(t, "a\nb")
 	wantCode(t, s.command("ticket acquire b --holder-id other --lease 1h"), 0)
 	// The second check of a frees b, and then hangs.

@@ -194,7 +194,7 @@ const (
 
 // clientTimeouts, with the keep-alive frames, bound how long a vanished client goes unnoticed.
 // Idle is above Limits.KeepAlive, so that the kernel probes only the connections that have no such frames.
-var clientTimeouts = socket.Timeouts{User: 15 * time.Second, Idle: 11 * time.Second}
+var clientTimeouts = socket.Options{User: 15 * time.Second, Idle: 11 * time.Second}
 
 // DefaultIOLoops returns the number of event loops for a GOMAXPROCS. It leaves two
 // processors to the disk and the collector, and half of the rest to the network stack.

@@ -25,7 +25,7 @@ type ApplicantPort struct {
 
 // ListenAsApplicant opens the port. It uses only Self, TLS, Listen, ElectionTimeout, Meet and Dialled of cfg.
 func ListenAsApplicant(cfg *Config, log *slog.Logger) (*ApplicantPort, error) {
-	ln, err := socket.Listen(cfg.Listen, &tcpTimeouts)
+	ln, err := socket.Listen(cfg.Listen, &tcpOptions)
 	if err != nil {
 		return nil, err
 	}

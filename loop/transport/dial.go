@@ -202,7 +202,7 @@ func dialAny(ctx context.Context, endpoints []string, handshake time.Duration) (
 // dialTCP returns a connection whose deadline is that of the handshake.
 func dialTCP(ctx context.Context, address string, handshake time.Duration) (net.Conn, error) {
 	deadline := time.Now().Add(handshake)
-	d := net.Dialer{Deadline: deadline, KeepAlive: -1, Control: tcpTimeouts.Set}
+	d := net.Dialer{Deadline: deadline, KeepAlive: -1, Control: tcpOptions.Set}
 	nc, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err

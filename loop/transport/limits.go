@@ -79,8 +79,14 @@ const (
 	logSubjectsMax    = 256
 )
 
-// tcpTimeouts are short: what is written to a dead connection is lost, and a new one is cheap.
+// tcpOptions are for every connection to or from a port for members.
+//
+// The timeouts are short: what is written to a dead connection is lost, and a new one is cheap.
 //
 // With the kernel's default for Resend, two lost packets in a row stall a link for longer than the election timeout.
 // The kernel refuses less than two of its ticks, and 12 ms are rounded up to that even at 100 ticks a second.
-var tcpTimeouts = socket.Timeouts{User: 3 * time.Second, Idle: time.Second, Resend: 12 * time.Millisecond}
+//
+// A switch port or a tunnel with too small an MTU drops large packets in silence, and by default Linux does not search
+// for a size that passes. Heartbeats would get through, so the link would seem sound until the first burst. With their
+// headers, these segments fit into the 1,280 bytes that every path for IPv6 must carry.
+var tcpOptions = socket.Options{User: 3 * time.Second, Idle: time.Second, Resend: 12 * time.Millisecond, SegmentBytes: 1200}

@@ -20,7 +20,7 @@ import (
 func TestOneLostPacketDoesNotEndAnIdleConnectionBetweenMembers(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
-	ln := require.Value(socket.Listen("127.0.0.1:0", &tcpTimeouts))
+	ln := require.Value(socket.Listen("127.0.0.1:0", &tcpOptions))
 	defer ln.Close()
 	other := require.Value(net.Dial("tcp", ln.Addr().String()))
 	defer other.Close()
@@ -39,7 +39,7 @@ func TestBothEndsOfAConnectionBetweenMembersRepeatALostPacketOften(t *testing.T)
 	for _, end := range []string{"dialling", "accepting"} {
 		t.Run(end, func(t *testing.T) {
 			t.Parallel()
-			ln := require.Value(socket.Listen("127.0.0.1:0", &tcpTimeouts))
+			ln := require.Value(socket.Listen("127.0.0.1:0", &tcpOptions))
 			defer ln.Close()
 			sender := require.Value(dialTCP(t.Context(), ln.Addr().String(), time.Minute))
 			defer sender.Close()

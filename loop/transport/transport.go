@@ -144,7 +144,7 @@ func Listen(cfg *Config, limits Limits, d Driver) (*Transport, error) {
 	if _, ok := d.Sequencer.Hello(); !ok {
 		panic(fmt.Sprintf("BUG: node %d has other members but no hello", self))
 	}
-	ln, err := socket.Listen(cfg.Listen, &tcpTimeouts)
+	ln, err := socket.Listen(cfg.Listen, &tcpOptions)
 	if err != nil {
 		return nil, err
 	}

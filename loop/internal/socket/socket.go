@@ -1,5 +1,5 @@
 // Package socket has what connections to clients and to other members share: listening,
-// timeouts in the kernel, writing without blocking, and TLS.
+// options of the kernel, writing without blocking, and TLS.
 package socket
 
 import (
@@ -29,8 +29,8 @@ const (
 	probeInterval = time.Second
 )
 
-// Timeouts say how long the kernel waits for a sign of life. User and Idle are whole seconds.
-type Timeouts struct {
+// Options say how long the kernel waits for a sign of life, and how it sends packets. User and Idle are whole seconds.
+type Options struct {
 	// User is how long sent bytes may stay unacknowledged, and how long an idle connection may stay
 	// silent (TCP_USER_TIMEOUT).
 	User time.Duration
@@ -41,10 +41,13 @@ type Timeouts struct {
 	// Resend replaces the 200 ms that the kernel waits at least before it repeats a packet, and keeps that wait from
 	// growing to seconds. With 0, or on a kernel that lacks the options, the kernel's own times apply.
 	Resend time.Duration
+	// SegmentBytes bounds the payload of a packet (TCP_MAXSEG). It must be set before the connection is made, and then
+	// binds the other end too. With 0, or on another system than Linux, the kernel goes by the interface's MTU.
+	SegmentBytes int
 }
 
 // probes returns how many probes go unanswered before an idle connection ends.
-func (t *Timeouts) probes() int { return int((t.User - t.Idle) / probeInterval) }
+func (o *Options) probes() int { return int((o.User - o.Idle) / probeInterval) }
 
 // Delivery is what the kernel knows about the other machine of a connection, and about what was written to it.
 type Delivery struct {
@@ -56,9 +59,9 @@ type Delivery struct {
 	Window       uint32        // for how many bytes the other machine has room; always 0 before Linux 5.4
 }
 
-// Listen opens a port whose connections inherit the timeouts.
-func Listen(address string, t *Timeouts) (net.Listener, error) {
-	lc := net.ListenConfig{KeepAlive: -1, Control: t.Set} // -1: as inherited
+// Listen opens a port whose connections inherit the options.
+func Listen(address string, o *Options) (net.Listener, error) {
+	lc := net.ListenConfig{KeepAlive: -1, Control: o.Set} // -1: as inherited
 	lc.SetMultipathTCP(false)
 	ln, err := lc.Listen(context.Background(), "tcp", address)
 	if err != nil {
@@ -86,29 +89,29 @@ func (l listener) Close() error {
 }
 
 // Set is the Control of net.ListenConfig and net.Dialer.
-func (t *Timeouts) Set(_, _ string, raw syscall.RawConn) error {
+func (o *Options) Set(_, _ string, raw syscall.RawConn) error {
 	var err error
-	closed := raw.Control(func(fd uintptr) { err = t.SetOn(int(fd)) })
+	closed := raw.Control(func(fd uintptr) { err = o.SetOn(int(fd)) })
 	return cmp.Or(closed, err)
 }
 
 // SetOnConn is Set for a connection, which may have layers such as TLS on top of its socket.
-func (t *Timeouts) SetOnConn(nc net.Conn) error {
+func (o *Options) SetOnConn(nc net.Conn) error {
 	raw, err := tcpOf(nc).SyscallConn()
 	if err != nil {
 		return err
 	}
-	return t.Set("", "", raw)
+	return o.Set("", "", raw)
 }
 
 // SetOn is Set for a descriptor.
-func (t *Timeouts) SetOn(fd int) error {
+func (o *Options) SetOn(fd int) error {
 	err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
-	for option, value := range t.tcpOptions() {
+	for option, value := range o.tcpOptions() {
 		err = cmp.Or(err, unix.SetsockoptInt(fd, unix.IPPROTO_TCP, option, value))
 	}
-	if t.Resend > 0 {
-		resendSoon(fd, t.Resend)
+	if o.Resend > 0 {
+		resendSoon(fd, o.Resend)
 	}
 	if err != nil {
 		return fmt.Errorf("set socket options: %w", err)

@@ -20,7 +20,7 @@ func TestAClientThatConnectsWhileThePortClosesIsNotLeftWaiting(t *testing.T) {
 	require.NoError(t, err)
 	address := fmt.Sprint("127.0.0.1:", ports[0])
 	for delay := time.Duration(0); delay < 100*time.Microsecond; delay += 100 * time.Nanosecond {
-		ln, err := Listen(address, &Timeouts{User: time.Minute, Idle: time.Second})
+		ln, err := Listen(address, &Options{User: time.Minute, Idle: time.Second})
 		require.NoError(t, err)
 		var dialling atomic.Bool
 		ended := make(chan error)

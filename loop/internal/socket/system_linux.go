@@ -39,13 +39,17 @@ func DeliveryOf(fd int) (Delivery, bool) {
 }
 
 // tcpOptions returns the values of the socket options at the level of TCP.
-func (t *Timeouts) tcpOptions() map[int]int {
-	return map[int]int{
-		unix.TCP_KEEPIDLE:     int(t.Idle.Seconds()),
+func (o *Options) tcpOptions() map[int]int {
+	values := map[int]int{
+		unix.TCP_KEEPIDLE:     int(o.Idle.Seconds()),
 		unix.TCP_KEEPINTVL:    int(probeInterval.Seconds()),
-		unix.TCP_KEEPCNT:      t.probes(),
-		unix.TCP_USER_TIMEOUT: int(t.User.Milliseconds()),
+		unix.TCP_KEEPCNT:      o.probes(),
+		unix.TCP_USER_TIMEOUT: int(o.User.Milliseconds()),
 	}
+	if o.SegmentBytes > 0 {
+		values[unix.TCP_MAXSEG] = o.SegmentBytes
+	}
+	return values
 }
 
 // Linux has these options since 6.15, and package unix does not name them.
@@ -57,7 +61,7 @@ const (
 // resendMax is the lowest ceiling that the kernel accepts for its wait before it repeats a packet.
 const resendMax = time.Second
 
-// resendSoon applies Timeouts.Resend. It ignores errors, because the connection works without any of the options.
+// resendSoon applies Options.Resend. It ignores errors, because the connection works without any of the options.
 func resendSoon(fd int, least time.Duration) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_THIN_LINEAR_TIMEOUTS, 1) // the first waits do not double
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMaxMillis, int(resendMax.Milliseconds()))

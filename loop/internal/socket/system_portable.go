@@ -19,9 +19,9 @@ func DeliveryOf(int) (Delivery, bool) { return Delivery{}, false }
 
 // tcpOptions returns those socket options at the level of TCP that macOS shares with Linux. Without
 // the others, the kernel takes its default time to notice that the other machine has vanished.
-func (t *Timeouts) tcpOptions() map[int]int {
-	return map[int]int{unix.TCP_KEEPINTVL: int(probeInterval.Seconds()), unix.TCP_KEEPCNT: t.probes()}
+func (o *Options) tcpOptions() map[int]int {
+	return map[int]int{unix.TCP_KEEPINTVL: int(probeInterval.Seconds()), unix.TCP_KEEPCNT: o.probes()}
 }
 
-// resendSoon does nothing, because only Linux has the options for Timeouts.Resend.
+// resendSoon does nothing, because only Linux has the options for Options.Resend.
 func resendSoon(int, time.Duration) {}

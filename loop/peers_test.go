@@ -84,9 +84,10 @@ func TestAMembersDisconnectIsReported(t *testing.T) {
 		return slices.Clone(ms.fake.lost)
 	}
 	first, second, silent := ms.join(t, identity(2)), ms.join(t, identity(2)), ms.join(t, identity(3))
-	first.say(helloFrame(2))
-	second.say(helloFrame(2))
-	require.Eventually(t, "both have said hello", func() bool { met, _ := ms.received(); return len(met) == 2 })
+	for i, l := range []*line{first, second} {
+		l.say(helloFrame(2))
+		require.Eventually(t, "its hello is read", func() bool { met, _ := ms.received(); return len(met) == i+1 })
+	}
 	require.Eventually(t, "all are there", func() bool { return ms.incoming() == 3 })
 	first.Close()
 	silent.Close()
@@ -96,6 +97,18 @@ func TestAMembersDisconnectIsReported(t *testing.T) {
 	}
 	second.Close()
 	require.Eventually(t, "node 2 is lost", func() bool { return slices.Equal(lost(), []consensus.NodeID{2}) })
+}
+
+func TestAHelloInAnOvertakenConnectionEndsItWithoutAVerdict(t *testing.T) {
+	ms := startMember(t, nil)
+	older, newer := ms.join(t, identity(2)), ms.join(t, identity(2))
+	newer.say(helloFrame(2))
+	require.Eventually(t, "its hello is read", func() bool { met, _ := ms.received(); return len(met) == 1 })
+	ms.want(func(f *fakeMember) { f.meetError = consensus.ErrStaleCopy })
+	older.say(helloFrame(2))
+	if f := older.next(); f.Type != 0 {
+		t.Errorf("got %d %q", f.Type, f.Body)
+	}
 }
 
 func TestLargeMessagesPassBothWays(t *testing.T) {

@@ -17,12 +17,14 @@ const rejectedConnection = "rejected connection from cluster member"
 // admit starts the handshake of an accepted connection.
 func (t *Transport) admit(nc net.Conn) {
 	t.lobby.Enter(nc)
+	t.arrivals++
+	arrival := t.arrivals
 	t.running.Go(func() {
 		defer nc.Close()
 		stop := context.AfterFunc(t.ctx, func() { _ = nc.Close() })
 		defer stop()
 		host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
-		if err := t.serve(nc); err != nil && t.ctx.Err() == nil {
+		if err := t.serve(nc, arrival); err != nil && t.ctx.Err() == nil {
 			t.metrics.countRejection(err)
 			t.warnings.warn(rejectedConnection, err, slog.String("from", host))
 		}
@@ -30,7 +32,7 @@ func (t *Transport) admit(nc net.Conn) {
 }
 
 // serve authenticates a member, and hands its connection to the server.
-func (t *Transport) serve(nc net.Conn) error {
+func (t *Transport) serve(nc net.Conn, arrival uint64) error {
 	_ = nc.SetDeadline(time.Now().Add(t.limits.Handshake))
 	secure, who, err := serverHandshake(nc, t.cfg, peer.ServerHandshake)
 	t.lobby.Leave(nc)
@@ -49,7 +51,7 @@ func (t *Transport) serve(nc net.Conn) error {
 		t.driver.ServeTunnel(nc, secure, who)
 		return nil
 	}
-	c := &Incoming{t: t, member: t.members[who.Node-1], program: who.Program, remote: nc.RemoteAddr().String()}
+	c := &Incoming{t: t, member: t.members[who.Node-1], program: who.Program, remote: nc.RemoteAddr().String(), arrival: arrival}
 	if r := c.member.route.Load(); r != nil {
 		r.signalReconnect()
 	}

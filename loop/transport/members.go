@@ -28,6 +28,8 @@ type member struct {
 	batch []byte            // frames of this round
 	// copies are the processes that were turned away as copies of this member, oldest first.
 	copies []uint64
+	// latestArrival is that of the newest connection whose messages have counted, even if it has ended since.
+	latestArrival uint64
 
 	roundTrips roundTrips
 }

@@ -29,15 +29,17 @@ type Incoming struct {
 	program peer.Program
 	remote  string
 	stream  Stream
+	// arrival numbers the connections in the order of their dials. Their handshakes and frames keep no such order.
+	arrival uint64
 
 	// These belong to the reader.
 	reader    peer.Reader
 	malformed bool
 
 	// These belong to the driving goroutine.
-	hello    consensus.Hello // the last one that was not rejected; Node is 0 before that
-	logged   bool            // the log has said that this connection is accepted
-	rejected bool
+	hello    consensus.Hello         // the last one that was not rejected; Node is 0 before that
+	logged   bool                    // the log has said that this connection is accepted
+	rejected bool                    // its further frames are ignored
 	closeAt  consensus.MonotonicTime // when a rejected connection is closed; 0 until CloseRejected sets it
 }
 
@@ -152,6 +154,11 @@ func (c *Incoming) handleHello(body []byte) error {
 	if h.Node != c.member.id {
 		return fmt.Errorf("node %d identified itself as node %d", c.member.id, h.Node)
 	}
+	if c.isOvertaken() {
+		c.rejected = true
+		c.stream.Close()
+		return nil
+	}
 	if err := c.t.driver.Sequencer.HandleHello(&h, node.Program(c.program)); err != nil {
 		if self := c.t.cfg.Self(); errors.Is(err, consensus.ErrAnotherCluster) && len(self.Secrets) > 0 {
 			c.t.handleClaim(peer.Dialler{Node: h.Node, Store: h.Store, To: self.Node}, c.remote)
@@ -160,12 +167,22 @@ func (c *Incoming) handleHello(body []byte) error {
 	}
 	c.hello = h
 	c.member.updateFallback()
-	if !c.logged && c.accepted() {
+	if !c.accepted() {
+		return nil
+	}
+	c.member.latestArrival = c.arrival
+	if !c.logged {
 		c.logged = true
 		c.t.driver.Log.Info("accepted connection from cluster member", slog.Any("node", h.Node), slog.String("from", c.remote), store(h.Store))
 	}
 	return nil
 }
+
+// isOvertaken reports whether the member has been heard on a newer connection. Under packet loss, a hello that it has left
+// in this one can arrive after that. The hello then reports less than is known, just as that of a stale copy does.
+//
+// So the connection is closed without a verdict. A sender that still uses it dials again, and is judged then.
+func (c *Incoming) isOvertaken() bool { return c.arrival < c.member.latestArrival }
 
 func (c *Incoming) handleMessage(body []byte) error {
 	if !c.accepted() {

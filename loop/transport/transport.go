@@ -130,6 +130,8 @@ type Transport struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
+	arrivals uint64 // counts the connections to ln, on the goroutine that accepts them
+
 	members [consensus.MaxMembers]*member // by NodeID-1; this node's own stays idle
 
 	// These belong to the driving goroutine.

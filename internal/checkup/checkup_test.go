@@ -144,6 +144,29 @@ func TestWhereEachCheckBegins(t *testing.T) {
 	}
 }
 
+func TestOnlyDistanceCallsForALongerElectionTimeout(t *testing.T) {
+	for name, c := range map[string]struct {
+		typical, shortest float64
+		want, timeout     string
+	}{
+		"a long link":                  {0.21, 0.2, "takes 200ms, which is too long", "1.1s"},
+		"a long and narrow link":       {3.8, 0.2, "takes 200ms, which is too long", "1.1s"},
+		"a narrow link":                {3.8, 0.0003, "takes 3.8s instead of 300µs, because messages wait in a queue. The link is too narrow", ""},
+		"a short queue":                {0.1, 0.0003, "", ""},
+		"a long link that jitters":     {0.2, 0.1, "", ""},
+		"a queue on such a link":       {0.201, 0.1, "too narrow", ""},
+		"a leader of an older release": {3.8, 0, "what ping shows", ""},
+	} {
+		v := healthy()
+		v[0].Members[1].RoundTripS, v[0].Members[1].ShortestRoundTripS = c.typical, c.shortest
+		got := summary(Examine(now, v...))
+		_, advised, _ := strings.Cut(strings.TrimSuffix(got, " on all members."), "--election-timeout to at least ")
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") || advised != c.timeout {
+			t.Errorf("%s: want %q and the timeout %q, got %q", name, c.want, c.timeout, got)
+		}
+	}
+}
+
 func TestAStaleMajorityIsNotTakenForAProblemOfTheNetwork(t *testing.T) {
 	s := healthy()[0]
 	s.Ready, s.NotReady = false, "no leader"

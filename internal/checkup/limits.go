@@ -11,6 +11,9 @@ const (
 	syncsPerTimeout      = 2
 	roundTripsPerTimeout = 5
 
+	// A round trip of more than queuedFactor times the shortest is spent in a queue. Less is the jitter of a long link.
+	queuedFactor = 2
+
 	// A leader is slow if it delays a call slowLeaderFactor times as long as another member would, plus
 	// slowLeaderExcess. The zones of one region differ by less than that, and so do equal members on busy machines.
 	slowLeaderFactor = 4

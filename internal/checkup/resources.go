@@ -42,21 +42,38 @@ func roundTrips(views []*api.Status) (found []api.Finding) {
 		if s.Vitals == nil {
 			continue
 		}
-		timeout := duration(s.Vitals.ElectionTimeoutS)
 		for _, m := range s.Members {
-			took, pair := duration(m.RoundTripS), [2]int{min(s.Node, m.Node), max(s.Node, m.Node)}
-			if roundTripsPerTimeout*took <= timeout || reported[pair] {
-				continue
+			pair := [2]int{min(s.Node, m.Node), max(s.Node, m.Node)}
+			if what, advice := judgeRoundTrip(&m, duration(s.Vitals.ElectionTimeoutS)); what != "" && !reported[pair] {
+				reported[pair] = true
+				found = append(found, finding(RoundTrips, api.Warning, pair[:], "a round trip between "+s.NameNodes(pair[:]...)+" "+what, advice))
 			}
-			reported[pair] = true
-			const step = 100 * time.Millisecond
-			found = append(found, finding(RoundTrips, api.Warning, pair[:],
-				fmt.Sprintf("a round trip between %s takes %v, which is too long for --election-timeout %v", s.NameNodes(pair[:]...), took, timeout),
-				fmt.Sprintf("Leaders may not last. Check the link and the load of both. If they are that far apart, set --election-timeout to at least %v on all members",
-					(roundTripsPerTimeout*took).Truncate(step)+step)))
 		}
 	}
 	return found
+}
+
+// judgeRoundTrip returns empty texts if all is well. It takes an election timeout only from the shortest round trip. The
+// others can include many seconds in a queue, and a failover that lasts as long costs the holders their locks.
+func judgeRoundTrip(m *api.Member, timeout time.Duration) (what, advice string) {
+	const step = 100 * time.Millisecond
+	took, shortest := duration(m.RoundTripS), duration(m.ShortestRoundTripS)
+	tooLong := func(d time.Duration) string {
+		return fmt.Sprintf("takes %v, which is too long for --election-timeout %v", d, timeout)
+	}
+	switch {
+	case roundTripsPerTimeout*took <= timeout:
+		return "", ""
+	case m.ShortestRoundTripS == 0: // an older release does not report it
+		return tooLong(took), "Check the link and the load of both. --election-timeout should be at least five times what ping shows between them"
+	case roundTripsPerTimeout*shortest > timeout:
+		return tooLong(shortest), fmt.Sprintf("Leaders may not last. Check the link and the load of both. "+
+			"If they are that far apart, set --election-timeout to at least %v on all members", (roundTripsPerTimeout*shortest).Truncate(step)+step)
+	case took > queuedFactor*shortest:
+		return fmt.Sprintf("takes %v instead of %v, because messages wait in a queue", took, shortDuration(m.ShortestRoundTripS)),
+			"The link is too narrow for the load or loses packets, or a member is too busy. Check the speed and the errors of their ports, and the load of both"
+	}
+	return "", ""
 }
 
 // limitTexts say what each limit counts, and what to do before it is reached.

@@ -59,6 +59,9 @@ const (
 	joinPoll  = 20 * time.Millisecond
 	joinRetry = 200 * time.Millisecond
 
+	// distanceLife is how long the shortest round trip to a member counts, and so how soon a longer path is noticed.
+	distanceLife = 3 * time.Second
+
 	// stopFlush is how long a stopping server waits for its last messages to be taken.
 	stopFlush = 250 * time.Millisecond
 

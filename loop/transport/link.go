@@ -16,6 +16,8 @@ type Link struct {
 	// RoundTrip is how long the member's answers have taken lately. It is 0 unless this node has led
 	// or tried to.
 	RoundTrip time.Duration
+	// ShortestRoundTrip is how long they take if they wait in no queue. It is 0 if RoundTrip is.
+	ShortestRoundTrip time.Duration
 }
 
 // Links returns the links by NodeID-1. Only the driving goroutine may call it.
@@ -32,6 +34,7 @@ func (t *Transport) Links() []Link {
 		links[i].DialError, _ = r.dialError.Load().(string)
 		links[i].Applicant = r.applicant.Load()
 		links[i].RoundTrip = m.roundTrips.lately.Summary(time.Duration(t.driver.Clock())).Typical
+		links[i].ShortestRoundTrip = min(m.roundTrips.distance.shortest, links[i].RoundTrip)
 	}
 	return links
 }

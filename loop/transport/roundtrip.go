@@ -18,8 +18,27 @@ const advisedRoundTrips = 5
 type roundTrips struct {
 	seconds    *metrics.PrometheusHistogram
 	lately     *recent.Durations
+	distance   distance
 	slowSince  consensus.MonotonicTime // 0: its last answer was in time
 	quietUntil consensus.MonotonicTime
+}
+
+// distance is the shortest recent round trip to a member. Queues and pauses only ever add to it.
+type distance struct {
+	shortest time.Duration // 0: the member has never answered
+	expires  consensus.MonotonicTime
+}
+
+// note takes a round trip that has ended at now. queued says that messages to the member wait on this machine. A narrow
+// link then delays every answer for as long as the load lasts, so the figure from before must not expire.
+func (d *distance) note(now consensus.MonotonicTime, took time.Duration, queued bool) {
+	renewed := now + consensus.MonotonicTime(distanceLife)
+	if queued {
+		d.expires = renewed
+	}
+	if d.shortest == 0 || took < d.shortest || now >= d.expires {
+		d.shortest, d.expires = took, renewed
+	}
 }
 
 func newRoundTrips(set *metrics.Set, to consensus.NodeID) roundTrips {
@@ -50,12 +69,24 @@ func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 		from.roundTrips.seconds.Update(took.Seconds())
 	}
 	from.roundTrips.lately.Add(time.Duration(now), took)
+	from.roundTrips.distance.note(now, took, from.out != nil && from.out.writer.HasQueue())
 	if from.roundTrips.warningDue(m.Sent, now, t.cfg.ElectionTimeout) {
-		t.driver.Log.Warn("round trips are too long for --election-timeout: a leader steps down unless a majority answers "+
-			"within it; raise it on all members, or check the link and that member's load",
-			"node", from.id, "address", route.address, "round_trip", took.Round(time.Millisecond).String(), "election_timeout", t.cfg.ElectionTimeout.String(),
-			"advised", (advisedRoundTrips * took).Round(10*time.Millisecond).String())
+		t.warnOfRoundTrips(from, route.address, took)
 	}
+}
+
+// warnOfRoundTrips advises a longer election timeout only for a member that is far away. It would not shorten a queue, and
+// would make every failover last as long.
+func (t *Transport) warnOfRoundTrips(m *member, address string, took time.Duration) {
+	shortest := m.roundTrips.distance.shortest
+	log := t.driver.Log.With("node", m.id, "address", address, "round_trip", took.Round(time.Millisecond).String(),
+		"shortest", shortest.Round(time.Microsecond).String(), "election_timeout", t.cfg.ElectionTimeout.String())
+	if advised := advisedRoundTrips * shortest; advised > t.cfg.ElectionTimeout {
+		log.Warn("round trips are too long for --election-timeout: a leader steps down unless a majority answers "+
+			"within it; raise it on all members, or check the link and that member's load", "advised", advised.Round(10*time.Millisecond).String())
+		return
+	}
+	log.Warn("messages to a nearby member wait in a queue: the link is too narrow for the load or loses packets, or that member is too busy")
 }
 
 // warningDue notes an answer. One pause delays many answers at once, so a member counts

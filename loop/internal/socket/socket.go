@@ -56,6 +56,7 @@ type Delivery struct {
 	Acknowledged uint64        // bytes, in all
 	Repeated     uint32        // packets, in all
 	Outstanding  bool          // some written bytes are not acknowledged yet
+	Unsent       bool          // some written bytes still wait for their first packet
 	Window       uint32        // for how many bytes the other machine has room; always 0 before Linux 5.4
 }
 

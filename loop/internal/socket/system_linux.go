@@ -34,6 +34,7 @@ func DeliveryOf(fd int) (Delivery, bool) {
 		Acknowledged: info.Bytes_acked,
 		Repeated:     info.Total_retrans,
 		Outstanding:  info.Unacked > 0 || info.Notsent_bytes > 0, // what our own firewall drops counts as not sent
+		Unsent:       info.Notsent_bytes > 0,
 		Window:       info.Snd_wnd,
 	}, true
 }

@@ -49,6 +49,13 @@ func NewWriter(nc net.Conn) *Writer {
 // Buffered returns how many written bytes the socket has not taken yet.
 func (w *Writer) Buffered() int { return int(w.buffered.Load()) }
 
+// HasQueue reports whether written bytes wait on this machine: here, or in the kernel if that tells.
+func (w *Writer) HasQueue() bool {
+	var d Delivery
+	_ = w.raw.Control(func(fd uintptr) { d, _ = DeliveryOf(int(fd)) }) // it fails only if the socket is closed
+	return d.Unsent || w.Buffered() > 0
+}
+
 // Write takes all of b. After an error, reads fail too.
 func (w *Writer) Write(b []byte) (int, error) {
 	w.mu.Lock()

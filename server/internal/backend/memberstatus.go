@@ -24,7 +24,8 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 		i := m.Node - 1
 		seen := &v.members[i]
 		one := api.Member{Node: int(m.Node), Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, Fallback: seen.link.Fallback, WaitingFor: seen.waitingFor,
-			TLS: m.TLS, Store: showID(m.Store), DialError: seen.link.DialError, RoundTripS: seen.link.RoundTrip.Seconds(),
+			TLS: m.TLS, Store: showID(m.Store), DialError: seen.link.DialError,
+			RoundTripS: seen.link.RoundTrip.Seconds(), ShortestRoundTripS: seen.link.ShortestRoundTrip.Seconds(),
 			QuorumRoundTripS: time.Duration(seen.pace.QuorumRoundTrip).Seconds(), CPUWaitS: time.Duration(seen.pace.CPUWait).Seconds()}
 		one.StaleStore = seen.stale
 		switch {

@@ -179,6 +179,20 @@ func TestAStaleMajorityIsNotTakenForAProblemOfTheNetwork(t *testing.T) {
 	}
 }
 
+func TestOneMembersWordDoesNotEndAClusterThatServes(t *testing.T) {
+	for _, memory := range []*api.Memory{nil, {Quorum: 2}} {
+		v := healthy()
+		v[0].Ready, v[0].NotReady, v[0].Memory = false, "no leader", memory
+		for i := 1; i <= 2; i++ {
+			v[0].Members[i].Up, v[0].Members[i].StaleStore = false, true
+		}
+		got := summary(Examine(now, v...))
+		if !strings.Contains(got, "the member that rejects them") || strings.Contains(got, "the stale members") {
+			t.Errorf("in memory: %v: %s", memory != nil, got)
+		}
+	}
+}
+
 func TestEveryFaultOfAMemberHasAFinding(t *testing.T) {
 	for _, condition := range []string{api.ConditionBehind, api.ConditionLearner, api.ConditionStopping, api.ConditionDiskHung, api.ConditionStoreLost} {
 		wantHosts(t, condition, func(v []*api.Status) { v[0].Members[1].Condition = condition })

@@ -87,13 +87,20 @@ func staleStores(views []*api.Status) []api.Finding {
 	if stale == nil {
 		return nil
 	}
-	if views[0].Memory != nil {
-		return []api.Finding{staleMemory(views[0], stale)}
-	}
-	advice := `If it is a second process on a copy, stop it. Otherwise stop that member, and read "Replace a machine" in the manual`
 	voters := api.Voters(views[0].Members)
 	sound := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return slices.Contains(stale, m.Node) })
-	if 2*len(sound) <= len(voters) {
+	quorumIsStale := 2*len(sound) <= len(voters)
+	// The word of one member must not end a cluster that serves, because its own record may be what is wrong.
+	disputed := quorumIsStale && slices.ContainsFunc(views, func(s *api.Status) bool { return s.Ready })
+	if views[0].Memory != nil {
+		return []api.Finding{staleMemory(views[0], stale, disputed)}
+	}
+	advice := `If it is a second process on a copy, stop it. Otherwise stop that member, and read "Replace a machine" in the manual`
+	switch {
+	case disputed:
+		advice = `They serve, so stop them only if their disks were reverted or have lost writes, and then read "Recover from the loss of a majority" ` +
+			"in the manual. Otherwise replace the member that rejects them"
+	case quorumIsStale:
 		advice = `Stop the stale members first. Unless you can put their latest disks back, run "ticketd recover" on a member that is not stale, ` +
 			`as "Recover from the loss of a majority" in the manual says`
 	}

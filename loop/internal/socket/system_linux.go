@@ -64,7 +64,8 @@ const resendMax = time.Second
 
 // resendSoon applies Options.Resend. It ignores errors, because the connection works without any of the options.
 func resendSoon(fd int, least time.Duration) {
-	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_THIN_LINEAR_TIMEOUTS, 1) // the first waits do not double
+	// This keeps the first waits from doubling, but only with fewer than four packets in flight, and after the first slow start.
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_THIN_LINEAR_TIMEOUTS, 1)
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMaxMillis, int(resendMax.Milliseconds()))
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMinMicros, int(least.Microseconds()))
 }

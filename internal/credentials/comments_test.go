@@ -51,7 +51,7 @@ func TestAServerRefusesAFileThatBeginsWithAComment(t *testing.T) {
 	for text, line := range map[string]int{"#hunter2\n": 1, "# hunter2\na\n": 1, "\ufeff#hunter2\r\na": 1, "\n \n  #hunter2\na": 3} {
 		_, err := Secrets("--secrets", f.write("s", text))
 		got := fmt.Sprint(err)
-		if !strings.Contains(got, fmt.Sprint("line ", line)) || !strings.Contains(got, "without an outage") || strings.Contains(got, "hunter2") {
+		if !strings.Contains(got, fmt.Sprint("line ", line)) || !strings.Contains(got, "move it below the secret") || strings.Contains(got, "hunter2") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -46,14 +46,10 @@ func SecretLines(text []byte) (secrets []string) {
 	return secrets
 }
 
-// leadingCommentError explains why a server does not just skip the line: it would then turn
-// away the released clients and members that have a copy of the file. The steps are a
-// rotation. The copy in quotes is needed beside the line because release 1.0.0 takes quotes literally.
-const leadingCommentError = `%s begins with a comment (line %d starts with #), which clients and members of releases 1.0.0 and 1.1.0 ` +
-	`would send as their secret. If none of them has this line first, move it below a secret. Otherwise, to change the file without an outage: ` +
-	`(1) on every server, append a copy of the line in quotes, and a new secret that does not start with #; ` +
-	`(2) move the new secret to the first line on every server, and give it to every client; ` +
-	`(3) remove the line and its copy. A server accepts the file after its step 2. Until then, a reload revokes nothing`
+// A server does not just skip a leading comment, because it would then turn away the clients and members of releases
+// 1.0.0 and 1.1.0 that have a copy of the file. They send that line as their secret.
+const leadingCommentError = `%s begins with a comment (line %d): move it below the secret. Until then, a reload revokes nothing. ` +
+	`To upgrade from 1.1.0 or older without an outage, read docs/UPGRADING.md#a-secret-file-that-begins-with-a-comment`
 
 // secret is a line of a secret file that is not blank. It may be a comment.
 type secret struct {

@@ -5,7 +5,9 @@ package tomltext
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pelletier/go-toml/v2"
 )
@@ -18,7 +20,21 @@ func Decode(text []byte, v any) (line int, err error) {
 	if !ok {
 		return 0, err
 	}
-	line, _ = located.Position()
-	problem, _, _ := strings.Cut(strings.TrimPrefix(located.Error(), "toml: "), " into ") // a Go type follows
-	return line, errors.New(problem)
+	line, column := located.Position()
+	problem, goType, _ := strings.Cut(strings.TrimPrefix(located.Error(), "toml: "), " into ")
+	if key := located.Key(); len(key) > 0 && strings.HasPrefix(goType, "struct field") { // any other key may be a stray secret
+		problem = key[len(key)-1] + ": " + problem
+	}
+	return line, errors.New(withWholeCharacter(problem, bytes.Split(text, []byte("\n"))[line-1][column-1:]))
+}
+
+// withWholeCharacter corrects a problem about the first character of rest that is not ASCII. The parser takes its first
+// byte for the character, and so calls a no-break space U+00C2.
+func withWholeCharacter(problem string, rest []byte) string {
+	rest = bytes.TrimLeftFunc(rest, func(r rune) bool { return r < utf8.RuneSelf })
+	r, size := utf8.DecodeRune(rest)
+	if size < 2 {
+		return problem
+	}
+	return strings.Replace(problem, fmt.Sprintf("%#U", rest[0]), fmt.Sprintf("%#U", r), 1)
 }

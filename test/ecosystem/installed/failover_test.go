@@ -3,6 +3,7 @@
 package installed
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -120,6 +121,17 @@ func clone(t *testing.T) string {
 	dir := t.TempDir()
 	run(t, "../../..", "git", "clone", "--quiet", ".", dir)
 	return dir
+}
+
+// wantLicence checks that the directory which matches pattern has the project's LICENSE and NOTICE.
+func wantLicence(t *testing.T, pattern string) {
+	t.Helper()
+	for _, name := range []string{"LICENSE", "NOTICE"} {
+		found := require.Value(filepath.Glob(filepath.Join(pattern, name)))
+		if len(found) != 1 || !bytes.Equal(require.Value(os.ReadFile(found[0])), require.Value(os.ReadFile("../../../"+name))) {
+			t.Errorf("%s lacks the project's %s", pattern, name)
+		}
+	}
 }
 
 // run runs a command in dir, and returns its output.

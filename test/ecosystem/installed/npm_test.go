@@ -49,10 +49,11 @@ func TestTheNPMTarball(t *testing.T) {
 	if got := strings.TrimSpace(run(t, project, "node", "-p", "require('ticketlock/package.json').version")); got != "1.2.3-rc1" {
 		t.Errorf("the package has the version %s", got)
 	}
-	for _, file := range []string{"LICENSE", "NOTICE", "fencing/postgresql.sql", "dist/index.d.ts", "dist/testing.js"} {
+	for _, file := range []string{"fencing/postgresql.sql", "dist/index.d.ts", "dist/testing.js"} {
 		_, err := os.Stat(filepath.Join(project, "node_modules/ticketlock", file))
 		require.NoError(t, err)
 	}
+	wantLicence(t, filepath.Join(project, "node_modules/ticketlock"))
 	holdWithNode(t, project)
 }
 
@@ -62,6 +63,7 @@ func TestNPMInstallsFromAClone(t *testing.T) {
 	source := clone(t)
 	project := npmProject(t, "--install-links", filepath.Join(source, "client/typescript"))
 	require.NoError(t, os.RemoveAll(source))
+	wantLicence(t, filepath.Join(project, "node_modules/ticketlock"))
 	holdWithNode(t, project)
 }
 

@@ -22,7 +22,15 @@ func TestThePythonWheel(t *testing.T) {
 	python := filepath.Join(project, "venv/bin/python")
 	run(t, project, "python3", "-m", "venv", "--without-pip", "venv")
 	run(t, project, "python3", "-m", "pip", "--python", python, "install", "--no-index", "ticketlock-1.2.3-py3-none-any.whl")
+	wantLicence(t, filepath.Join(project, "venv/lib/*/site-packages/ticketlock-*.dist-info/licenses"))
 	program := exec.Command(python, "-I", "holder.py")
 	program.Dir = project
 	holdThroughFailover(t, program)
+}
+
+func TestPipInstallsTheLicenceFromAGitURL(t *testing.T) {
+	t.Parallel()
+	project := t.TempDir()
+	run(t, project, "python3", "-m", "pip", "install", "--target", ".", "git+file://"+clone(t)+"#subdirectory=client/python")
+	wantLicence(t, filepath.Join(project, "ticketlock-*.dist-info/licenses"))
 }

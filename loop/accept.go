@@ -137,11 +137,29 @@ func (g *gate) logRefused(name, client string) {
 	})
 }
 
-// assign picks the event loop that has the fewest connections, and counts one more for it.
+// assign picks the event loop in use that has the fewest connections, and counts one more for it.
 func (s *Server) assign() *ioLoop {
-	l := slices.MinFunc(s.loops, func(a, b *ioLoop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
+	l := slices.MinFunc(s.loopsInUse(), func(a, b *ioLoop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
 	l.load.Add(1)
 	return l
+}
+
+// loopsInUse returns the event loops that may get the next connection. Few connections share few loops, because a
+// commit has to wake each loop that it has answers for.
+//
+// Idle connections count too. A connection never changes its loop, and the spare ones on a follower all become busy
+// when it is elected.
+func (s *Server) loopsInUse() []*ioLoop {
+	if s.cfg.UseAllLoops {
+		return s.loops
+	}
+	conns := 0
+	for _, l := range s.loops {
+		conns += int(l.load.Load())
+	}
+	groups := max(len(s.loops)/loopsPerGroupMin, 1)
+	groupsInUse := min(1+conns/connsPerLoopGroup, groups)
+	return s.loops[:len(s.loops)*groupsInUse/groups]
 }
 
 // admitPlain rejects a client or hands it to an event loop. It returns only when the loop has

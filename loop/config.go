@@ -56,6 +56,8 @@ type Config struct {
 
 	// IOLoops is the number of event loops, from 1 to IOLoopsMax.
 	IOLoops int
+	// UseAllLoops spreads even a few connections over all event loops.
+	UseAllLoops bool
 
 	// Transport is nil for a standalone server.
 	Transport *transport.Config

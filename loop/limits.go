@@ -83,6 +83,12 @@ const (
 	// IOLoopsMax bounds the event loops. Each takes four of the reserved descriptors.
 	IOLoopsMax = 32
 
+	// The event loops come into use in groups of at least loopsPerGroupMin, one group for every connsPerLoopGroup
+	// connections. Four loops keep the sequencer busy if requests are pipelined, and else have time for 64 busy clients.
+	// A single new loop would get all the next connections, which may be those of one busy program.
+	loopsPerGroupMin  = 4
+	connsPerLoopGroup = 64
+
 	// acceptors is the number of goroutines that accept on each port. One would be too slow,
 	// since it waits for an event loop to take each connection.
 	acceptors = 4

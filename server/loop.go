@@ -27,6 +27,7 @@ func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queu
 		Proxies:     c.TrustedProxies,
 		MaxConns:    c.MaxConns,
 		IOLoops:     c.IOLoops,
+		UseAllLoops: c.UseAllLoops,
 		MaxLease:    c.MaxLease,
 		Limits:      loop.DefaultLimits(),
 		Log:         c.Log.Logger,

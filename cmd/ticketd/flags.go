@@ -79,7 +79,7 @@ type serveFlags struct {
 	MaxHTTPWaiters   uint32 `group:"limits" name:"max-http-waiters" default:"10000" placeholder:"N" help:"Maximum number of waiting HTTP calls on this node (default ${default})."`
 	MaxWatchers      uint16 `group:"limits" default:"128" placeholder:"N" help:"Maximum number of streams of /locks/watch on this node. A few more are kept for the watches of operators (default ${default})."`
 	MaxConns         int    `group:"limits" default:"0" placeholder:"N" help:"Maximum number of client connections, which the open-file limit must allow (default: what that allows, at most 50000). At the limit, a newcomer evicts an idle connection of a name or host that has far more, and holders may use a reserve of 64."`
-	IOLoops          int    `group:"limits" name:"io-loops" default:"0" placeholder:"N" help:"Number of event loops that serve clients (default: 1 up to five processors, and one more for every two beyond four)."`
+	IOLoops          int    `group:"limits" name:"io-loops" default:"0" placeholder:"N" help:"Number of event loops that serve clients (default: 1 up to five processors, and one more for every two beyond four; few connections then share only some of them)."`
 	MaxInflight      uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of keys in the unanswered requests of one connection, counting every key that a set or pool names (default ${default})."`
 
 	LogFormat  string     `group:"logging" enum:"text,json" default:"text" placeholder:"text|json" help:"Format of the log on standard error (default ${default})."`

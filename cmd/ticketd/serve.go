@@ -86,6 +86,7 @@ func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.MaxHTTPWaiters, cfg.MaxInflight, cfg.MaxConns = f.MaxHTTPWaiters, f.MaxInflight, f.MaxConns
 	cfg.MaxWatchers = int(f.MaxWatchers)
 	cfg.IOLoops, cfg.Pprof = cmp.Or(f.IOLoops, cfg.IOLoops), f.Pprof
+	cfg.UseAllLoops = f.IOLoops != 0
 	cfg.LogHistory = f.LogHistory
 }
 

@@ -25,3 +25,13 @@ func TestTheFlagsHaveTheDefaultsOfPackageServer(t *testing.T) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }
+
+func TestWhoeverSetsTheNumberOfLoopsGetsAllOfThem(t *testing.T) {
+	cfg := server.DefaultConfig()
+	var flags serveFlags
+	flags.IOLoops = cfg.IOLoops
+	flags.copySettings(&cfg)
+	if !cfg.UseAllLoops {
+		t.Error("few connections would share few loops")
+	}
+}

@@ -196,6 +196,10 @@ const (
 
 	// slowWrite is when an unfinished write is logged.
 	slowWrite = time.Second
+
+	// notableSnapshotBytes is the size below which a snapshot is logged only for debugging. A busy server with few
+	// locks takes several a second.
+	notableSnapshotBytes = 4 << 20
 )
 
 // clientTimeouts, with the keep-alive frames, bound how long a vanished client goes unnoticed.

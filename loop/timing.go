@@ -157,7 +157,11 @@ func (m *diskMetrics) written(ws []consensus.Write, began, ended time.Duration) 
 			took := ended - m.snapshotBegan
 			m.snapshots.Update(took.Seconds())
 			m.snapshotSizes.Update(float64(s.Bytes))
-			m.log.Info("saved snapshot", "slot", uint64(s.Slot), "bytes", s.Bytes, "took", took.Round(time.Microsecond).String())
+			log := m.log.Info
+			if s.Bytes < notableSnapshotBytes {
+				log = m.log.Debug
+			}
+			log("saved snapshot", "slot", uint64(s.Slot), "bytes", s.Bytes, "took", took.Round(time.Microsecond).String())
 		}
 	}
 }

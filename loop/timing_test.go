@@ -72,7 +72,7 @@ func TestASnapshotIsTimedFromItsFirstChunk(t *testing.T) {
 		{Chunk: &consensus.Chunk{Gen: 1}}, // abandoned
 		{Chunk: &consensus.Chunk{Gen: 2}},
 		{Chunk: &consensus.Chunk{Gen: 2, Index: 1}},
-		{Snapshot: &consensus.SnapshotMeta{Gen: 2, Slot: 9, Bytes: 5000}},
+		{Snapshot: &consensus.SnapshotMeta{Gen: 2, Slot: 9, Bytes: 5_000_000}},
 	} {
 		began := time.Duration(second) * time.Second
 		m.written([]consensus.Write{w}, began, began+time.Second/2)
@@ -80,10 +80,20 @@ func TestASnapshotIsTimedFromItsFirstChunk(t *testing.T) {
 	ts.expectMetrics(t, map[string]string{
 		"ticketd_snapshot_duration_seconds_count": "1",
 		"ticketd_snapshot_duration_seconds_sum":   "2.5",
-		"ticketd_snapshot_size_bytes_sum":         "5000",
+		"ticketd_snapshot_size_bytes_sum":         "5000000",
 		"ticketd_write_duration_seconds_sum":      "2",
 	})
-	if !ts.log.has(`"saved snapshot" slot=9 bytes=5000 took=2.5s`) {
+	if !ts.log.has(`"saved snapshot" slot=9 bytes=5000000 took=2.5s`) {
+		t.Errorf("logged: %s", ts.log.text())
+	}
+}
+
+func TestASmallSnapshotIsCountedButNotLogged(t *testing.T) {
+	cfg, ts := unstarted()
+	m := newDiskMetrics(cfg)
+	m.written([]consensus.Write{{Snapshot: &consensus.SnapshotMeta{Bytes: notableSnapshotBytes - 1}}}, 0, time.Second)
+	ts.expectMetrics(t, map[string]string{"ticketd_snapshot_duration_seconds_count": "1"})
+	if ts.log.has("snapshot") {
 		t.Errorf("logged: %s", ts.log.text())
 	}
 }

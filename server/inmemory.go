@@ -27,6 +27,9 @@ import (
 // long as a member catches up.
 const catchUpRateInMemory = 32 << 20
 
+// snapshotBytesInMemory replaces snapshotBytes. Without a disk, early snapshots save no writes, and cost processor time.
+const snapshotBytesInMemory = 16 << 20
+
 // MemoryMember is one machine of a cluster in memory. It is an applicant, then a Server, and an applicant again
 // whenever that cluster is lost. Package memorycluster decides when, and this type does the I/O. It is safe for
 // concurrent use.

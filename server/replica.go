@@ -31,9 +31,9 @@ const waiterDelay = 5 * time.Millisecond
 // commands by hand. After a burst they lag by one heartbeat at most.
 const commitNoticesMax = 8
 
-// snapshotBytes is the least log growth between snapshots. It keeps the store small
-// and the replay at startup short.
-const snapshotBytes = 16 << 20
+// snapshotBytes is the least log growth between snapshots. It is far below the size of the store's memtable, so that
+// a snapshot deletes most entries before Pebble would copy them into a table.
+const snapshotBytes = 2 << 20
 
 // snapshotPause between chunks of 256 KiB limits a snapshot to about 10 MB/s, and
 // with it the flushes and compactions that follow.
@@ -162,6 +162,9 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		cfg.RenewalGap = consensus.MonotonicTime(renewalGap)
 		cfg.WaiterDelay = consensus.MonotonicTime(waiterDelay)
 		cfg.Consensus.SnapshotBytes = snapshotBytes
+		if c.Memory {
+			cfg.Consensus.SnapshotBytes = snapshotBytesInMemory
+		}
 		cfg.Consensus.SnapshotPause = consensus.MonotonicTime(snapshotPause)
 	}
 	return cfg, nil

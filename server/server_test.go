@@ -100,3 +100,23 @@ func TestRedirectsNameTheMemberListsAddressesAndNotTheBoundOnes(t *testing.T) {
 		t.Errorf("redirects to node 2 would name %+v, error %v", m.Addresses, err)
 	}
 }
+
+func TestOnlyAServerWithAStoreTakesEarlySnapshots(t *testing.T) {
+	member := &memberlist.List{Self: 1, Members: []consensus.Member{{Node: 1}}}
+	for name, c := range map[string]struct {
+		member *memberlist.List
+		memory bool
+		want   uint64
+	}{
+		"standalone on disk":   {nil, false, snapshotBytes},
+		"member on disk":       {member, false, snapshotBytes},
+		"standalone in memory": {nil, true, 0},
+		"member in memory":     {member, true, snapshotBytesInMemory},
+	} {
+		cfg := DefaultConfig()
+		cfg.Member, cfg.Memory = c.member, c.memory
+		if got, err := cfg.nodeConfig(consensus.Recovered{}, nil); err != nil || got.Consensus.SnapshotBytes != c.want {
+			t.Errorf("%s: a snapshot after %d bytes, want %d; error %v", name, got.Consensus.SnapshotBytes, c.want, err)
+		}
+	}
+}

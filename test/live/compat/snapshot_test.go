@@ -15,7 +15,7 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// snapshotBytes is how much log makes a server take a snapshot.
+// snapshotBytes is enough log to make a server of any release take a snapshot.
 const snapshotBytes = 16 << 20
 
 // snapshot writes to the log until every running node has stored its first snapshot.

@@ -12,20 +12,35 @@ const headline = "headline"
 type question struct {
 	title string
 	// loads have one name, so the fastest of them counts for each side.
-	loads []load
-	// raw loads come from ticketbench, because a client library would limit them before the servers do.
-	raw bool
+	loads  []load
+	source loadSource
 	// serial loads have one holder at a time, so the I/O threads of Redis cannot help.
 	serial bool
 }
 
-const mostInFlight = "up to 2,048 pairs in flight"
+// loadSource says which programs load the servers.
+type loadSource int
+
+const (
+	fromLibraries           loadSource = iota // a client for each caller; for Redis that is go-redis
+	fromPipeliningLibraries                   // one client for all goroutines; for Redis that is rueidis
+	fromTicketbench                           // because a client library would limit the rate before the servers do
+)
+
+const (
+	mostInFlight   = "up to 2,048 pairs in flight"
+	mostGoroutines = "up to 2,048 goroutines"
+)
 
 // pipelines include a shallow one, because a deep one can overload etcd.
 var pipelines = []load{{mostInFlight, 16, 128, 0, ""}, {mostInFlight, 64, 32, 0, ""}, {mostInFlight, 16, 16, 0, ""}}
 
+// goroutines include a small number for the same reason.
+var goroutines = []load{{mostGoroutines, 1, 2048, 0, ""}, {mostGoroutines, 1, 256, 0, ""}}
+
 var questions = []question{
-	{title: "The highest rate", loads: pipelines, raw: true},
+	{title: "The highest rate", loads: pipelines, source: fromTicketbench},
+	{title: "One Go program", loads: goroutines, source: fromPipeliningLibraries},
 	{title: "Many clients", loads: []load{goSeparate}},
 	{title: "One contended key", loads: []load{goContending}, serial: true},
 	{title: "One caller", loads: []load{{"one lock at a time", 1, 1, 0, ""}}, serial: true},
@@ -34,28 +49,46 @@ var questions = []question{
 // headlineRivals are the columns beside ours.
 var headlineRivals = []rival{{threeRedisWithTLS, "three Redis"}, {"etcd", "three etcd"}, {"redis", "one plain Redis"}}
 
-// headlineParts has one part for the client libraries, and one for ticketbench.
+// headlineParts has one part for each source of load.
 func (c *comparison) headlineParts() []part {
-	// A run at the highest rate is long enough to include the upkeep of a log.
-	return []part{c.headlinePart(false, 3*c.size.briefLength/2), c.headlinePart(true, 5*c.size.briefLength)}
+	peak := 5 * c.size.briefLength // long enough to include the upkeep of a log
+	return []part{
+		c.headlinePart(fromLibraries, 3*c.size.briefLength/2),
+		c.headlinePart(fromPipeliningLibraries, peak/libraryStretch),
+		c.headlinePart(fromTicketbench, peak),
+	}
 }
 
-func (c *comparison) headlinePart(raw bool, length time.Duration) part {
-	servers := append(c.equalRedis(equalDisk, threeRedisWithTLS),
-		c.equalMembers(equalDisk, membersWithTLS),
-		c.loadedBy(c.oneRedis(), "go", theirGoLoad+"commands", 1),
-		c.loadedBy(c.etcdWithTLS(), "go", theirGoLoad+"etcd", 1))
+func (c *comparison) headlinePart(source loadSource, length time.Duration) part {
+	servers := c.headlineServers(source)
 	for _, s := range servers {
-		if raw {
-			s.library = nil
-		}
 		for _, q := range questions {
-			if q.raw == raw && (!q.serial || !s.ioThreads) {
+			if q.source == source && (!q.serial || !s.ioThreads) {
 				s.loads = append(s.loads, q.loads...)
 			}
 		}
 	}
 	return part{headline, besideRivals, c.manyRoundsOf(length), pinned(servers)}
+}
+
+func (c *comparison) headlineServers(source loadSource) []*server {
+	threeRedis := c.equalRedis(equalDisk, threeRedisWithTLS)
+	oneRedis := c.loadedBy(c.oneRedis(), "go", theirGoLoad+"commands", 1)
+	etcd := c.loadedBy(c.etcdWithTLS(), "go", theirGoLoad+"etcd", 1)
+	servers := slices.Concat(threeRedis, []*server{c.equalMembers(equalDisk, membersWithTLS), oneRedis, etcd})
+	switch source {
+	case fromPipeliningLibraries:
+		c.loadedBy(oneRedis, "go", theirGoLoad+"rueidis", 1)
+		for _, s := range threeRedis {
+			c.loadedBy(s, "go", theirGoLoad+"rueidis-replicated", 1)
+		}
+	case fromTicketbench:
+		servers = append(c.equalRedis(equalDisk, threeRedisWithoutTLS), servers...) // for costOfTLS
+		for _, s := range servers {
+			s.library = nil
+		}
+	}
+	return servers
 }
 
 // answer is a question with its figures.
@@ -70,21 +103,45 @@ type rivalAnswer struct {
 	Title string
 }
 
-// answers come from the last comparison that has every cell, so that the table is never a mixture of two.
+// answers come from the last of the comparisons that have the most rows, so that the table is never a mixture of two.
 func (all results) answers() (answers []answer) {
-	var keys []key
+	for _, records := range all.comparisons() {
+		if rows := records.completeAnswers(); len(rows) >= len(answers) {
+			answers = rows
+		}
+	}
+	return answers
+}
+
+// completeAnswers leaves out the rows that lack a cell.
+func (all results) completeAnswers() (answers []answer) {
 	for _, q := range questions {
-		keys = append(keys, key{headline, q.loads[0].name, membersWithTLS})
+		keys := []key{{headline, q.loads[0].name, membersWithTLS}}
 		for _, r := range headlineRivals {
 			keys = append(keys, key{headline, q.loads[0].name, r.target})
 		}
-	}
-	for sides := range slices.Chunk(all.latest(keys...), 1+len(headlineRivals)) {
-		a := answer{Title: questions[len(answers)].title, Ours: sides[0]}
+		sides := all.latest(keys...)
+		if sides == nil {
+			continue
+		}
+		a := answer{Title: q.title, Ours: sides[0]}
 		for i, r := range headlineRivals {
 			a.Rivals = append(a.Rivals, rivalAnswer{equalPairing{pairing: pairing{a.Ours, sides[1+i]}}, r.title})
 		}
 		answers = append(answers, a)
 	}
 	return answers
+}
+
+// costOfTLS compares the highest rate of our members, which have TLS, with that of three Redis with and without it.
+type costOfTLS struct{ With, Without equalPairing }
+
+// costOfTLS is nil if it was never measured.
+func (all results) costOfTLS() *costOfTLS {
+	of := func(target string) key { return key{headline, mostInFlight, target} }
+	sides := all.latest(of(membersWithTLS), of(threeRedisWithTLS), of(threeRedisWithoutTLS))
+	if sides == nil {
+		return nil
+	}
+	return &costOfTLS{With: equalPairing{pairing: pairing{sides[0], sides[1]}}, Without: equalPairing{pairing: pairing{sides[0], sides[2]}}}
 }

@@ -31,6 +31,31 @@ func TestAnIncompleteRunDoesNotChangeTheHeadline(t *testing.T) {
 	}
 }
 
+func TestTheHeadlineLeavesOutARowThatWasNeverMeasured(t *testing.T) {
+	need.Slow(t)
+	lacksGoroutines := func(r record) bool { return r.Load == mostGoroutines }
+	got := slices.DeleteFunc(append(rivalsRun("1", 50), rivalsRun("2", 200)...), lacksGoroutines).answers()
+	if len(got) != len(questions)-1 || got[1].Title != "Many clients" || got[1].Ours.Time != "2" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestTheMethodGivesTheRatioAgainstRedisWithoutTLS(t *testing.T) {
+	need.Slow(t)
+	all := rivalsRun("1", 400)
+	for i := range all {
+		if all[i].Target == threeRedisWithoutTLS {
+			all[i].PairsPerSec, all[i].Runs = 160, []float64{160}
+		}
+	}
+	got := generated(t, updateMethod, all, summaryBegin+summaryEnd)
+	for _, want := range []string{"100 pairs a second with TLS, and 160 without", "reach 400.", "is 2.50×** instead of 4.00×."} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}
+
 func TestTheVerdictOnARatio(t *testing.T) {
 	for want, ours := range map[string][]float64{ // against 100 in each round
 		"1.10×, level":        {110, 110, 110, 110, 110},
@@ -61,7 +86,7 @@ func TestEachRatioInTheREADMECanBeCheckedFromItsRates(t *testing.T) {
 		return n
 	}
 	cell := regexp.MustCompile(`([\d,]+) \(([\d.]+)×(, level)?`)
-	if got, want := len(cell.FindAllString(section, -1)), len(questions)*len(headlineRivals); got != want {
+	if got, want := len(cell.FindAllString(section, -1)), len(recorded(t).answers())*len(headlineRivals); got != want || got == 0 {
 		t.Errorf("the README has %d ratios with their rates, want %d", got, want)
 	}
 	for line := range strings.Lines(section) {

@@ -232,7 +232,7 @@ func printRatios(records results) error {
 	return nil
 }
 
-// draw regenerates the report and the picture in home, and the figures in readme, if any.
+// draw regenerates the report and the picture in home, and if there is a readme, the figures in it and in the method.
 func draw(home, readme string) error {
 	all, err := readResults(home)
 	if err != nil {
@@ -240,7 +240,7 @@ func draw(home, readme string) error {
 	}
 	err = errors.Join(writeReport(all, filepath.Join(home, "RESULTS.md")), drawPicture(all, filepath.Join(home, "results", "headline.svg")))
 	if readme != "" {
-		err = errors.Join(err, updateSummary(all, readme))
+		err = errors.Join(err, updateSummary(all, readme), updateMethod(all, filepath.Join(home, methodPage)))
 	}
 	return err
 }

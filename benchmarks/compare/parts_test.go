@@ -35,7 +35,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	}
 	for name, want := range map[string]int{
 		"memory": 9, "disk": 9, "three": 6, "tls": 8, "failover": 2, "expiry": 1, "sizing": 7, "cpu-tls": 2, "http": 2,
-		headline: 23 + 4*threaded, equalDisk: 6 + threaded, fastExt4: 4, rivalsGo: 9, rivalsDistant: 4, "fleet-go": 1, "handshakes": 3, "holders": 3,
+		headline: 34 + 9*threaded, equalDisk: 6 + threaded, fastExt4: 4, rivalsGo: 9, rivalsDistant: 4, "fleet-go": 1, "handshakes": 3, "holders": 3,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == fastExt4 {

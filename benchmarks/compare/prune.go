@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -71,6 +72,6 @@ func (all results) tables() (string, error) {
 	r := newReport(all)
 	r.all, r.Machines, r.Versions, r.Sources, r.Errors = nil, nil, nil, nil, 0
 	var text strings.Builder
-	err := templates.Execute(&text, r)
+	err := errors.Join(templates.Execute(&text, r), templates.ExecuteTemplate(&text, "method", r))
 	return text.String(), err
 }

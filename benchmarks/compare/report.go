@@ -33,6 +33,7 @@ type report struct {
 	Sources      []source
 
 	Answers                    []answer
+	CostOfTLS                  *costOfTLS
 	Equal, FastDisks           []equalRow
 	InEachLanguage, WithPauses []rivalRow
 
@@ -48,6 +49,7 @@ type section struct {
 func newReport(all results) *report {
 	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
 	r.Answers = all.answers()
+	r.CostOfTLS = all.costOfTLS()
 	r.Equal = all.equalRows(besideHeadline)
 	r.FastDisks = all.equalRows(onFastDisks)
 	r.InEachLanguage = all.rivalRows(inEachLanguage)
@@ -157,12 +159,20 @@ const (
 )
 
 // updateSummary writes the headline figures into a page.
-func updateSummary(all results, file string) error {
-	var summary strings.Builder
-	if err := templates.ExecuteTemplate(&summary, "summary", newReport(all)); err != nil {
+func updateSummary(all results, file string) error { return updatePage(all, file, "summary") }
+
+// methodPage describes how the headline is measured. Its path is relative to the home of the results.
+const methodPage = "clients/README.md"
+
+// updateMethod writes what TLS costs Redis into a page.
+func updateMethod(all results, file string) error { return updatePage(all, file, "method") }
+
+func updatePage(all results, file, templateName string) error {
+	var text strings.Builder
+	if err := templates.ExecuteTemplate(&text, templateName, newReport(all)); err != nil {
 		return err
 	}
-	return replaceGenerated(file, summaryBegin, summary.String())
+	return replaceGenerated(file, summaryBegin, text.String())
 }
 
 // replaceGenerated replaces what a file has between the lines begin and summaryEnd.

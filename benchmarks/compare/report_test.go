@@ -180,7 +180,9 @@ func recorded(t *testing.T) results {
 
 func TestThePagesShowTheRecordedResults(t *testing.T) {
 	all := recorded(t)
-	for file, write := range map[string]func(results, string) error{"benchmarks/RESULTS.md": writeReport, "README.md": updateSummary} {
+	for file, write := range map[string]func(results, string) error{
+		"benchmarks/RESULTS.md": writeReport, "README.md": updateSummary, "benchmarks/" + methodPage: updateMethod,
+	} {
 		if text := contents(t, file); generated(t, write, all, text) != text {
 			t.Errorf("%s is out of date: run benchmarks/run draw", file)
 		}

@@ -77,7 +77,7 @@ func (s *server) protocol() string {
 	switch s.target {
 	case "baseline", "plain", membersWithTLS:
 		return "ticketd"
-	case threeRedisWithTLS:
+	case threeRedisWithTLS, threeRedisWithoutTLS:
 		return "redis"
 	}
 	return s.target

@@ -19,11 +19,12 @@ const lease = 30 * time.Second
 
 func main() {
 	load.Main(map[string]func(load.Run) (load.Figures, error){
-		"redislock":  redislockPairs,
-		"commands":   unreplicatedPairs,
-		"replicated": replicatedPairs,
-		"rueidis":    rueidisPairs,
-		"etcd":       etcdPairs,
+		"redislock":          redislockPairs,
+		"commands":           unreplicatedPairs,
+		"replicated":         replicatedPairs,
+		"rueidis":            rueidisPairs,
+		"rueidis-replicated": replicatedRueidisPairs,
+		"etcd":               etcdPairs,
 	})
 }
 

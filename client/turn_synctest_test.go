@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"testing/synctest"
 	"time"
 
 	"ticketing/internal/caller"
@@ -158,6 +159,7 @@ func TestACancelledQuestionWithdrawsTheEarlierTry(t *testing.T) {
 		cancel := env.waitInTurn(new(caller.Arrival))
 		pass(time.Second)
 		cancel()
+		synctest.Wait() // Close would send the withdrawal on yet another connection
 	})
 }
 

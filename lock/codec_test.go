@@ -163,7 +163,7 @@ func TestSettingsThatCannotBeReadAreRefused(t *testing.T) {
 		"0 bytes":       nil,
 		"24 bytes":      good[:24],
 		"26 bytes":      append(bytes.Clone(good), 0),
-		"version 6":     newer,
+		"version 7":     newer,
 		"unknown flags": flags,
 	} {
 		if _, err := DecodeSettings(b); err == nil || !strings.Contains(err.Error(), want) {

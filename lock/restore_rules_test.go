@@ -214,6 +214,12 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, tc.want)
 		}
 	}
+	// A later waiter may have an earlier stamp, so this rule is checked at the end.
+	for take, hasToWait := range map[uint8]bool{2: false, 3: true} {
+		if _, err := restore(waiter(job(3, take))...); strings.Contains(fmt.Sprint(err), "which is not held") == hasToWait {
+			t.Errorf("a pool that takes %d of three keys, one of which is held: got %v", take, err)
+		}
+	}
 	for want, header := range map[string][]byte{"lacks 1 records of history": oneEnd, "lacks 1 grants and 0": head(Version, 1, 0)} {
 		if _, err := restore(header); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

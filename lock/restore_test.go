@@ -124,7 +124,7 @@ func TestARestorerSaysWhatIsWrong(t *testing.T) {
 		at     int
 		bytes  []byte
 	}{
-		{"version 6, and this program reads versions up to 5", header, 1, []byte{0, 0, 0, 6}},
+		{"version 7, and this program reads versions up to 6", header, 1, []byte{0, 0, 0, 7}},
 		{"version 0, and", header, 1, []byte{0, 0, 0, 0}},
 		{"settings with unknown flags", header, 13 + 16, []byte{255}},
 		{"than 268435455", header, 13 + settingsLen + 16, []byte{1}},
@@ -180,6 +180,7 @@ func TestSnapshotWithAnInvalidKeySetIsRefused(t *testing.T) {
 // Where a set that waits has been taken out, nobody holds what is behind it.
 func TestSnapshotWithAWaiterForAFreeKeyIsRefused(t *testing.T) {
 	chunks := records(tableWithSets())
+	chunks[0][13+settingsLen+31]-- // the header's count of waiters
 	if _, err := restore(chunks[0], chunks[1], chunks[3]); err == nil || !strings.Contains(err.Error(), `a waiter for "b"`) {
 		t.Error(err)
 	}

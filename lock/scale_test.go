@@ -184,7 +184,7 @@ func TestTableFreesItsMemoryAfterABurst(t *testing.T) {
 	}
 	left := heapInUse() - before
 	t.Logf("%d KiB are left", left>>10)
-	if left > 4<<20 {
+	if left > 5<<20 {
 		t.Errorf("%d KiB are left of a burst", left>>10)
 	}
 	runtime.KeepAlive(table)

@@ -157,6 +157,9 @@ func TestKeySetsLeaveNoRecordsBehind(t *testing.T) {
 		w.table.checkNow()
 		for w.table.Waiters() > 0 || w.table.Keys() > 0 {
 			at, ok := w.table.NextExpiry(false)
+			if !ok && w.table.Detached() > 0 { // only keepers are in the way
+				at, ok = w.table.graceEnd, true
+			}
 			if !ok {
 				t.Fatalf("%d wait, and nobody holds", w.table.Waiters())
 			}

@@ -41,7 +41,7 @@ func TestAStampPutsAJobWhereItAskedForTheTime(t *testing.T) {
 func TestTheLogTimeNeedsNoRightAndStaysOutOfTheLog(t *testing.T) {
 	r := newReplica(t)
 	r.edge.MaxLeaseMillis = 1000
-	c := r.edge.Open(jobs, edge.Client{Rights: &team{"A", ""}})
+	c := r.edge.Open(jobs, edge.Client{Rights: &team{"A", "a"}})
 	r.sendS(c, job{number: 1, keys: "k", take: 1}) // it leaves its long lease in the edge's request
 	before := r.askTime(c)
 	r.pass(second)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -198,7 +199,7 @@ func TestOnlyAProgramThatKnowsTheActiveRulesCanJoin(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.wait(testHeartbeat)
-	if _, err := f.request(older); err == nil || !strings.Contains(err.Error(), "knows only rules up to 4") {
+	if _, err := f.request(older); err == nil || !strings.Contains(err.Error(), fmt.Sprint("knows only rules up to ", previousRules)) {
 		t.Errorf("after the switch: %v", err)
 	}
 	f.expect(ids(1), nil)

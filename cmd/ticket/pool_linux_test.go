@@ -139,7 +139,6 @@ func TestAWaitingJobFollowsItsFile(t *testing.T) {
 }
 
 func TestAJobThatAsksAgainLastIsStillFirst(t *testing.T) {
-	t.Parallel()
 	s := newPoolScene(t, "a\nb out")
 	c := require.Value(client.Dial(t.Context(), []string{s.server.Addr}))
 	defer c.Close()
@@ -188,7 +187,6 @@ func TestAWaitingJobSaysWhyAndTakesADeviceThatComesBack(t *testing.T) {
 }
 
 func TestAWaitingJobTriesARebootedDeviceAgain(t *testing.T) {
-	t.Parallel()
 	s := newPoolScene(t, "a\nb")
 	s.holdKey("b")
 	s.start("ticket run b -w 5m -- true")
@@ -197,7 +195,6 @@ func TestAWaitingJobTriesARebootedDeviceAgain(t *testing.T) {
 }
 
 func TestAGrantEndsTheCheckOfAnotherDevice(t *testing.T) {
-	t.Parallel()
 	s := newPoolScene(t, "a\nb")
 	wantCode(t, s.command("ticket acquire b --holder-id other --lease 1h"), 0)
 	// The second check of a frees b, and then hangs.

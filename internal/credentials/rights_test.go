@@ -152,7 +152,7 @@ func TestErrorsInTheRightsFileAreLocatedAndRevealNoSecret(t *testing.T) {
 		{a + "max_keys = 'hunter2'", "line 3"},
 		{a + "max_keys = '10'", "each a whole number"},
 		{a + "max_keys = \"50000\"", "line 3: max_keys: "},
-		{"a = {secrets = ['x'], max_waiters = true}", "line 1: max_waiters: "},
+		{"a = {secrets = ['x'], max_waiters = true}", "line 1: a: "},
 		{"[a]\nsecrets = {hunter2 = 1}", "line 2"},
 		{"[a]\nsecrets.hunter2 = 1", "line 2"},
 		{a + "\u00a0max_keys = 1", "U+00A0"},

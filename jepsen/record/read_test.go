@@ -84,7 +84,7 @@ func TestMalformedRequests(t *testing.T) {
 		{`:5`, `:5,"request":"1","take":2`, `"take" must be`},
 		{`"key":"k"`, `"set":["a","b"],"request":"1","take":1,"limit":2`, `"limit" must be 1`},
 		{`:5`, `:5,"holder":"job"`, `"holder" is required`},
-		{grant, `{"client":1,"conn":1,"kind":"ask-time","key":"k","call":1,"return":2}`, `not allowed for ask-time`},
+		{grant, `{"client":1,"conn":1,"kind":"ask-time","key":"k","call":1,"return":2}`, `"key" and "set" are not allowed`},
 		{grant, `{"client":1,"conn":1,"kind":"ask-time","call":1,"return":2,"outcome":"C"}`, `"stamp" is required`},
 		{grant, `{"client":1,"conn":1,"kind":"find-by-id","key":"k","call":1,"return":2}`, `"holder" is required`},
 		{`:5`, `:5,"secret_name":"team"`, `"secret_name"`},

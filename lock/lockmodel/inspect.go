@@ -7,7 +7,7 @@ func (m *Model) Inspect(key string) (r Refusal, waiters int) {
 	holders := byDeadline(filter(m.holders[key], func(g *Grant) bool { return !m.settings.TakeOverExpired || !m.expired(g) }))
 	switch {
 	case m.waitingPeriod():
-		r.Reason, r.Remaining = RefusedWaitingPeriod, m.grantsFrom-m.now
+		r.Reason, r.Remaining = RefusedWaitingPeriod, max(m.grantsFrom, m.now)-m.now
 	case len(holders) > 0:
 		g := holders[0]
 		r.Reason, r.Holders, r.Label = RefusedHeld, len(holders), g.Label

@@ -66,7 +66,7 @@ func TestARedirectedWaiterMayKeepItsKeys(t *testing.T) {
 	explained(t)("it names several", calm, refused+"0.2 1.0 1 a+b S/5/9/1/1/0/1 = M")
 	refuseAll(t, calm, []wrongStory{
 		{"it names one", history.Linearizable, refused + "0.2 1.0 1 b S/5/9/1/1/0/1 = M"},
-		{"it does not wait", history.Linearizable, refused + "0.2 1.0 1 a+b S/0/9/1/1/0/1 = M"},
+		{"it does not wait", history.Linearizable, refused + "0.2 0.25 1 a+b S/0/9/1/1/0/1 = M"},
 		{"its wait is over", history.Linearizable, "20 20.1 2 b A/0/9 = T\n 0.2 1.0 1 a+b S/5/9/1/1/0/1 = M"},
 	})
 }

@@ -35,10 +35,12 @@ func warnOfForgottenPool(out *output.Streams, parsed *kong.Context) {
 	}
 }
 
+// givenKeys includes the whole argument, because a path may have spaces.
 func givenKeys(parsed *kong.Context) []string {
 	for _, p := range parsed.Path {
 		if p.Positional != nil && p.Positional.Name == "key" {
-			return strings.Fields(reflect.Indirect(p.Positional.Target).String())
+			argument := reflect.Indirect(p.Positional.Target).String()
+			return slices.Compact(append(strings.Fields(argument), argument))
 		}
 	}
 	return nil

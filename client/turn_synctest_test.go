@@ -5,7 +5,6 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
-	"testing/synctest"
 	"time"
 
 	"ticketing/internal/caller"

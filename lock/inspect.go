@@ -48,6 +48,7 @@ func (t *Table) Inspect(key []byte) *Refusal {
 		t.describeHolder(found, holder)
 	case t.first(k) != 0:
 		found.Reason = RefusedReserved
+		found.Waiters = max(found.Waiters, 1) // clients show only the numbers, and would call a keeper's key free
 	}
 	return found
 }

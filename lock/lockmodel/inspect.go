@@ -16,7 +16,7 @@ func (m *Model) Inspect(key string) (r Refusal, waiters int) {
 			r.Reason = RefusedDone
 		}
 	case m.firstAt(key) != nil:
-		r.Reason = RefusedReserved
+		r.Reason, waiters = RefusedReserved, max(waiters, 1)
 	}
 	return r, waiters
 }

@@ -32,16 +32,18 @@ func (t *Table) first(key keyID) waiterID {
 	return t.waiters.ofClaim(t.waiters.earlier(t.frontClaim(key), t.waiters.firstIn(&d.keeping)))
 }
 
-// stopKeeping must be called before a waiter is removed. If it is a keeper, those behind it may be next.
-func (t *Table) stopKeeping(id waiterID) {
-	w := t.waiters.At(id)
-	if t.attached(w) || !t.hasStamps() || !t.profiles.At(w.profile).keepsKeys() {
-		return
+func (t *Table) isKeeper(w *waiter) bool {
+	return !t.attached(w) && t.hasStamps() && t.profiles.At(w.profile).keepsKeys()
+}
+
+// stopKeeping takes a keeper's claim out of its line. The front waiter of the key may be next then.
+func (t *Table) stopKeeping(id claimID) {
+	c := t.waiters.claims.At(id)
+	key := c.key
+	mayUnstall := t.anyStalled() && t.first(key) == c.waiter
+	t.waiters.leave(&t.detailsOf(key).keeping, id, t.waiters.keyLinks)
+	if mayUnstall && t.first(key) == t.front(key) { // behind another keeper, it is no nearer to the key
+		t.unstallFront(key)
 	}
-	for _, key := range t.waiterKeys(w, new(keyBuffer)) {
-		if t.anyStalled() && t.first(key) == id {
-			t.unstallFront(key)
-		}
-		t.markChanged(key)
-	}
+	t.markChanged(key)
 }

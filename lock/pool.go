@@ -89,5 +89,5 @@ func (t *Table) stallIfLarge(id waiterID) {
 	}
 }
 
-// unstallFront must be called when a key has lost a holder, or its front waiter.
+// unstallFront must be called when a key has lost a holder, its front waiter, or the last keeper before that.
 func (t *Table) unstallFront(key keyID) { delete(t.handOffs.stalled, t.front(key)) }

@@ -243,3 +243,25 @@ func TestASnapshotWithAWaiterThatIsLeftBehindIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// The pool is looked at again only when the last keeper before it has gone. Otherwise one entry of withdrawals
+// would make it count its keys thousands of times.
+func TestALargePoolStaysStalledUntilItsLastKeeperGoes(t *testing.T) {
+	table, keys := tableOfRules6(), poolOf(0, SetMax+1)
+	keeper := func(b []byte, number uint64) []byte {
+		return AppendRequest(b, 1, &Request{Number: number, WaitMillis: WaitForever, Limit: 1, Keys: keys[:2]})
+	}
+	table.Apply(0, keeper(keeper(AppendAcquireSet(nil, 1, 0, 0, 60, keys[1:]), 1), 2), &discard{})
+	table.Start(0, table.settings)
+	b := AppendRequest(nil, 1, &Request{Number: 3, WaitMillis: WaitForever, Limit: 1, Keys: keys, Take: 1})
+	table.Apply(0, AppendWithdraw(keeper(b, 4), 1, 4, keys[0]), &discard{})
+	var stalled []bool
+	for number := range uint64(2) {
+		table.dismiss(table.waiters.byRequest[1+number])
+		stalled = append(stalled, table.anyStalled()) // before the hand-off, which would stall it anew
+		table.Apply(0, nil, &discard{})
+	}
+	if h, _ := table.Find(string(keys[0])); h.Token != 2 || !slices.Equal(stalled, []bool{true, false}) {
+		t.Errorf("the pool was stalled: %v, and the key has the holder %+v", stalled, h)
+	}
+}

@@ -183,7 +183,7 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 func (t *Table) removeWaiter(id waiterID) {
 	ws := &t.waiters
 	w := ws.At(id)
-	t.stopKeeping(id)
+	isKeeper := t.isKeeper(w)
 	t.unlinkWaiter(id)
 	p := t.profiles.At(w.profile)
 	ws.largeKeys -= largeKeys(int(p.keys))
@@ -204,7 +204,11 @@ func (t *Table) removeWaiter(id waiterID) {
 		if len(ws.byHolder) > 0 {
 			t.unindexClaim(l, next)
 		}
-		ws.leave(l, next, ws.keyLinks)
+		if isKeeper {
+			t.stopKeeping(next)
+		} else {
+			ws.leave(l, next, ws.keyLinks)
+		}
 		ws.claims.Remove(next)
 		t.dropIfUnused(c.key)
 		next = c.next

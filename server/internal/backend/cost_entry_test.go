@@ -256,7 +256,31 @@ func entriesOfRules6() []fullEntry {
 			t.times(waitersPerEntry, func(i int) []byte { return waitFor(i, shortKeys()[:lock.SetMax], scattered) })
 			return func(i int) []byte { return lock.AppendWithdraw(nil, 1, uint64(i), shortKey(0)) }
 		}, lock.TimedOut, 13_000},
+		{"withdrawals of keepers before large pools", keepersBeforePools, lock.Withdrawn, 13_000},
 	}
+}
+
+// keepersBeforePools lets as many large pools wait as may, each at keys that are all free and kept from it. The entry
+// withdraws keepers that are first at one key each of 16 pools, which gives none of those a key.
+func keepersBeforePools(t *bareTable) func(int) []byte {
+	const pools = largeWaiters / lock.SetMax * lock.SetMax
+	const staying = lock.SetMax - 1 // keys of a pool for each keeper that is not withdrawn
+	t.times(waitersPerEntry, func(i int) []byte {
+		keys := [][]byte{shortKey(i)}
+		for pool := range lock.SetMax - 1 {
+			keys = append(keys, ownKey(i*lock.SetMax%pools+pool, 0))
+		}
+		return waitFor(i, keys, asKeySet)
+	})
+	t.times(pools, func(pool int) (batch []byte) {
+		for i, keys := range slices.Collect(slices.Chunk(withOwnKeys(nil, pool, lock.PoolMax)[1:], staying)) {
+			batch = append(batch, waitFor(1<<20+pool*lock.PoolMax+i, append([][]byte{shortKey(0)}, keys...), asKeySet)...)
+		}
+		return batch
+	})
+	t.newLeader()
+	t.times(pools, func(pool int) []byte { return waitFor(2<<20+pool, withOwnKeys(nil, pool, lock.PoolMax), asOwnHolder) })
+	return withdrawal
 }
 
 // withdrawalsBehind lets as many waiters of a size wait as large pools may, each one key short of 16. Sets wait

@@ -20,9 +20,9 @@
 //
 // # Three acquires
 //
-// When the leader changes, waiters are detached: they leave the queues, but keep
-// their ranks. Only those for several keys still hold others up (keeper.go). A client that asks again within GracePeriod is back
-// at its position. The commands differ in how it is recognised:
+// When the leader changes, waiters are detached: they leave the queues, but keep their ranks.
+// Only those for several keys still hold others up (keeper.go). A client that asks again within
+// GracePeriod is back at its position. The commands differ in how it is recognised:
 //
 //	A  one key, limit 1: by key and owner, a number that need not be unique
 //	Q  any keys and limit: by its unique request number and a higher try

@@ -72,7 +72,7 @@ func TestCommandLinesWithAPool(t *testing.T) {
 		"check has no input":  {run + "--take 2 --check cat -- cat <p", 0, threeDevices, "^$"},
 		"check is locked":     {run + "-n --check 'ticket renew $TICKET_KEYS $TICKET_TOKEN'" + show, 0, "a=1\n", "^$"},
 		"out during a check":  {run + `--check 'sed -i "/^a/s/$/ out/" p'` + show, 0, "b=2\n", "a is out"},
-		"changed in a check":  {run + `--check 'sed -i s/1/9/ p'` + show, 0, "a=9\n", "has changed"},
+		"changed in a check":  {run + `--check 'sed -i s/1/9/ p'` + show, 0, "b=2\n", "has changed"},
 		"lost in a check":     {run + `--no-keep --check 'if mkdir once; then ticket release a $TICKET_TOKEN; fi'` + show, 0, "a=1\n", "during --check"},
 		"no such check":       {run + "--check ./missing" + show, 127, "", "could not be run for any device"},
 		"check is no program": {run + "--take 2 --check ./p" + show, 126, "", "could not be run for any device"},

@@ -48,12 +48,12 @@ func (c deviceCheck) runAll(ctx context.Context, devices pool.Devices) (map[stri
 	for _, d := range devices {
 		failure, err := c.run(ctx, d)
 		if err != nil {
-			return nil, err
+			return failures, err
 		}
 		failures[d.Key] = failure
 	}
 	if c.flags.NoKeep && c.lock.Keep(context.WithoutCancel(ctx)) != nil || c.lock.Err() != nil {
-		return nil, errLostInCheck
+		return failures, errLostInCheck
 	}
 	return failures, nil
 }

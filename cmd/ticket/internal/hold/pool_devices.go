@@ -25,15 +25,15 @@ const spreadingTime = rereadEvery + rereadEvery/4
 
 // deviceList is what one job knows about the devices of its pool.
 type deviceList struct {
-	file      pool.File
-	take      int
-	hasCheck  bool
-	first     []string             // the keys that were allowed at the first reading
-	invalid   error                // why the file that is there now cannot be used, or nil
-	cameIn    map[string]time.Time // by key, when the job saw the device come in
-	health    map[string]*health   // by key, for the devices that have been checked
-	warn      func(text string)
-	hasWarned bool
+	file     pool.File
+	take     int
+	hasCheck bool
+	first    []string             // the keys that were allowed at the first reading
+	invalid  error                // why the file that is there now cannot be used, or nil
+	cameIn   map[string]time.Time // by key, when the job saw the device come in
+	health   map[string]*health   // by key, for the devices that have been checked
+	warn     func(text string)
+	warnedOf []string
 }
 
 // openPool returns nil without --pool. It fails if the job could never get its devices.
@@ -46,10 +46,17 @@ func (f *RunFlags) openPool(warn func(text string)) (*deviceList, error) {
 		cameIn: map[string]time.Time{}, health: map[string]*health{}, warn: warn,
 	}
 	err := l.whenSaved(l.readFirst)
-	for _, warning := range l.file.Warnings() {
-		warn(warning)
-	}
+	l.warnOnce(l.file.Warnings()...)
 	return l, err
+}
+
+func (l *deviceList) warnOnce(warnings ...string) {
+	for _, text := range warnings {
+		if !slices.Contains(l.warnedOf, text) {
+			l.warnedOf = append(l.warnedOf, text)
+			l.warn(text)
+		}
+	}
 }
 
 // whenSaved calls read, and once more if an editor may have been writing the file.
@@ -96,12 +103,11 @@ func (l *deviceList) readFirst() error {
 // A file that has vanished keeps its last reading, since scripts delete theirs.
 func (l *deviceList) readAgain() {
 	before := l.in()
-	switch err := l.whenSaved(l.file.Read); {
-	case !errors.Is(err, fs.ErrNotExist):
+	if err := l.whenSaved(l.file.Read); errors.Is(err, fs.ErrNotExist) {
+		l.warnOnce(fmt.Sprintf("going on with the last reading of the pool: %v", err))
+	} else {
 		l.invalid = err
-	case !l.hasWarned:
-		l.hasWarned = true
-		l.warn(fmt.Sprintf("going on with the last reading of the pool: %v", err))
+		l.warnOnce(l.file.Warnings()...)
 	}
 	for _, key := range l.in() {
 		if slices.Contains(before, key) {

@@ -12,6 +12,9 @@ const (
 	// rebootTime is how long a job keeps a device that has failed, so that a board which reboots after each job stays
 	// with the first one. Only time tells such a board from a dead one.
 	rebootTime = 20 * time.Second
+	// rebootPauseMin is the least pause before a job keeps the same device again. With a short one, the jobs that have
+	// found a device dead would hold it in turn, and a later job could not find that out.
+	rebootPauseMin = 5 * time.Minute
 	// recheckPauseMax bounds the pause between two checks of a failed device, which grows as it goes on failing.
 	recheckPauseMax = 30 * time.Second
 )
@@ -51,7 +54,7 @@ func (l *deviceList) allowReboot(key string, began time.Time, contended bool) {
 	if h.failure == nil || !h.failure.mayPass() {
 		return
 	}
-	if h.keepUntil.IsZero() || contended && began.Sub(h.keepUntil) > max(h.keepUntil.Sub(h.since), rebootTime) {
+	if h.keepUntil.IsZero() || contended && began.Sub(h.keepUntil) > max(h.keepUntil.Sub(h.since), rebootPauseMin) {
 		h.keepUntil = began.Add(rebootTime)
 	}
 }

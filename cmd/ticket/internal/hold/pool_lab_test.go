@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -27,13 +28,14 @@ type lab struct {
 	ctx  context.Context
 	jobs sync.WaitGroup
 
-	mu       sync.Mutex
-	table    *lock.Table
-	began    time.Time
-	requests []chan lock.Outcome // by number
-	devices  map[string]*labDevice
-	reboot   time.Duration // how long a device is down after each job
-	started  []*labJob
+	mu        sync.Mutex
+	table     *lock.Table
+	began     time.Time
+	requests  []chan lock.Outcome // by number
+	devices   map[string]*labDevice
+	reboot    time.Duration // how long a device is down after each job
+	releasing time.Duration // how long the server takes to answer a release
+	started   []*labJob
 }
 
 type labDevice struct {
@@ -46,12 +48,14 @@ type labJob struct {
 	name         string
 	take         int
 	length, wait time.Duration
+	checkTime    time.Duration                  // 0 means labCheckTime
 	check        func(key string) *checkFailure // nil judges by the device
 
 	ended     chan struct{}
 	came, ran time.Time
 	keys      []string
 	checks    int
+	warnings  []string
 	err       error
 }
 
@@ -154,6 +158,16 @@ func (l *lab) acquire(ctx context.Context, job *labJob, ask deviceAsk) (deviceGr
 	}
 }
 
+func (l *lab) inspect(_ context.Context, keys []string) (found []*client.Inspection, _ error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, key := range keys {
+		r := l.table.Inspect([]byte(key))
+		found = append(found, &client.Inspection{Holders: r.Holders, Waiters: r.Waiters})
+	}
+	return found, nil
+}
+
 func (l *lab) send(batch []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,13 +183,16 @@ type labGrant struct {
 
 func (g *labGrant) Keys() []string { return slices.Clone(g.keys) }
 
-func (g *labGrant) giveBack() { g.send(lock.AppendRelease(nil, 1, g.token, []byte(g.keys[0]))) }
+func (g *labGrant) giveBack() {
+	g.send(lock.AppendRelease(nil, 1, g.token, []byte(g.keys[0])))
+	time.Sleep(g.releasing)
+}
 
 func (g *labGrant) check(ctx context.Context, devices pool.Devices) (map[string]*checkFailure, error) {
 	failures := map[string]*checkFailure{}
 	for _, key := range devices.Keys() {
 		g.job.checks++
-		if !g.use(ctx, []string{key}, labCheckTime) {
+		if !g.use(ctx, []string{key}, cmp.Or(g.job.checkTime, labCheckTime)) {
 			return nil, context.Cause(ctx)
 		}
 		g.mu.Lock()
@@ -211,7 +228,8 @@ func (l *lab) setUser(keys []string, before, after *labJob) {
 func (l *lab) start(job labJob) *labJob {
 	job.ended, job.came, job.take = make(chan struct{}), time.Now(), max(job.take, 1)
 	flags := RunFlags{Pool: l.path, Check: new(""), lockFlags: lockFlags{Take: &job.take}}
-	s := deviceSearch{devices: require.Value(flags.openPool(func(string) {})), wait: job.wait, report: func(string) {}}
+	warn := func(text string) { job.warnings = append(job.warnings, text) }
+	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, inspect: l.inspect, report: func(string) {}}
 	if s.wait == 0 {
 		s.wait = poolWait
 	}

@@ -30,7 +30,7 @@ type deviceAsk struct {
 // deviceGrant is a lock on devices. It is renewed until it is given back.
 type deviceGrant interface {
 	Keys() []string
-	// check returns the failures by key. An error means that the checks have no result.
+	// check returns the failures by key. After an error, only those that are stuck count.
 	check(ctx context.Context, devices pool.Devices) (map[string]*checkFailure, error)
 	giveBack()
 }

@@ -12,6 +12,8 @@ import (
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/cmd/ticket/internal/input"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
 	"ticketing/cmd/ticket/internal/remote"
@@ -29,8 +31,14 @@ type poolJob struct {
 // lock is lockFlags.lock for a pool. It also exports the variables of the devices.
 func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Client, *client.Set, error) {
 	var set *client.Set
-	began := time.Now()
-	c, err := j.flags.await(ctx, j.globals, j.globals.Out, keyList(strings.Join(j.devices.first, " ")), signals, acquirer{
+	began, keys := time.Now(), j.devices.in()
+	if !j.devices.hasEnoughGood() {
+		if j.flags.wait() == 0 {
+			return nil, nil, j.devices.tooFewGood()
+		}
+		keys = j.devices.first
+	}
+	c, err := j.flags.await(ctx, j.globals, j.globals.Out, keyList(strings.Join(keys, " ")), signals, acquirer{
 		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
 			set, err = j.search(ctx, c, max(wait, 0))
 			return err
@@ -55,6 +63,9 @@ func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Cl
 func (j poolJob) search(ctx context.Context, c *client.Client, wait time.Duration) (*client.Set, error) {
 	s := deviceSearch{devices: j.devices, wait: wait, report: j.report}
 	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return j.acquire(ctx, c, ask) }
+	s.inspect = func(ctx context.Context, keys []string) ([]*client.Inspection, error) {
+		return look.InspectAll(ctx, c, keys)
+	}
 	grant, err := s.run(ctx)
 	if err != nil {
 		return nil, err
@@ -68,7 +79,7 @@ func (j poolJob) acquire(ctx context.Context, c *client.Client, ask deviceAsk) (
 	ctx, cancel := context.WithTimeout(ctx, ask.wait+remote.LeaderAllowance)
 	defer cancel()
 	flags, keys := j.flags.lockFlags, keyList(strings.Join(ask.keys, " "))
-	flags.Take, flags.wantedOfPool = &ask.take, ask.what
+	flags.Take, flags.Wait, flags.wantedOfPool = &ask.take, input.WaitTime(ask.wait), ask.what
 	if ask.purpose == toRun && ask.wait > 0 {
 		defer flags.showQueueing(j.globals.Out, c, keys)()
 	}

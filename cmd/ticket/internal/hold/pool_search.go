@@ -6,10 +6,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/input"
+	"ticketing/cmd/ticket/internal/look"
 	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 )
@@ -33,6 +35,7 @@ type deviceSearch struct {
 	devices *deviceList
 	wait    time.Duration // 0 tries each free device once
 	acquire func(ctx context.Context, a deviceAsk) (deviceGrant, error)
+	inspect func(ctx context.Context, keys []string) ([]*client.Inspection, error)
 	report  func(text string)
 
 	began   time.Time
@@ -171,13 +174,31 @@ func (s *deviceSearch) update(ctx context.Context, old *deviceRequest, p purpose
 	var next *deviceRequest
 	switch {
 	case len(keys) < s.takeFor(p):
-	case old != nil && containsAll(old.keys, keys) && (len(keys) == len(old.keys) || !s.hasStamp()):
+	case old != nil && slices.Equal(union(old.keys, nil), union(keys, nil)):
+		return old
+	case old != nil && p == toRun && !s.hasStamp() && !s.isWorthItsPosition(ctx, old.keys, keys):
 		return old
 	default:
 		next = s.send(ctx, p, keys, s.waitLeft())
 	}
 	old.withdraw()
 	return next
+}
+
+// isWorthItsPosition reports whether a job without a stamp should go to the back of the queue to ask for the wanted keys.
+// It should if too few of those that it has asked for are left, or if an added one is free and enough have no holder.
+func (s *deviceSearch) isWorthItsPosition(ctx context.Context, asked, wanted []string) bool {
+	added := slices.DeleteFunc(slices.Clone(wanted), func(key string) bool { return slices.Contains(asked, key) })
+	if len(wanted)-len(added) < s.devices.take {
+		return true
+	}
+	found, err := s.inspect(ctx, added)
+	if err != nil || !slices.ContainsFunc(found, func(i *client.Inspection) bool { return look.StateOf(i) == look.StateFree }) {
+		return false
+	}
+	found, err = s.inspect(ctx, wanted)
+	unheld := slices.DeleteFunc(found, func(i *client.Inspection) bool { return i.Holders > 0 })
+	return err == nil && len(unheld) >= s.devices.take
 }
 
 func (s *deviceSearch) takeFor(p purpose) int {
@@ -259,8 +280,9 @@ func (s *deviceSearch) endSide() *candidate {
 
 // isIdleCheckDue is for a job that needs several devices. A dead device is idle, so it is the first that the job
 // reserves. Unless the job finds that out, it keeps others from good devices for a grant that it cannot use.
+// The check must end well within the wait, or the main request could time out behind it.
 func (s *deviceSearch) isIdleCheckDue() bool {
-	return s.devices.take > 1 && s.main != nil && s.hasStamp() && s.waitLeft() > 0 &&
+	return s.devices.take > 1 && s.main != nil && s.hasStamp() && s.waitLeft() > 2*checkTimeLimit &&
 		!time.Now().Before(s.idleCheckAt) && len(s.devices.unchecked()) > 0
 }
 
@@ -288,6 +310,14 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 	began := time.Now()
 	failures, err := s.check(ctx, c)
 	c.dueAt = time.Now().Add(rereadEvery)
+	for _, key := range keys {
+		if failure := failures[key]; err == nil || failure != nil && failure.isStuck {
+			s.devices.record(key, failure)
+			if s.hasStamp() {
+				s.devices.allowReboot(key, began, c.contended)
+			}
+		}
+	}
 	switch {
 	case errors.Is(err, errMainEnded):
 		return c.outcomeWithoutCheck(), nil
@@ -296,11 +326,8 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 	case err != nil:
 		return unwanted, err
 	}
-	for _, key := range keys {
-		s.devices.record(key, failures[key])
-		if s.hasStamp() {
-			s.devices.allowReboot(key, began, c.contended)
-		}
+	if len(keys) == s.devices.take && len(s.devices.faults(keys)) == 0 {
+		s.giveUpAll() // with a slow server that takes seconds, which must not come between the last reading and the start
 	}
 	s.devices.readAgain() // the checks may have taken minutes
 	switch faults := s.devices.faults(keys); {
@@ -334,9 +361,9 @@ func (s *deviceSearch) check(ctx context.Context, c *candidate) (map[string]*che
 	return c.check(ctx, s.devices.find(c.Keys()))
 }
 
-// reject says why the job does not start on a grant of its main request, and returns o.
+// reject says why the job does not start on a grant, unless it has said so before, and returns o.
 func (s *deviceSearch) reject(c *candidate, o outcome, faults ...string) outcome {
-	if c.purpose == toRun {
+	if c.purpose != toRecheck {
 		s.report(strings.Join(faults, "; ") + ", so this job does not start on " + strings.Join(c.Keys(), " "))
 	}
 	return o
@@ -349,16 +376,15 @@ func (s *deviceSearch) giveUpAll() {
 	s.main, s.side, s.kept = nil, nil, nil
 }
 
+// giveBack releases all at once, because each release waits for seconds if no server answers.
 func giveBack(candidates []*candidate) {
+	var releases sync.WaitGroup
 	for _, c := range candidates {
-		c.giveBack()
+		releases.Go(c.giveBack)
 	}
+	releases.Wait()
 }
 
 func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(key string) bool { return slices.Contains(b, key) })
-}
-
-func containsAll(all, some []string) bool {
-	return !slices.ContainsFunc(some, func(key string) bool { return !slices.Contains(all, key) })
 }

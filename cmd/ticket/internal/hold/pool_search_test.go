@@ -226,6 +226,83 @@ func TestWithoutStampsADeviceThatGoesOutCostsNoPosition(t *testing.T) {
 	})
 }
 
+func TestWithoutStampsOnlyAFreeDeviceIsWorthAJobsPosition(t *testing.T) {
+	t.Parallel()
+	inLab(t, 3, beforeStamps, func(l *lab) {
+		first, _ := l.occupy("0"), l.occupy("1")
+		l.takeOut("1", "2")
+		jobs := l.queue(12, time.Second)
+		time.Sleep(1700 * time.Millisecond) // the later jobs read the file first
+		l.takeOut("2")
+		time.Sleep(time.Minute)
+		first.giveBack()
+		l.wantToRunInOrder(jobs)
+
+		l.occupy("0")
+		job := l.start(labJob{wait: time.Minute})
+		l.takeOut()
+		l.wantToRun(job)
+	})
+}
+
+func TestNoJobTimesOutBehindItsOwnCheck(t *testing.T) {
+	t.Parallel()
+	for wait := 5 * time.Second; wait < 3*time.Minute; wait += 5 * time.Second {
+		inLab(t, 2, nil, func(l *lab) {
+			held := l.occupy("1")
+			job := l.start(labJob{take: 2, wait: wait, checkTime: checkTimeLimit})
+			time.Sleep(wait - time.Second)
+			held.giveBack()
+			l.wantToRun(job)
+		})
+	}
+}
+
+func TestNoJobStartsOnADeviceThatWentOutWhileItGaveOthersBack(t *testing.T) {
+	t.Parallel()
+	inLab(t, 3, nil, func(l *lab) {
+		l.releasing = 6 * time.Second
+		l.setDead("0", true)
+		l.setDead("1", true)
+		job := l.start(labJob{wait: time.Minute})
+		time.Sleep(3 * time.Second)
+		l.takeOut("2")
+		job.wantToFail(l)
+	})
+}
+
+// Each of them keeps its grant once, in case the device is rebooting.
+func TestJobsThatCannotRunDoNotProlongEachOthersWait(t *testing.T) {
+	t.Parallel()
+	const hopeless, small, length = 10, 3, 10 * time.Second
+	inLab(t, 4, nil, func(l *lab) {
+		l.setDead("0", true)
+		var jobs []*labJob
+		for range hopeless {
+			l.start(labJob{take: 4})
+			jobs = append(jobs, l.queue(small, length)...)
+		}
+		l.wantToRun(jobs...)
+		if took := time.Since(l.began); took > hopeless*(length+rebootTime+rereadEvery) {
+			l.Errorf("the jobs that can run have needed %v", took)
+		}
+	})
+}
+
+func TestAWaitingJobWarnsOnceOfAMistakeThatCameLater(t *testing.T) {
+	t.Parallel()
+	inLab(t, 2, nil, func(l *lab) {
+		held := l.occupy("0", "1")
+		job := l.start(labJob{})
+		l.save("0 N=0 TTY=/dev/ttyUSB0\n1 N=1 TTY=/dev/ttyUSB0")
+		time.Sleep(time.Minute)
+		held.giveBack()
+		if l.wantToRun(job); len(job.warnings) != 1 || !strings.Contains(job.warnings[0], "share /dev/ttyUSB0") {
+			l.Errorf("the warnings are %q", job.warnings)
+		}
+	})
+}
+
 func TestAJobFindsADeviceThatHasRecovered(t *testing.T) {
 	t.Parallel()
 	for _, change := range []func(*lock.Settings){nil, beforeStamps} {

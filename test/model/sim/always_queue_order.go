@@ -142,8 +142,6 @@ func (a *alwaysQueueOrder) step(sim *Simulation, c *lockmodel.Command, outcomes 
 		switch atOnce := x.Command == c; {
 		case o.Result == lockmodel.Granted:
 			a.granted(sim, x, atOnce, o.Receipt)
-		case o.Refusal.Reason == lockmodel.RefusedReserved && a.onlyDetachedAt(o.Refusal.Key):
-			sim.checks.stats.KeptByDetached++
 		case o.Refusal.Reason != lockmodel.RefusedSuperseded:
 		case atOnce:
 			sim.checks.stats.EndedRefused++
@@ -155,15 +153,17 @@ func (a *alwaysQueueOrder) step(sim *Simulation, c *lockmodel.Command, outcomes 
 		}
 	}
 	if n := len(a.waiters); n > 0 && a.waiters[n-1].Command == c {
-		a.admitted(sim, a.waiters[n-1])
+		x := a.waiters[n-1]
+		a.admitted(sim, x)
+		if slices.ContainsFunc(a.waiters, func(y *waiter) bool { return a.keeps(y) && intersect(x.keys, y.keys) && y.position.before(x.best) }) {
+			sim.checks.stats.KeptByDetached++
+		}
 	}
 }
 
-func (a *alwaysQueueOrder) onlyDetachedAt(key string) bool {
-	at := func(detached bool) bool {
-		return slices.ContainsFunc(a.waiters, func(x *waiter) bool { return (x.keptUntil != 0) == detached && slices.Contains(x.keys, key) })
-	}
-	return at(true) && !at(false)
+// keeps reports whether x is detached, and yet keeps later acquires from its keys.
+func (a *alwaysQueueOrder) keeps(x *waiter) bool {
+	return a.rules6 && x.keptUntil != 0 && isNumbered(x.Command) && len(x.keys) > 1
 }
 
 // admitted is called if the acquire x was granted at once, or has begun to wait.
@@ -315,7 +315,7 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool, rece
 			}
 		case y.keptUntil == 0:
 			checkQueueOrder.failf("%v was granted before %v, whose job had come first", x.request(sim), y.request(sim))
-		case a.rules6 && isNumbered(y.Command) && len(y.keys) > 1:
+		case a.keeps(y):
 			checkQueueOrder.failf("%v got a key of %v, which the detached waiter with number %04x had reserved", x.request(sim), keyList(y.keys), uint16(y.Owner))
 		}
 	}

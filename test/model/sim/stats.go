@@ -49,7 +49,7 @@ type Stats struct {
 
 	TimesTold      int // answers to a request for the log time
 	PassedByStamp  int // grants past a waiter that had asked first
-	KeptByDetached int // refusals at a key that only a detached waiter had reserved
+	KeptByDetached int // acquires that began to wait behind a detached waiter for several keys
 	EndedRefused   int // retries of a waiter that another call with its holder ID had ended
 
 	Deferrals int // rounds that left routine renewals or acquires for a later entry

@@ -97,10 +97,11 @@ func (p *pool) retireNeedlessRelays() {
 // If only the leader's answers are lost, a reset still reaches it, and would take the waiters out of their queues before
 // their retries arrive through a relay. The caller holds mu.
 func (c *conn) mayDelayReset() (hasWaiters bool) {
+	now := c.pool.client.now()
 	for cl := range c.calls.all() {
 		op := cl.request.op
 		isHarmless := op == proto.OpKeep || op == proto.OpRelease || op == proto.OpInspect || op == proto.OpAskTime
-		if cl.number > c.readUpTo && !isHarmless {
+		if cl.number > c.readUpTo && now-cl.sentAt < deliveryTime && !isHarmless {
 			return false
 		}
 		hasWaiters = hasWaiters || c.repeatable(&cl.request)

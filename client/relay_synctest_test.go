@@ -99,7 +99,7 @@ func (c *relayingCluster) serve(s *session, member int) {
 	defer c.change(func() { delete(c.sessions, s) })
 	send := func(b []byte) error {
 		if c.isCut(member) || c.isFrozen(member) {
-			b = nil
+			return nil
 		}
 		_, err := s.nc.Write(b)
 		return err
@@ -396,4 +396,23 @@ func TestASilentConnectionIsResetAfterTheRetryOfAWaiterThatTheLeaderHasRead(t *t
 			})
 		})
 	}
+}
+
+// A client that only waits gets no answer that would prove that the leader has read its acquire.
+func TestASilentConnectionIsResetAfterTheRetryOfALoneWaiter(t *testing.T) {
+	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go c.env.client.Acquire(ctx, "held")
+		pass(time.Second)
+		first := c.env.client.main.current.Load()
+		c.setCut(0, true)
+		<-first.ended
+		if pass(resetDelay / 2); first.nc.(resettable).wasReset.Load() {
+			t.Error("it is reset soon after the retry")
+		}
+		if pass(resetDelay); !first.nc.(resettable).wasReset.Load() {
+			t.Error("it is never reset")
+		}
+	})
 }

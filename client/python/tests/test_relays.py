@@ -271,8 +271,10 @@ class GoingBack(RelayCase):
 class DelayedReset(RelayCase):
     """A reset still reaches a leader whose answers are lost, and would cost the waiter its position."""
 
-    def cut_a_waiter(self, is_known_to_be_read):
-        """Return the silent link, and the waiter just after its retry."""
+    def cut_a_waiter(self, is_known_to_be_read, holds_a_lock=False):
+        """Return the silent link, and the waiter just after its retry. A holder notices the cut sooner."""
+        if holds_a_lock:
+            self.hold_within(0.2)
         waiter = self.queue_up()
         if is_known_to_be_read:
             self.try_free_key()
@@ -287,9 +289,14 @@ class DelayedReset(RelayCase):
         for is_known_to_be_read, delay in (True, timers.RESET_DELAY), (False, 0):
             with self.subTest(is_known_to_be_read=is_known_to_be_read):
                 self.setUp()
-                silent, _ = self.cut_a_waiter(is_known_to_be_read)
+                silent, _ = self.cut_a_waiter(is_known_to_be_read, holds_a_lock=True)
                 self.wait(3)
                 self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + delay, delta=0.01)
+
+    def test_it_is_reset_after_the_retry_of_a_lone_waiter_which_gets_no_answer_that_would_prove_that(self):
+        silent, _ = self.cut_a_waiter(False)
+        self.wait(3)
+        self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + timers.RESET_DELAY, delta=0.01)
 
     def test_it_does_not_hold_up_a_client_that_must_disconnect_at_once(self):
         silent, waiter = self.cut_a_waiter(True)

@@ -6,7 +6,7 @@ import type { Greetings } from "./greetings.js";
 import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
 import type { DelayedResets } from "./resets.js";
 import type { Endpoint } from "./servers.js";
-import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
+import { DELIVERY_TIME, DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
 import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply, TurnedAway } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
@@ -562,7 +562,8 @@ export class Connection extends Alarm implements Receiver {
   /** Whether it has waiters whose retries keep their positions, and nothing on its way that a reset must discard. */
   private mayDelayReset(): boolean {
     const hasWaiters = this.level > Level.Basic && [...this.requests()].some(({ operation }) => operation === "acquire");
-    return hasWaiters && [...this.calls()].every(({ serial, request }) => serial <= this.readUpTo || HARMLESS_WHEN_LATE.includes(request.operation));
+    const onTheirWay = [...this.calls()].filter(({ serial, request }) => serial > this.readUpTo && now() - request.sentAt < DELIVERY_TIME);
+    return hasWaiters && onTheirWay.every(({ request }) => HARMLESS_WHEN_LATE.includes(request.operation));
   }
 }
 

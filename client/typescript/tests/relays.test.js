@@ -316,6 +316,17 @@ describe("The reset of a silent connection", () => {
     assert.deepEqual([first.wasReset, first.closedAt - retriedAt], [true, RESET_DELAY]);
   });
 
+  test("comes after the retry of a lone waiter, which gets no answer that would prove that", async (t) => {
+    const world = new RelayingWorld(t);
+    world.client().acquire("taken").catch(() => {});
+    await world.pass(1000);
+    world.leader.state = "vanished";
+    await world.pass(MINUTE, () => world.sent("acquire").at(-1).link.relayedTo);
+    const retriedAt = world.time;
+    await world.pass(2 * RESET_DELAY);
+    assert.deepEqual([world.links[0].wasReset, world.links[0].closedAt - retriedAt], [true, RESET_DELAY]);
+  });
+
   test("comes at once if the acquire may still be on its way", async (t) => {
     const { world, first } = await retriedWaiter(t, false);
     assert.deepEqual([first.wasReset, first.closedAt], [true, world.time]);

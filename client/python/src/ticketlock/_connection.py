@@ -16,7 +16,7 @@ from ._request import Origin, Request
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
-from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, RESET_DELAY, SILENCE_LIMIT
+from ._timers import DELIVERY_TIME, DIAL_LIMIT, HANDSHAKE_STALL_MIN, RESET_DELAY, SILENCE_LIMIT
 
 STALLED_REASON = "the handshake took too long"
 
@@ -225,7 +225,8 @@ class Connection:
         before their retries arrive through a relay.
         """
         tries = [(kind, each) for (kind, _), requests in self.pending.items() for each in requests]
-        if any(kind in ("acquire", "withdraw") and each.serial > self._read_up_to for kind, each in tries):
+        unread = [each for kind, each in tries if kind in ("acquire", "withdraw") and each.serial > self._read_up_to]
+        if any(now() - each.sent_at < DELIVERY_TIME for each in unread):
             return False
         return any(kind == "acquire" and each.is_open for kind, each in tries)
 

@@ -359,8 +359,9 @@ final class Connection {
      * reset still reaches it. That would take the waiters out of their queues before their retries come through a relay.
      */
     private boolean mayDelayReset() {
+        long now = loop.clock.now();
         return features != Features.BASIC && hasCall(call -> call.isOpen() && call.request.kind == Request.Kind.ACQUIRE)
-                && !hasCall(call -> call.serial > readUpTo && !call.request.mayArriveLate());
+                && !hasCall(call -> call.serial > readUpTo && now - call.sentAt < Timers.DELIVERY_TIME && !call.request.mayArriveLate());
     }
 
     private boolean oldestIsProbe() {

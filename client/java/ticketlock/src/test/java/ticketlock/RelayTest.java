@@ -346,6 +346,19 @@ class RelayTest extends Scene {
         assertTrue(silent.wasReset);
     }
 
+    /** A client that only waits gets no answer that would prove that the leader has read its acquire. */
+    @Test
+    void aSilentConnectionIsResetAfterTheRetryOfALoneWaiter() throws Exception {
+        waitForAHeldKey();
+        first.cut();
+        assertTrue(runUntil(() -> waiters() == 2, Timers.SILENCE_LIMIT));
+        Session silent = cluster.sessions.get(0);
+        run(Timers.RESET_DELAY - 1);
+        assertFalse(silent.wasReset);
+        run(1);
+        assertTrue(silent.wasReset);
+    }
+
     @Test
     void closingTheClientDoesNotWaitForADelayedReset() throws Exception {
         Session silent = cutAWaiter(true);

@@ -74,7 +74,7 @@ type Config struct {
 	MaxConns         int // 0: as many as the limit on open files allows, up to loop.ConnsDefault
 	IOLoops          int
 	UseAllLoops      bool // also for a few connections
-	HandshakeSlots   int // how many TLS handshakes of clients compute at a time
+	HandshakeSlots   int  // how many TLS handshakes of clients compute at a time
 	LogHistory       bool
 	Pprof            bool
 

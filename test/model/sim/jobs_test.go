@@ -44,7 +44,7 @@ func TestRunsWithPoolsAndHolderIDsKeepTheirPromises(t *testing.T) {
 
 func TestRunsWithStampsKeepTheirPromises(t *testing.T) {
 	need.Slow(t)
-	seeds := jobSeeds(need.Size(4, 40), func(p *Params) bool { return p.Jobs.Stamped > 0 && p.Jobs.ByID > 0 && !p.changesMembers() })
+	seeds := jobSeeds(need.Size(5, 40), func(p *Params) bool { return p.Jobs.Stamped > 0 && p.Jobs.ByID > 0 && !p.changesMembers() })
 	requireSituations(t, seeds, "TimesTold", "PassedByStamp", "KeptByDetached", "EndedRefused", "UpgradesFromRules5")
 }
 

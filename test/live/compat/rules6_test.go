@@ -43,7 +43,10 @@ func TestFromRules5UnderLoad(t *testing.T) {
 
 // jobKeepsItsPosition lets a job ask again after a later one has begun to wait, and reports whether it comes first.
 func jobKeepsItsPosition(l *load) bool {
-	t, c := l.t, l.client() // a new connection learns of the newest rules
+	t := l.t
+	addrs, _ := l.addrs()
+	c := require.Value(client.Dial(patiently(t), addrs)) // a new connection learns of the newest rules
+	defer c.Close()
 	held := l.hold(l.newKey)
 	keys := []string{held.Key()}
 	ctx, stop := context.WithCancel(t.Context())

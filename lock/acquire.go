@@ -103,6 +103,8 @@ func (t *Table) assess(a *attempt) {
 func (t *Table) accessTo(key keyID, a *attempt) access {
 	first := t.first(key)
 	switch {
+	case t.keepsFrom(first, a.rank):
+		return blocked // even if the key is expired, or fitsKeyCap could take it from a by ending its holder
 	case t.settings.TakeOverExpired && t.allExpired(key):
 		return takeOver // the only way past a queue
 	case first != 0 && t.waiters.At(first).rank().before(a.rank):
@@ -122,6 +124,9 @@ func (t *Table) triesOnce(c *command) bool {
 }
 
 func (t *Table) grantAtOnce(a *attempt) {
+	if !a.available {
+		panic("BUG: lock: an acquire has lost its keys while space was made for it")
+	}
 	for i := range a.found() {
 		for a.access[i] == takeOver && t.firstHolderExpired(a.ids[i]) {
 			t.endGrant(t.keys.At(a.ids[i]).holder, EndExpired)

@@ -36,6 +36,11 @@ func (t *Table) isKeeper(w *waiter) bool {
 	return !t.attached(w) && t.hasStamps() && t.profiles.At(w.profile).keepsKeys()
 }
 
+// keepsFrom reports whether a waiter is a keeper with a lower rank than r. id may be 0.
+func (t *Table) keepsFrom(id waiterID, r Rank) bool {
+	return id != 0 && t.isKeeper(t.waiters.At(id)) && t.waiters.At(id).rank().before(r)
+}
+
 // stopKeeping takes a keeper's claim out of its line. The front waiter of the key may be next then.
 func (t *Table) stopKeeping(id claimID) {
 	c := t.waiters.claims.At(id)

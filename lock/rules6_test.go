@@ -47,7 +47,7 @@ func TestRules6AreUnchanged(t *testing.T) {
 			applyAndSum(sum, w.table, e)
 		}
 	}
-	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "c7b1b6ccd3849787023f2b879619de4c"; got != want {
+	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "29008dbbb8957c244608a907a91d09a5"; got != want {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
 }

@@ -143,7 +143,7 @@ func (m *Model) availability(key string, w *Waiter) availability {
 	holders := m.holders[key]
 	live := func(g *Grant) bool { return !m.settings.TakeOverExpired || !m.expired(g) }
 	switch {
-	case m.waitingPeriod():
+	case m.waitingPeriod(), m.keeperAhead(key, w):
 		return unavailable
 	case len(holders) > 0 && first(holders, live) == nil:
 		return byTakeover

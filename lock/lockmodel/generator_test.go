@@ -141,6 +141,9 @@ func (g *generator) settings() *Settings {
 	if g.c.jobs {
 		g.adaptToJobs(s)
 	}
+	if g.c.stamps && g.one(3) { // a standalone server then ends expired grants at the keys of keepers
+		s.TakeOverExpired, s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = true, uint32(2+g.rng.IntN(4)), 1000, 1000
+	}
 	return s
 }
 

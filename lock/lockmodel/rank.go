@@ -50,3 +50,8 @@ func (m *Model) somebodyAhead(key string, w *Waiter) bool {
 	rival := m.firstAt(key)
 	return rival != nil && byRank(rival, w) < 0
 }
+
+// keeperAhead reports whether somebody is ahead of w at a key, and the first one there is a keeper.
+func (m *Model) keeperAhead(key string, w *Waiter) bool {
+	return m.somebodyAhead(key, w) && m.keeps(m.firstAt(key))
+}

@@ -34,3 +34,13 @@ func TestPipInstallsTheLicenceFromAGitURL(t *testing.T) {
 	run(t, project, "python3", "-m", "pip", "install", "--target", ".", "git+file://"+clone(t)+"#subdirectory=client/python")
 	wantLicence(t, filepath.Join(project, "ticketlock-*.dist-info/licenses"))
 }
+
+// Tools such as build and uv make the wheel from a source archive, in which a link to the project's licence would lead nowhere.
+func TestAWheelCanBeBuiltFromTheSourceArchive(t *testing.T) {
+	t.Parallel()
+	project := t.TempDir()
+	run(t, project, "python3", "-m", "pip", "install", "--target", ".", "build==1.6.1")
+	run(t, project, "python3", "-m", "build", "--outdir", "dist", filepath.Join(clone(t), "client/python"))
+	run(t, project, "python3", "-m", "pip", "install", "--target", ".", "--no-index", "--find-links", "dist", "ticketlock")
+	wantLicence(t, filepath.Join(project, "ticketlock-*.dist-info/licenses"))
+}

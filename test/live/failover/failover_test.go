@@ -29,9 +29,11 @@ func TestLeaderIsKilled(t *testing.T) {
 		if l.published { // it cannot recover a response that died with the leader
 			lease, allowed = expiringLease, cost{expired: 1, notHeld: 1}
 		}
-		tr := startTrial(t, loopbackCluster(t, 0), l, unlessShort(lease))
-		tr.restartLeaders(tr.nodes.Kill)
-		tr.finish(allowed, faults*crowdSize/2)
+		inEachTrial(t, func(t *testing.T) {
+			tr := startTrial(t, loopbackCluster(t, 0), l, unlessShort(lease))
+			tr.restartLeaders(tr.nodes.Kill)
+			tr.finish(allowed, faults*crowdSize/2)
+		})
 	})
 }
 
@@ -41,9 +43,11 @@ func TestLeaderIsRestarted(t *testing.T) {
 		if l.version3 { // it counts the wait as part of the lease, and keeps no places
 			lease, resumed = longLease, 0
 		}
-		tr := startTrial(t, loopbackCluster(t, 0), l, lease)
-		tr.restartLeaders(tr.nodes.Stop)
-		tr.finish(cost{}, resumed)
+		inEachTrial(t, func(t *testing.T) {
+			tr := startTrial(t, loopbackCluster(t, 0), l, lease)
+			tr.restartLeaders(tr.nodes.Stop)
+			tr.finish(cost{}, resumed)
+		})
 	})
 }
 

@@ -26,14 +26,17 @@ var (
 
 	shortLeases = flag.Bool("short-leases", false, "use leases of 2 s, which a busy machine may fail to keep")
 
-	crowdSize, faults = 20, 2
+	crowdSize, faults, trials = 20, 2, 1
 )
 
 // chooseSizes keeps a short run small, also at night. Such a run has the race detector, and with
 // it a large crowd on a busy machine takes longer to reconnect than a call looks for the leader.
+//
+// A trial must end before a snapshot replaces its log, which a large crowd would cause after
+// about 20 faults. So a long run has several trials.
 func chooseSizes() {
 	if !testing.Short() {
-		crowdSize, faults = need.Size(crowdSize, 200), need.Size(faults, 20)
+		crowdSize, faults, trials = need.Size(crowdSize, 200), need.Size(faults, 5), need.Size(trials, 4)
 	}
 }
 
@@ -68,6 +71,13 @@ func forLibraries(t *testing.T, names []string, test func(*testing.T, library)) 
 				test(t, l)
 			})
 		}
+	}
+}
+
+// inEachTrial ends the nodes and the crowd of one trial before the next begins.
+func inEachTrial(t *testing.T, test func(*testing.T)) {
+	for n := range trials {
+		t.Run(fmt.Sprint("trial ", n+1), test)
 	}
 }
 

@@ -141,7 +141,7 @@ type Member struct {
 	StaleStore bool `json:"stale_store"`
 	// RoundTripS is how long its answers have taken lately. It is 0 unless this node has led, or tried to.
 	RoundTripS float64 `json:"round_trip_s"`
-	// ShortestRoundTripS is how long they take if they wait in no queue. It is 0 if RoundTripS is, and before release 1.8.0.
+	// ShortestRoundTripS is how long they take if they wait in no queue. It is 0 if that is unknown, as before release 1.8.0.
 	ShortestRoundTripS float64 `json:"shortest_round_trip_s"`
 	// QuorumRoundTripS is the shortest recent round trip between it and a quorum, and CPUWaitS how long it
 	// typically waits for a CPU. They are its own report, and both 0 if there is none.

@@ -64,7 +64,7 @@ func judgeRoundTrip(m *api.Member, timeout time.Duration) (what, advice string) 
 	switch {
 	case roundTripsPerTimeout*took <= timeout:
 		return "", ""
-	case m.ShortestRoundTripS == 0: // an older release does not report it
+	case m.ShortestRoundTripS == 0: // no answer was fast enough to tell, or the release is older
 		return tooLong(took), "Check the link and the load of both. --election-timeout should be at least five times what ping shows between them"
 	case roundTripsPerTimeout*shortest > timeout:
 		return tooLong(shortest), fmt.Sprintf("Leaders may not last. Check the link and the load of both. "+

@@ -62,6 +62,10 @@ const (
 	// distanceLife is how long the shortest round trip to a member counts, and so how soon a longer path is noticed.
 	distanceLife = 3 * time.Second
 
+	// distanceMax is more than a path takes, even through a satellite. A longer round trip comes from lost packets or a queue.
+	// This also keeps an advised election timeout to about 5 s, so that a job with the default lease survives a failover.
+	distanceMax = time.Second
+
 	// stopFlush is how long a stopping server waits for its last messages to be taken.
 	stopFlush = 250 * time.Millisecond
 

@@ -16,7 +16,7 @@ type Link struct {
 	// RoundTrip is how long the member's answers have taken lately. It is 0 unless this node has led
 	// or tried to.
 	RoundTrip time.Duration
-	// ShortestRoundTrip is how long they take if they wait in no queue. It is 0 if RoundTrip is.
+	// ShortestRoundTrip is how long they take if they wait in no queue. It is 0 if RoundTrip is, or if none has come in time.
 	ShortestRoundTrip time.Duration
 }
 

@@ -25,7 +25,7 @@ type roundTrips struct {
 
 // distance is the shortest recent round trip to a member. Queues and pauses only ever add to it.
 type distance struct {
-	shortest time.Duration // 0: the member has never answered
+	shortest time.Duration // 0: the member has never answered within distanceMax
 	expires  consensus.MonotonicTime
 }
 
@@ -36,7 +36,7 @@ func (d *distance) note(now consensus.MonotonicTime, took time.Duration, queued 
 	if queued {
 		d.expires = renewed
 	}
-	if d.shortest == 0 || took < d.shortest || now >= d.expires {
+	if took <= distanceMax && (d.shortest == 0 || took < d.shortest || now >= d.expires) {
 		d.shortest, d.expires = took, renewed
 	}
 }
@@ -86,7 +86,7 @@ func (t *Transport) warnOfRoundTrips(m *member, address string, took time.Durati
 			"within it; raise it on all members, or check the link and that member's load", "advised", advised.Round(10*time.Millisecond).String())
 		return
 	}
-	log.Warn("messages to a nearby member wait in a queue: the link is too narrow for the load or loses packets, or that member is too busy")
+	log.Warn("messages to a member wait in a queue: the link is too narrow for the load or loses packets, or that member is too busy")
 }
 
 // warningDue notes an answer. One pause delays many answers at once, so a member counts

@@ -41,13 +41,16 @@ func TestTheDistanceIsNotTakenFromAQueue(t *testing.T) {
 		queued      bool
 		want        time.Duration
 	}{
-		{"the first answer", 0, 2 * ms, true, 2 * ms},
+		{"an answer that was lost again and again", 0, 1050 * ms, false, 0},
+		{"the first in time", 0, 2 * ms, true, 2 * ms},
 		{"a faster one", ms, ms, false, ms},
 		{"a pause", distanceLife - 1, 900 * ms, false, ms},
 		{"a narrow link", ms, 3800 * ms, true, ms},
 		{"an hour of that", time.Hour, 3800 * ms, true, ms},
-		{"the end of the queue", distanceLife - 1, 2000 * ms, false, ms},
+		{"the end of the queue", distanceLife - 1, 600 * ms, false, ms},
 		{"a longer path", 1, 200 * ms, false, 200 * ms},
+		{"lost packets, which leave no queue", time.Hour, 2750 * ms, false, 200 * ms},
+		{"a satellite", ms, 650 * ms, false, 650 * ms},
 	} {
 		now += step.after
 		if d.note(consensus.MonotonicTime(now), step.took, step.queued); d.shortest != step.want {

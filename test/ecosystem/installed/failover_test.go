@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,12 +32,15 @@ const (
 
 // holdThroughFailover runs a program that makes its client from the environment and holds key.
 // It must print "holding TOKEN", keep the lock until its standard input ends, and then exit
-// with 0 only if it has not lost the lock.
+// with 0 only if it has not lost the lock. It is not given the first leader's address, so it begins with a relay.
 func holdThroughFailover(t *testing.T, program *exec.Cmd) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	nodes, settings := startSecureCluster(t)
-	program.Env = append(program.Environ(), settings...)
+	leader, err := nodes.Leader(ctx)
+	require.NoError(t, err)
+	followers := slices.Delete(nodes.AddrsTLS(), leader-1, leader)
+	program.Env = append(append(program.Environ(), settings...), "TICKET_ADDR="+strings.Join(followers, ","))
 	input, err := program.StdinPipe()
 	require.NoError(t, err)
 	var output cluster.Log
@@ -49,9 +53,11 @@ func holdThroughFailover(t *testing.T, program *exec.Cmd) {
 	_, err = fmt.Sscan(rest, &token)
 	require.NoError(t, err)
 
-	leader, err := nodes.Leader(ctx)
-	require.NoError(t, err)
-	require.NoError(t, nodes.Kill(leader))
+	relays := func(number int) bool { return len(require.Value(nodes.Status(ctx, number)).RelayedHosts) > 0 }
+	if require.Value(nodes.Leader(ctx)) == leader && !slices.ContainsFunc(nodes.Numbers(), relays) {
+		t.Error("no follower has relayed the program")
+	}
+	require.NoError(t, nodes.Kill(require.Value(nodes.Leader(ctx))))
 	_, err = nodes.Leader(ctx)
 	require.NoError(t, err)
 	// Only renewals by the new leader can keep the lock for longer than a lease.

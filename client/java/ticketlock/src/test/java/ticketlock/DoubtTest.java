@@ -117,9 +117,10 @@ class DoubtTest extends Scene {
         FakeServer second = a.another();
         second.answer(second.expect('R'), 'N');
         pass(500 * MILLISECOND);
-        a.expectReset();
         second.answer(second.expect('X'), 'A');
         assertTrue(waiter.get().isValid());
+        pass(Timers.RESET_DELAY);
+        a.expectReset();
     }
 
     @Test

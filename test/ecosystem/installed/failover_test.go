@@ -54,7 +54,7 @@ func holdThroughFailover(t *testing.T, program *exec.Cmd) {
 	require.NoError(t, err)
 
 	relays := func(number int) bool { return len(require.Value(nodes.Status(ctx, number)).RelayedHosts) > 0 }
-	if require.Value(nodes.Leader(ctx)) == leader && !slices.ContainsFunc(nodes.Numbers(), relays) {
+	if !slices.ContainsFunc(nodes.Numbers(), relays) {
 		t.Error("no follower has relayed the program")
 	}
 	require.NoError(t, nodes.Kill(require.Value(nodes.Leader(ctx))))
@@ -88,7 +88,10 @@ func startSecureCluster(t *testing.T) (nodes *cluster.Cluster, settings []string
 	require.NoError(t, os.WriteFile(secretFile, []byte("the-secret-of-the-installed-client\n"), 0o600))
 	nodes = cluster.ForTest(t, cluster.Options{
 		Nodes: 3, Dir: dir, TLS: true,
-		Args: []string{"--tls-cert", certificate, "--tls-key", privateKey, "--auth-token-file", secretFile},
+		Args: []string{
+			"--tls-cert", certificate, "--tls-key", privateKey, "--auth-token-file", secretFile,
+			"--peer-tls-cert", certificate, "--peer-tls-key", privateKey, "--peer-tls-ca", ca, // or no client with TLS is relayed
+		},
 	})
 	require.NoError(t, nodes.StartAll())
 	// While a node does not vote yet, the others could not replace the leader.

@@ -251,7 +251,8 @@ func TestJobControlWorksAfterACheck(t *testing.T) {
 	atPrompt(t, "Ctrl-Z", func(s *scene, press keyboard) {
 		s.savePool("a DEV=1\nb DEV=2")
 		b := s.holdKey("b")
-		press("ticket run --pool p --check 'test $DEV = 2 || work plain' -- grep SigIgn /proc/self/status >got\n")
+		// After 127 the job gives the device back at once, and has only its request for b.
+		press("ticket run --pool p --check 'test $DEV = 2 || { mkdir once && work plain; exit 127; }' -- grep SigIgn /proc/self/status >got\n")
 		check := s.await("start").pid
 		job := s.ancestor(check, "ticket")
 		s.must(syscall.Kill(check, syscall.SIGKILL))

@@ -37,24 +37,31 @@ func jobCommands() [][]byte {
 	}
 }
 
-// The sum covers outcomes, digests and snapshots. Members that disagree about any of them cannot form
+// sumOfWalksWithJobs covers outcomes, digests and snapshots. Members that disagree about any of them cannot form
 // a cluster, so a change that alters the sum needs a new Version, not a new sum.
-func TestRules5AreUnchanged(t *testing.T) {
-	need.Slow(t)
+func sumOfWalksWithJobs(change func(seed uint64, s *Settings)) string {
 	sum := sha256.New()
 	for seed := range uint64(20) {
 		w := newPinnedWalk(seed)
 		for i := range 120 {
 			e := w.pinnedEntry(i, func(s *Settings) {
-				s.Version = JobsVersion
 				s.MaxKeys *= 4 // so that a large pool can wait
 				s.MaxWaiters *= 4
-				s.GrantAfter = Time(seed%3) * 5 * second
+				change(seed, s)
 			})
 			applyAndSum(sum, w.table, e)
 		}
 	}
-	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "a12fd19ae6f6d6dc060c252a399a014f"; got != want {
+	return fmt.Sprintf("%x", sum.Sum(nil)[:16])
+}
+
+func TestRules5AreUnchanged(t *testing.T) {
+	need.Slow(t)
+	got := sumOfWalksWithJobs(func(seed uint64, s *Settings) {
+		s.Version = JobsVersion
+		s.GrantAfter = Time(seed%3) * 5 * second
+	})
+	if want := "a12fd19ae6f6d6dc060c252a399a014f"; got != want {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
 }

@@ -1,7 +1,6 @@
 package lock
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,23 +30,10 @@ func waitingJob(number uint64, stamp Time, keys ...string) *Request {
 	return &Request{Number: number, WaitMillis: WaitForever, LeaseMillis: 60_000, Limit: 1, Keys: keysOf(keys...), Take: 1, Stamp: stamp}
 }
 
-// The sum covers outcomes, digests and snapshots. Members that disagree about any of them cannot form
-// a cluster, so a change that alters the sum needs a new Version, not a new sum.
 func TestRules6AreUnchanged(t *testing.T) {
 	need.Slow(t)
-	sum := sha256.New()
-	for seed := range uint64(20) {
-		w := newPinnedWalk(seed)
-		for i := range 120 {
-			e := w.pinnedEntry(i, func(s *Settings) {
-				s.Version = StampsVersion
-				s.MaxKeys *= 4 // so that a large pool can wait
-				s.MaxWaiters *= 4
-			})
-			applyAndSum(sum, w.table, e)
-		}
-	}
-	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "29008dbbb8957c244608a907a91d09a5"; got != want {
+	got := sumOfWalksWithJobs(func(_ uint64, s *Settings) { s.Version = StampsVersion })
+	if want := "29008dbbb8957c244608a907a91d09a5"; got != want {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
 }

@@ -79,7 +79,9 @@ func (j poolJob) acquire(ctx context.Context, c *client.Client, ask deviceAsk) (
 	ctx, cancel := context.WithTimeout(ctx, ask.wait+remote.LeaderAllowance)
 	defer cancel()
 	flags, keys := j.flags.lockFlags, keyList(strings.Join(ask.keys, " "))
-	flags.Take, flags.Wait, flags.wantedOfPool = &ask.take, input.WaitTime(ask.wait), ask.what
+	flags.Take = &ask.take
+	flags.Wait = input.WaitTime(ask.wait)
+	flags.wantedOfPool = ask.what
 	if ask.purpose == toRun && ask.wait > 0 {
 		defer flags.showQueueing(j.globals.Out, c, keys)()
 	}

@@ -174,7 +174,7 @@ func (s *deviceSearch) update(ctx context.Context, old *deviceRequest, p purpose
 	var next *deviceRequest
 	switch {
 	case len(keys) < s.takeFor(p):
-	case old != nil && slices.Equal(union(old.keys, nil), union(keys, nil)):
+	case old != nil && sameKeys(old.keys, keys):
 		return old
 	case old != nil && p == toRun && !s.hasStamp() && !s.isWorthItsPosition(ctx, old.keys, keys):
 		return old
@@ -373,7 +373,8 @@ func (s *deviceSearch) giveUpAll() {
 	s.main.withdraw()
 	s.side.withdraw()
 	giveBack(s.kept)
-	s.main, s.side, s.kept = nil, nil, nil
+	s.main, s.side = nil, nil
+	s.kept = nil
 }
 
 // giveBack releases all at once, because each release waits for seconds if no server answers.
@@ -383,6 +384,10 @@ func giveBack(candidates []*candidate) {
 		releases.Go(c.giveBack)
 	}
 	releases.Wait()
+}
+
+func sameKeys(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 func overlap(a, b []string) bool {

@@ -146,14 +146,16 @@ class Green(ServerCase):
         self.expect(code, "0\n")
 
     def test_the_main_greenlet_does_not_block_the_others_without_patches(self):
+        # A loop around sleep(0) takes the GIL back before a waiting thread wakes, and can starve the keeper.
         code = """
             def work():
                 with lock(key):
                     entered.append(True)
-                    sleep(0)
-            entered = []
+                    while not wanted: sleep(0.01)
+            entered, wanted = [], []
             spawn(work)
-            while not entered: sleep(0)
+            while not entered: sleep(0.01)
+            wanted.append(True)
             with lock(key, wait=20): pass
         """
         self.expect_without_patches(code, "")

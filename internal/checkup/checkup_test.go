@@ -186,9 +186,11 @@ func TestOneMembersWordDoesNotEndAClusterThatServes(t *testing.T) {
 		for i := 1; i <= 2; i++ {
 			v[0].Members[i].Up, v[0].Members[i].StaleStore = false, true
 		}
-		got := summary(Examine(now, v...))
-		if !strings.Contains(got, "the member that rejects them") || strings.Contains(got, "the stale members") {
-			t.Errorf("in memory: %v: %s", memory != nil, got)
+		for _, reached := range [][]*api.Status{v, v[:1]} {
+			got := summary(Examine(now, reached...))
+			if !strings.Contains(got, "the member that rejects them") || strings.Contains(got, "the stale members") {
+				t.Errorf("in memory: %v; %d members reached: %s", memory != nil, len(reached), got)
+			}
 		}
 	}
 }

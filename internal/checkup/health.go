@@ -90,19 +90,14 @@ func staleStores(views []*api.Status) []api.Finding {
 	voters := api.Voters(views[0].Members)
 	sound := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return slices.Contains(stale, m.Node) })
 	quorumIsStale := 2*len(sound) <= len(voters)
-	// The word of one member must not end a cluster that serves, because its own record may be what is wrong.
-	disputed := quorumIsStale && slices.ContainsFunc(views, func(s *api.Status) bool { return s.Ready })
 	if views[0].Memory != nil {
-		return []api.Finding{staleMemory(views[0], stale, disputed)}
+		return []api.Finding{staleMemory(views[0], stale, quorumIsStale)}
 	}
 	advice := `If it is a second process on a copy, stop it. Otherwise stop that member, and read "Replace a machine" in the manual`
-	switch {
-	case disputed:
-		advice = `They serve, so stop them only if their disks were reverted or have lost writes, and then read "Recover from the loss of a majority" ` +
-			"in the manual. Otherwise replace the member that rejects them"
-	case quorumIsStale:
-		advice = `Stop the stale members first. Unless you can put their latest disks back, run "ticketd recover" on a member that is not stale, ` +
-			`as "Recover from the loss of a majority" in the manual says`
+	if quorumIsStale { // They may serve out of the doctor's sight, and the record of their accuser may be what is wrong.
+		advice = `If their disks were reverted or have lost writes, stop them first. Unless you can put their latest disks back, ` +
+			`then run "ticketd recover" on a member that is not stale, as "Recover from the loss of a majority" in the manual says. ` +
+			"If their disks are sound, replace the member that rejects them"
 	}
 	return []api.Finding{finding(StaleStore, api.Critical, stale,
 		fmt.Sprintf("the store is a stale copy on %s, as after a disk was reverted to a snapshot", views[0].NameNodes(stale...)),

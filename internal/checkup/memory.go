@@ -125,11 +125,11 @@ func outageInMemory(s *api.Status, self string) *api.Problem {
 	return p
 }
 
-// staleMemory is about members that the others reject as stale copies. disputed says that they are a majority, and serve.
-func staleMemory(s *api.Status, nodes []int, disputed bool) api.Finding {
+// staleMemory is about members that the others reject as stale copies.
+func staleMemory(s *api.Status, nodes []int, quorumIsStale bool) api.Finding {
 	advice := "If it is a second process, stop it. Otherwise restart the stale members, and no other: a stale copy could then pass for current"
-	if disputed {
-		advice = "They serve, and their restart costs all locks, so restart them only if they were restored. Otherwise restart the member that rejects them"
+	if quorumIsStale {
+		advice = "Their restart costs all locks, so restart them only if they were restored. Otherwise restart the member that rejects them"
 	}
 	return finding(StaleStore, api.Critical, nodes,
 		fmt.Sprintf("the memory is a stale copy on %s, as after a virtual machine was restored from a snapshot", s.NameNodes(nodes...)), advice)

@@ -111,8 +111,10 @@ func (r *report) addMachine(m machine) {
 		r.Machines = append(r.Machines, text)
 	}
 	for _, v := range []struct{ program, version string }{{"Go", strings.TrimPrefix(m.Go, "go")}, {"Redis", m.Redis}, {"etcd", m.Etcd}, {"ZooKeeper", m.ZooKeeper}} {
-		if text := v.program + " " + v.version; v.version != "" && !slices.Contains(r.Versions, text) {
-			r.Versions = append(r.Versions, text)
+		for version := range strings.SplitSeq(v.version, ", ") { // several versions of Redis can take part
+			if text := v.program + " " + version; version != "" && !slices.Contains(r.Versions, text) {
+				r.Versions = append(r.Versions, text)
+			}
 		}
 	}
 }

@@ -22,6 +22,8 @@ const (
 	relayedGrantMax = 3 * time.Second
 	// wayBackMax is how long a relayed client may take to notice that it reaches the leader again.
 	wayBackMax = time.Minute
+	// extraHop is the time by which a relayed retry arrives later than a reset that is sent along with it.
+	extraHop = 200 * time.Millisecond
 )
 
 var servedByAnyMember = []scenario{
@@ -158,8 +160,11 @@ func loseAnswersToWaiter(s *scene) {
 	s.journal.remark("the leader's answers are lost")
 	s.must(s.proxy.DropDials(leaderFront))
 	s.setRule(func(f proxy.Frame) proxy.Action {
-		if f.Front == leaderFront && !f.FromClient {
+		switch {
+		case f.Front == leaderFront && !f.FromClient:
 			return swallow
+		case f.Front != leaderFront && f.Kind == proxy.Acquire:
+			return proxy.Action{Delay: extraHop}
 		}
 		return proxy.Action{}
 	})

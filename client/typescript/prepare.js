@@ -1,7 +1,7 @@
 // Compiles the package. npm runs this when it installs or packs this folder, but does not always install the
 // compiler first.
 const { execFileSync, execSync } = require("node:child_process");
-const { copyFileSync, existsSync, rmSync, writeFileSync } = require("node:fs");
+const { existsSync, rmSync, writeFileSync } = require("node:fs");
 
 process.chdir(__dirname);
 const compiler = "node_modules/typescript/bin/tsc";
@@ -17,8 +17,3 @@ execFileSync(process.execPath, [compiler], { stdio });
 const forBundlers = ["--module", "es2022", "--moduleResolution", "bundler", "--outDir", "dist/esm", "--declaration", "false", "--noCheck"];
 execFileSync(process.execPath, [compiler, ...forBundlers], { stdio });
 writeFileSync("dist/esm/package.json", '{ "type": "module" }\n');
-
-// npm packs neither a file outside this folder nor a link to one.
-for (const name of ["LICENSE", "NOTICE"]) {
-  copyFileSync(`../../${name}`, name);
-}

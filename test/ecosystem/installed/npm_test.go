@@ -58,10 +58,12 @@ func TestTheNPMTarball(t *testing.T) {
 }
 
 // npm 11.19 fails to install a folder of a repository from a git URL, so this takes a clone.
+// The folder is moved out of it, as when a project vendors the client.
 func TestNPMInstallsFromAClone(t *testing.T) {
 	t.Parallel()
-	source := clone(t)
-	project := npmProject(t, "--install-links", filepath.Join(source, "client/typescript"))
+	source := filepath.Join(t.TempDir(), "ticketlock")
+	require.NoError(t, os.Rename(filepath.Join(clone(t), "client/typescript"), source))
+	project := npmProject(t, "--install-links", source)
 	require.NoError(t, os.RemoveAll(source))
 	wantLicence(t, filepath.Join(project, "node_modules/ticketlock"))
 	holdWithNode(t, project)

@@ -48,6 +48,9 @@ func TestTheLogTimeNeedsNoRightAndStaysOutOfTheLog(t *testing.T) {
 	if after := r.askTime(c); after <= before || after != uint64(r.node.table.Stamp()) {
 		t.Errorf("the time is %d and then %d, and the table has %d", before, after, r.node.table.Stamp())
 	}
+	if got := r.node.Status().Counts.Inspects; got != 0 {
+		t.Errorf("%d inspects are counted", got)
+	}
 	if ops := r.loggedOps(); slices.Contains(ops, lock.OpInspect) || c.Inflight() != 0 {
 		t.Errorf("the log has %q, and %d keys are in flight", ops, c.Inflight())
 	}

@@ -39,7 +39,7 @@ func (c *Counts) answered(o *lock.Outcome) {
 		c.Keeps++
 	case lock.NotHeld, lock.Mismatch:
 		c.NotHeld++
-	case lock.Inspected, lock.ToldTime:
+	case lock.Inspected:
 		c.Inspects++
 	}
 }

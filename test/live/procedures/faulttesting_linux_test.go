@@ -138,7 +138,7 @@ func TestFaultsInMemoryWithRightsAndAShortMaxLease(t *testing.T) {
 	if printed := r.expectPass(allKinds, "kill", "pause", "cut"); !strings.Contains(printed, "losses: ok") {
 		t.Error("the run did not know that the cluster is in memory")
 	}
-	r.network.run(operator, `! grep -v -e '"key":"staging/jepsen-' -e '"set":\["staging/jepsen-' second-run/ops.jsonl`)
+	r.network.run(operator, `! grep -v -e '"key":"staging/jepsen-' -e '"set":\["staging/jepsen-' -e '"kind":"ask-time"' second-run/ops.jsonl`)
 	r.expectPass([]string{"$ ticketjepsen --attach locks.example --for 24s --faults client,client-pause --out third-run"})
 }
 

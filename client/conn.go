@@ -100,7 +100,6 @@ type conn struct {
 	// reads it without mu.
 	answered     atomic.Bool
 	lastAnswerAt time.Duration
-	readUpTo     uint64        // the highest number of an answered call; the server has read all calls up to that
 	doubt        *doubt        // nil unless an answer is late
 	behindUntil  time.Duration // see isBehind
 	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
@@ -309,7 +308,6 @@ func (c *conn) deliver(f *serverFrame) error {
 		if cl.request.probe && !c.features.renewal {
 			c.probedAt = max(c.probedAt, cl.sentAt)
 		}
-		c.readUpTo = max(c.readUpTo, cl.number)
 		if !c.answered.Load() {
 			c.answered.Store(true)
 			c.pool.forgetFailure()

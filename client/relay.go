@@ -101,7 +101,7 @@ func (c *conn) mayDelayReset() (hasWaiters bool) {
 	for cl := range c.calls.all() {
 		op := cl.request.op
 		isHarmless := op == proto.OpKeep || op == proto.OpRelease || op == proto.OpInspect || op == proto.OpAskTime
-		if cl.number > c.readUpTo && now-cl.sentAt < deliveryTime && !isHarmless {
+		if now-cl.sentAt < deliveryTime && !isHarmless {
 			return false
 		}
 		hasWaiters = hasWaiters || c.repeatable(&cl.request)

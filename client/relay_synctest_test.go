@@ -372,22 +372,33 @@ func TestAWaiterKeepsItsRelayWhenTheClientFindsTheLeader(t *testing.T) {
 }
 
 // A reset still reaches a leader whose answers are lost, and would cost the waiter its position.
-func TestASilentConnectionIsResetAfterTheRetryOfAWaiterThatTheLeaderHasRead(t *testing.T) {
-	for _, isKnownToBeRead := range []bool{true, false} {
-		t.Run(fmt.Sprint(isKnownToBeRead), func(t *testing.T) {
+func TestASilentConnectionIsResetAfterTheRetryOfAWaiter(t *testing.T) {
+	for name, trial := range map[string]struct {
+		idle      time.Duration // before the waiter comes
+		triesAt   []time.Duration
+		isDelayed bool
+	}{
+		"a lone waiter":                      {0, nil, true},
+		"just before a keep-alive is due":    {9 * time.Second, nil, true},
+		"a late answer shows the cut":        {0, []time.Duration{0}, true},
+		"an acquire may still be on its way": {0, []time.Duration{0, 2 * time.Second}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
 			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
-				defer c.env.holdInBackground()()
+				c.tryFreeKey(time.Second)
+				pass(trial.idle)
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				go c.env.client.Acquire(ctx, "held")
-				if pass(time.Second); isKnownToBeRead {
-					c.tryFreeKey(0)
-				}
+				pass(time.Millisecond)
 				first := c.env.client.main.current.Load()
 				c.setCut(0, true)
+				for _, at := range trial.triesAt {
+					time.AfterFunc(at, func() { _, _ = c.env.client.TryAcquire(ctx, "free") })
+				}
 				<-first.ended
 				pass(resetDelay / 2)
-				if wasReset := first.nc.(resettable).wasReset.Load(); wasReset == isKnownToBeRead {
+				if wasReset := first.nc.(resettable).wasReset.Load(); wasReset == trial.isDelayed {
 					t.Errorf("soon after the retry, reset: %v", wasReset)
 				}
 				if pass(resetDelay); !first.nc.(resettable).wasReset.Load() {
@@ -396,23 +407,4 @@ func TestASilentConnectionIsResetAfterTheRetryOfAWaiterThatTheLeaderHasRead(t *t
 			})
 		})
 	}
-}
-
-// A client that only waits gets no answer that would prove that the leader has read its acquire.
-func TestASilentConnectionIsResetAfterTheRetryOfALoneWaiter(t *testing.T) {
-	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go c.env.client.Acquire(ctx, "held")
-		pass(time.Second)
-		first := c.env.client.main.current.Load()
-		c.setCut(0, true)
-		<-first.ended
-		if pass(resetDelay / 2); first.nc.(resettable).wasReset.Load() {
-			t.Error("it is reset soon after the retry")
-		}
-		if pass(resetDelay); !first.nc.(resettable).wasReset.Load() {
-			t.Error("it is never reset")
-		}
-	})
 }

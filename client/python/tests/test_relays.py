@@ -271,35 +271,36 @@ class GoingBack(RelayCase):
 class DelayedReset(RelayCase):
     """A reset still reaches a leader whose answers are lost, and would cost the waiter its position."""
 
-    def cut_a_waiter(self, is_known_to_be_read, holds_a_lock=False):
-        """Return the silent link, and the waiter just after its retry. A holder notices the cut sooner."""
-        if holds_a_lock:
-            self.hold_within(0.2)
+    def cut_a_waiter(self, idle=0, tries=0):
+        """Return the silent link, and the waiter just after its retry. The tries follow the cut, 2 s apart."""
+        self.try_free_key(0.2)
+        self.wait(idle)
         waiter = self.queue_up()
-        if is_known_to_be_read:
-            self.try_free_key()
         self.set_cut(A, True)
+        for number in range(tries):
+            self.wait(2 if number else 0)
+            self.ask(f"free{number}", wait=0)
         for _ in range(300):
             self.wait(0.1)
             if self.world.sent("X")[-1].link.relayed_to:
                 return self.world.links[0], waiter
         self.fail("the waiter is not repeated")
 
-    def test_a_silent_connection_is_reset_after_the_retry_of_a_waiter_that_the_leader_has_read(self):
-        for is_known_to_be_read, delay in (True, timers.RESET_DELAY), (False, 0):
-            with self.subTest(is_known_to_be_read=is_known_to_be_read):
+    def test_a_silent_connection_is_reset_after_the_retry_of_a_waiter(self):
+        for name, idle, tries, delay in (
+            ("a lone waiter", 0, 0, timers.RESET_DELAY),
+            ("just before a keep-alive is due", 9, 0, timers.RESET_DELAY),
+            ("a late answer shows the cut", 0, 1, timers.RESET_DELAY),
+            ("an acquire may still be on its way", 0, 2, 0),
+        ):
+            with self.subTest(name):
                 self.setUp()
-                silent, _ = self.cut_a_waiter(is_known_to_be_read, holds_a_lock=True)
+                silent, _ = self.cut_a_waiter(idle, tries)
                 self.wait(3)
                 self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + delay, delta=0.01)
 
-    def test_it_is_reset_after_the_retry_of_a_lone_waiter_which_gets_no_answer_that_would_prove_that(self):
-        silent, _ = self.cut_a_waiter(False)
-        self.wait(3)
-        self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + timers.RESET_DELAY, delta=0.01)
-
     def test_it_does_not_hold_up_a_client_that_must_disconnect_at_once(self):
-        silent, waiter = self.cut_a_waiter(True)
+        silent, waiter = self.cut_a_waiter()
         self.enterContext(mock.patch.object(copy._router, "in_uwsgi_master", lambda: True))
         waiter.stop()
         self.wait(0.1)

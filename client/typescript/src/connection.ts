@@ -124,8 +124,6 @@ export class Connection extends Alarm implements Receiver {
   private readonly inspections = new Map<bigint, Call>();
   private readonly tables = [this.byToken, this.withdrawals, this.inspections, this.acquires];
   private nextSerial = 0;
-  /** The highest serial of an answered call. The server has read all calls up to that. */
-  private readUpTo = -1;
   private unanswered = 0;
   /** The calls that are open. */
   private awaited = 0;
@@ -515,7 +513,6 @@ export class Connection extends Alarm implements Receiver {
       calls.delete(frame.id);
     }
     this.unanswered--;
-    this.readUpTo = Math.max(this.readUpTo, call.serial);
     this.decidedAt = this.heardAt;
     this.owner.decided(this, call.request.sentAt);
     if (!call.abandoned) {
@@ -562,7 +559,7 @@ export class Connection extends Alarm implements Receiver {
   /** Whether it has waiters whose retries keep their positions, and nothing on its way that a reset must discard. */
   private mayDelayReset(): boolean {
     const hasWaiters = this.level > Level.Basic && [...this.requests()].some(({ operation }) => operation === "acquire");
-    const onTheirWay = [...this.calls()].filter(({ serial, request }) => serial > this.readUpTo && now() - request.sentAt < DELIVERY_TIME);
+    const onTheirWay = [...this.calls()].filter(({ request }) => now() - request.sentAt < DELIVERY_TIME);
     return hasWaiters && onTheirWay.every(({ request }) => HARMLESS_WHEN_LATE.includes(request.operation));
   }
 }

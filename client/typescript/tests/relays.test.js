@@ -293,55 +293,47 @@ describe("Going back to a direct connection", () => {
 
 // A reset still reaches a leader whose answers are lost, and would cost the waiter its position.
 describe("The reset of a silent connection", () => {
-  /** Returns when the waiter's retry has been sent through a relay. */
-  async function retriedWaiter(t, isKnownToBeRead) {
+  /** Returns when the waiter's retry has been sent through a relay. The tries follow the cut, 2 s apart. */
+  async function retriedWaiter(t, idle = 0, tries = 0) {
     const world = new RelayingWorld(t);
     const client = world.client();
-    const held = await world.hold(client);
+    await world.tryFreeKey(client, 2000);
+    await world.pass(idle);
     const impatient = new AbortController();
     client.acquire("taken", { signal: impatient.signal }).catch(() => {});
-    await world.pass(1000);
-    if (isKnownToBeRead) {
-      await world.tryFreeKey(client);
-    }
+    await world.pass(10);
     world.leader.state = "vanished";
+    for (let number = 0; number < tries; number++) {
+      await world.pass(number ? 2000 : 0);
+      client.tryAcquire(`free${number}`).catch(() => {});
+    }
     await world.pass(MINUTE, () => world.sent("acquire").at(-1).link.relayedTo);
-    return { world, client, held, impatient, first: world.links[0] };
+    return { world, client, impatient, first: world.links[0] };
   }
 
-  test("comes after the retry of a waiter that the leader has read", async (t) => {
-    const { world, first } = await retriedWaiter(t, true);
-    const retriedAt = world.time;
-    await world.pass(2 * RESET_DELAY);
-    assert.deepEqual([first.wasReset, first.closedAt - retriedAt], [true, RESET_DELAY]);
-  });
-
-  test("comes after the retry of a lone waiter, which gets no answer that would prove that", async (t) => {
-    const world = new RelayingWorld(t);
-    world.client().acquire("taken").catch(() => {});
-    await world.pass(1000);
-    world.leader.state = "vanished";
-    await world.pass(MINUTE, () => world.sent("acquire").at(-1).link.relayedTo);
-    const retriedAt = world.time;
-    await world.pass(2 * RESET_DELAY);
-    assert.deepEqual([world.links[0].wasReset, world.links[0].closedAt - retriedAt], [true, RESET_DELAY]);
-  });
-
-  test("comes at once if the acquire may still be on its way", async (t) => {
-    const { world, first } = await retriedWaiter(t, false);
-    assert.deepEqual([first.wasReset, first.closedAt], [true, world.time]);
-  });
+  for (const [name, idle, tries, delay] of [
+    ["comes after the retry of a lone waiter", 0, 0, RESET_DELAY],
+    ["does so if the waiter came just before a keep-alive was due", 9000, 0, RESET_DELAY],
+    ["does so if a late answer shows the cut", 0, 1, RESET_DELAY],
+    ["comes at once if an acquire may still be on its way", 0, 2, 0],
+  ]) {
+    test(name, async (t) => {
+      const { world, first } = await retriedWaiter(t, idle, tries);
+      const retriedAt = world.time;
+      await world.pass(2 * RESET_DELAY);
+      assert.deepEqual([first.wasReset, first.closedAt - retriedAt], [true, delay]);
+    });
+  }
 
   test("does not keep the process alive", async (t) => {
-    const { world, held, impatient, first } = await retriedWaiter(t, true);
+    const { world, impatient, first } = await retriedWaiter(t);
     impatient.abort();
-    await world.within(10, held.release());
-    await world.pass(10);
+    await world.pass(20);
     assert.deepEqual([first.closedAt, world.clientTimer.hasRef], [undefined, false]);
   });
 
   test("does not hold up closing the client", async (t) => {
-    const { world, client, first } = await retriedWaiter(t, true);
+    const { world, client, first } = await retriedWaiter(t);
     await world.within(10, client.close());
     assert.deepEqual([first.wasReset, world.open], [true, []]);
   });

@@ -154,7 +154,7 @@ func loseAnswersToWaiter(s *scene) {
 	s.awaitWaiters(s.key, 1)
 	behind := s.challenge(s.key, longLease)
 	s.awaitWaiters(s.key, 2)
-	later := a.hold(ask{keys: []string{s.key + "-later"}, lease: longLease}) // its grant proves that the leader has read the waiter's request
+	later := a.hold(ask{keys: []string{s.key + "-later"}, lease: longLease})
 	direct := s.awaitFrameFor(later.key, proxy.Granted).Conn
 
 	s.journal.remark("the leader's answers are lost")

@@ -94,7 +94,6 @@ class Connection:
         self._awaits_reserve = False  # a full server has rejected it, and may still send a challenge for its reserve
         self._batch: list[bytes] = []
         self._serials = itertools.count()
-        self._read_up_to = -1  # the highest serial that has been answered; the server has read all tries up to that
         self._socket: Socket | None = None
         owner.connections.append(self)
         try:
@@ -225,8 +224,7 @@ class Connection:
         before their retries arrive through a relay.
         """
         tries = [(kind, each) for (kind, _), requests in self.pending.items() for each in requests]
-        unread = [each for kind, each in tries if kind in ("acquire", "withdraw") and each.serial > self._read_up_to]
-        if any(now() - each.sent_at < DELIVERY_TIME for each in unread):
+        if any(kind in ("acquire", "withdraw") and now() - each.sent_at < DELIVERY_TIME for kind, each in tries):
             return False
         return any(kind == "acquire" and each.is_open for kind, each in tries)
 
@@ -320,7 +318,6 @@ class Connection:
             if not requests:
                 del self.pending[response.tag]
             self.decided_at, request.connection = self.heard_at, None
-            self._read_up_to = max(self._read_up_to, request.serial)
             self._owner.on_decided(self, request)
             if not request.over:
                 request.over = True

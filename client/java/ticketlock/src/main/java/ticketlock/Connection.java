@@ -112,8 +112,6 @@ final class Connection {
     private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private long nextSerial;
-    /** The highest serial of an answered call, or -1. The server has read all calls up to that one. */
-    private long readUpTo = -1;
     private int unanswered;
     /** Whether it has had too many grants to remember, and so is never idle. */
     private boolean hasUncountedGrants;
@@ -361,7 +359,7 @@ final class Connection {
     private boolean mayDelayReset() {
         long now = loop.clock.now();
         return features != Features.BASIC && hasCall(call -> call.isOpen() && call.request.kind == Request.Kind.ACQUIRE)
-                && !hasCall(call -> call.serial > readUpTo && now - call.sentAt < Timers.DELIVERY_TIME && !call.request.mayArriveLate());
+                && !hasCall(call -> now - call.sentAt < Timers.DELIVERY_TIME && !call.request.mayArriveLate());
     }
 
     private boolean oldestIsProbe() {
@@ -493,7 +491,6 @@ final class Connection {
             calls.put(id, call.next);
         }
         unanswered--;
-        readUpTo = Math.max(readUpTo, call.serial);
         markUsed(call, arrivedAt);
         if (!hasAnswered()) {
             firstDecidedAt = arrivedAt;

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.RelayingCluster.Greeting;
@@ -323,46 +324,40 @@ class RelayTest extends Scene {
         assertRelays(0);
     }
 
-    /** Returns the leader's session once the waiter has asked again through a relay. */
-    private Session cutAWaiter(boolean isKnownToBeRead) throws Exception {
-        holdALock();
+    /** Returns the leader's session once the waiter has asked again through a relay. The tries follow the cut, 2 s apart. */
+    private Session cutAWaiter(int idleSeconds, int tries) throws Exception {
+        useAFreeKey(2 * SECOND);
+        run(idleSeconds * SECOND);
         waitForAHeldKey();
-        if (isKnownToBeRead) {
-            useAFreeKey(0);
-        }
         first.cut();
+        for (int number = 0; number < tries; number++) {
+            run(number == 0 ? 0 : 2 * SECOND);
+            call(client.lock("free" + number).tryOnce()::acquire);
+            exchange();
+        }
         assertTrue(runUntil(() -> waiters() == 2, Timers.SILENCE_LIMIT));
         return cluster.sessions.get(0);
     }
 
     /** A reset still reaches a leader whose answers are lost, and would cost the waiter its position. */
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void aSilentConnectionIsResetAfterTheRetryOfAWaiterThatTheLeaderHasRead(boolean isKnownToBeRead) throws Exception {
-        Session silent = cutAWaiter(isKnownToBeRead);
+    @ParameterizedTest(name = "{0}")
+    @CsvSource({
+        "a lone waiter, 0, 0, true",
+        "just before a keep-alive is due, 9, 0, true",
+        "a late answer shows the cut, 0, 1, true",
+        "an acquire may still be on its way, 0, 2, false",
+    })
+    void aSilentConnectionIsResetAfterTheRetryOfAWaiter(String name, int idleSeconds, int tries, boolean isDelayed) throws Exception {
+        Session silent = cutAWaiter(idleSeconds, tries);
         run(Timers.RESET_DELAY - 1);
-        assertEquals(!isKnownToBeRead, silent.wasReset);
-        run(1);
-        assertTrue(silent.wasReset);
-    }
-
-    /** A client that only waits gets no answer that would prove that the leader has read its acquire. */
-    @Test
-    void aSilentConnectionIsResetAfterTheRetryOfALoneWaiter() throws Exception {
-        waitForAHeldKey();
-        first.cut();
-        assertTrue(runUntil(() -> waiters() == 2, Timers.SILENCE_LIMIT));
-        Session silent = cluster.sessions.get(0);
-        run(Timers.RESET_DELAY - 1);
-        assertFalse(silent.wasReset);
+        assertEquals(!isDelayed, silent.wasReset);
         run(1);
         assertTrue(silent.wasReset);
     }
 
     @Test
     void closingTheClientDoesNotWaitForADelayedReset() throws Exception {
-        Session silent = cutAWaiter(true);
-        held = null;
+        Session silent = cutAWaiter(0, 0);
         Caller<Void> closing = Caller.running(client::close);
         while (!closing.isDone()) { // the clock stands still
             cluster.serve();

@@ -50,7 +50,7 @@ const (
 const LargeWaiterKeysMax = 100_000
 
 // SupersededMax is how many superseded waiters a table remembers. A snapshot encodes them all when it begins.
-const SupersededMax = 16 << 10
+const SupersededMax = 16384
 
 // ExpiresBytes is the most that a leader asks of AppendExpires for one entry.
 const ExpiresBytes = 640 << 10

@@ -191,7 +191,7 @@ func TestSendingDoesNotKeepASilentConnectionAlive(t *testing.T) {
 		for i := range 10 {
 			time.AfterFunc(time.Duration(i)*2*time.Second, func() { env.client.Acquire(ctx, "k") })
 		}
-		wantAt(t, "the connection ended", <-ended, silenceLimit)
+		wantAt(t, "the connection ended", <-ended, silenceLimit+resetDelay) // it has waiters
 	})
 }
 

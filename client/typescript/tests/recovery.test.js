@@ -103,9 +103,9 @@ describe("Kept if it can be", () => {
     const { world, held, first } = scene;
     await addWaiter(scene);
     first.silent = true;
-    await world.pass(5000);
+    await world.pass(7000);
     held.check();
-    assert.equal(first.closedAt - first.requests.findLast(({ operation }) => operation === "renew").at, 3500);
+    assert.equal(first.closedAt - first.requests.findLast(({ operation }) => operation === "renew").at, 3500 + 2000); // the reset is delayed
     assert.equal(world.sent("acquire").length, 3);
   });
 
@@ -153,7 +153,7 @@ describe("Silence is noticed", () => {
       await addWaiter(scene);
       await world.pass(3000);
     }
-    assert.equal(first.closedAt - (first.requests[0].at + 1), 25_000);
+    assert.equal(first.closedAt - (first.requests[0].at + 1), 25_000 + 2000); // the reset is delayed for the waiters
   });
 
   test("a waiter leaves a dead connection when a keep-alive is missing", async (t) => {

@@ -161,15 +161,16 @@ func (l *deviceList) faults(keys []string) (faults []string) {
 	}
 	allowed := l.allowed()
 	for _, key := range keys {
-		switch d, found := allowed.Find(key); {
+		d, found := allowed.Find(key)
+		switch failure := l.failureOf(key); {
 		case !found:
 			faults = append(faults, key+" is no longer in the pool")
 		case d.Out && d.Comment != "":
 			faults = append(faults, fmt.Sprintf("%s is out (%s)", key, output.Printable(d.Comment)))
 		case d.Out:
 			faults = append(faults, key+" is out")
-		case l.failureOf(key) != nil:
-			faults = append(faults, fmt.Sprintf("%s failed its check (%s)", key, l.failureOf(key).text))
+		case failure != nil:
+			faults = append(faults, fmt.Sprintf("%s failed its check (%s)", key, failure.text))
 		}
 	}
 	return faults

@@ -31,8 +31,7 @@ type pool struct {
 	refused atomic.Bool
 	// hasDoubts spares each answer a look at doubts.
 	hasDoubts atomic.Bool
-	searchers atomic.Int64 // how many requests wait for the search
-	holders   atomic.Int64 // how many of those are for a lock that is held, and so may use a full server's reserve
+	holders   atomic.Int64 // how many requests wait for the search on behalf of a held lock, and so may use a full server's reserve
 	backlog   atomic.Int64 // how many requests inBackground is sending
 	// releases has those among them that release a Lock: a *chore for each token.
 	releases sync.Map
@@ -44,6 +43,7 @@ type pool struct {
 	conns         map[*conn]bool
 	doubts        map[*doubt]struct{} // those that compare is looking into
 	search        search
+	searchedAt    time.Duration // when a request last advanced the search
 	spare         spareState
 	lookedUpAt    time.Duration // when the latest lookups began
 	lookupAwaited bool          // lookUp has last told its caller to wait for them

@@ -134,8 +134,6 @@ func backoff(failures int) time.Duration {
 // connection waits for a current connection. It returns early when a server fails, so that r can
 // record that, or give up. The search goes on where it was when r asks again.
 func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
-	p.searchers.Add(1)
-	defer p.searchers.Add(-1)
 	if r.isForHeldLock() || caller.IsHolder(ctx) {
 		p.holders.Add(1)
 		defer p.holders.Add(-1)
@@ -143,7 +141,7 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 	for {
 		p.mu.Lock()
 		now := p.client.now()
-		p.search.keys = r.keys
+		p.search.keys, p.searchedAt = r.keys, now
 		wakeAt := p.advance(now, p.paceOf(r, now))
 		cn, news := p.current.Load(), p.search.news
 		warn := cn == nil && p.shouldWarn(r, now)

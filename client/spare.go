@@ -56,7 +56,7 @@ func (p *pool) ring() {
 
 func (p *pool) closeIdle(now time.Duration) {
 	conns := p.openConns()
-	if p.client.alarms.watchesLocks() || p.searchers.Load() > 0 || slices.ContainsFunc(conns, func(cn *conn) bool { return cn.isBusy(now) }) {
+	if p.client.alarms.watchesLocks() || p.hasSearchedLately(now) || slices.ContainsFunc(conns, func(cn *conn) bool { return cn.isBusy(now) }) {
 		p.mu.Lock()
 		current := p.current.Load()
 		if current == nil { // the search may want any of them, and a member's announcement
@@ -73,6 +73,14 @@ func (p *pool) closeIdle(now time.Duration) {
 	for _, cn := range conns {
 		cn.closeIfIdle(now)
 	}
+}
+
+// hasSearchedLately reports whether a request may still need the search. Counting the requests that wait for it would
+// miss those that are between two tries. No step of the search takes longer than dialLimit, which is less than idleTime.
+func (p *pool) hasSearchedLately(now time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return now-p.searchedAt < idleTime
 }
 
 // tendSpares dials a spare if one is missing and due. It returns when to call it again. keys are those of

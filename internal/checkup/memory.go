@@ -127,10 +127,10 @@ func outageInMemory(s *api.Status, self string) *api.Problem {
 
 // staleMemory is about members that the others reject as stale copies.
 func staleMemory(s *api.Status, nodes []int, quorumIsStale bool) api.Finding {
-	advice := "If it is a second process, stop it. Otherwise restart the stale members, and no other: a stale copy could then pass for current"
+	advice := "If it is a second process, stop it. Otherwise restart the stale members, and no other, or a stale copy could pass for current"
 	if quorumIsStale {
 		advice = "Their restart costs all locks, so restart them only if they were restored. " +
-			"Restart the member that rejects them only if they were not: a stale copy could then pass for current"
+			"Restart the member that rejects them only if they were not, or a stale copy could pass for current"
 	}
 	return finding(StaleStore, api.Critical, nodes,
 		fmt.Sprintf("the memory is a stale copy on %s, as after a virtual machine was restored from a snapshot", s.NameNodes(nodes...)), advice)

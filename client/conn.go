@@ -102,6 +102,7 @@ type conn struct {
 	lastAnswerAt time.Duration
 	doubt        *doubt        // nil unless an answer is late
 	behindUntil  time.Duration // see isBehind
+	delayedReset delayedReset
 	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
 	// when it has last found the silence almost too long.
 	missedAt, lastChanceAt time.Duration
@@ -205,22 +206,25 @@ func (c *conn) end(cause error) {
 	}
 	calls, open := c.calls, c.open
 	broke := c.answered.Load() && (cause != errRetired || c.grants.Load() > 0)
-	delaysReset := cause == errSilent && c.mayDelayReset()
-	c.cause, c.calls, c.out = cause, callTable{}, nil
 	closing := c.nc
 	if c.records != nil && (c.writing || c.hasUnsent) {
 		closing = c.records // TLS would wait five seconds to get its last alert past a write that is stuck
 	}
-	c.mu.Unlock()
-
-	c.pool.client.alarms.cancel(&c.alarm)
-	signal(c.wake)
-	closeSocket := func() {
+	closeSocket := sync.OnceFunc(func() {
 		if c.features.extended && open > 0 {
 			reset(c.nc)
 		}
 		_ = closing.Close()
+	})
+	delaysReset := cause == errSilent && c.mayDelayReset()
+	if delaysReset {
+		c.delayedReset = closeSocket
 	}
+	c.cause, c.calls, c.out = cause, callTable{}, nil
+	c.mu.Unlock()
+
+	c.pool.client.alarms.cancel(&c.alarm)
+	signal(c.wake)
 	if client := c.pool.client; delaysReset {
 		client.workers.Go(func() {
 			sleep.For(client.online, resetDelay)

@@ -116,8 +116,6 @@ const (
 	relayCheckMax = 45 * time.Second
 	// resetDelay is how long the retries of waiters get to arrive before their silent connection is reset.
 	resetDelay = 2 * time.Second
-	// deliveryTime is the age from which a request is taken to have left this machine.
-	deliveryTime = 3 * time.Second
 	// upgradeCheckEvery is how often a server that lacks features is redialled.
 	upgradeCheckEvery = time.Minute
 	// probesPerLease is the rate of freshnessInterval. A wait costs one such part of the lease.

@@ -92,19 +92,40 @@ func (p *pool) retireNeedlessRelays() {
 	}
 }
 
-// mayDelayReset reports whether the connection has waiters, and nothing on its way that could do harm by arriving late.
+// mayDelayReset reports whether the connection has waiters, and nothing else that could do harm by arriving late.
 //
 // If only the leader's answers are lost, a reset still reaches it, and would take the waiters out of their queues before
 // their retries arrive through a relay. The caller holds mu.
 func (c *conn) mayDelayReset() (hasWaiters bool) {
-	now := c.pool.client.now()
 	for cl := range c.calls.all() {
-		op := cl.request.op
-		isHarmless := op == proto.OpKeep || op == proto.OpRelease || op == proto.OpInspect || op == proto.OpAskTime
-		if now-cl.sentAt < deliveryTime && !isHarmless {
+		switch op := cl.request.op; {
+		case c.repeatable(&cl.request) && !cl.abandoned:
+			hasWaiters = true
+		case op != proto.OpKeep && op != proto.OpRelease && op != proto.OpInspect && op != proto.OpAskTime:
 			return false
 		}
-		hasWaiters = hasWaiters || c.repeatable(&cl.request)
 	}
 	return hasWaiters
+}
+
+// delayedReset resets a connection that has ended, unless that has happened already. It is nil if there is no such reset.
+//
+// An acquire must carry it out before it returns. Its try may not have left this machine, and would take the key for
+// nobody if it arrived afterwards. While the acquire lasts, the server ignores that try or lets the retry replace it.
+type delayedReset func()
+
+func (reset delayedReset) carryOut() {
+	if reset != nil {
+		reset()
+	}
+}
+
+// resetOwedBy returns the delayed reset that r must carry out, after a try of r has failed here. c is nil if r found no connection.
+func (c *conn) resetOwedBy(r *request) delayedReset {
+	if c == nil || !c.repeatable(r) {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.delayedReset
 }

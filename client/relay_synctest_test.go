@@ -371,17 +371,31 @@ func TestAWaiterKeepsItsRelayWhenTheClientFindsTheLeader(t *testing.T) {
 	})
 }
 
-// A reset still reaches a leader whose answers are lost, and would cost the waiter its position.
-func TestASilentConnectionIsResetAfterTheRetryOfAWaiter(t *testing.T) {
+// A reset still reaches a leader whose answers are lost, and would cost the waiter its position. But it must discard
+// a try that is stuck, before that could arrive after the end of its acquire.
+func TestASilentConnectionIsResetAfterTheRetryOfAWaiterAndBeforeItsEnd(t *testing.T) {
 	for name, trial := range map[string]struct {
 		idle      time.Duration // before the waiter comes
-		triesAt   []time.Duration
+		afterCut  func(ctx context.Context, c *Client)
 		isDelayed bool
 	}{
-		"a lone waiter":                      {0, nil, true},
-		"just before a keep-alive is due":    {9 * time.Second, nil, true},
-		"a late answer shows the cut":        {0, []time.Duration{0}, true},
-		"an acquire may still be on its way": {0, []time.Duration{0, 2 * time.Second}, false},
+		"a lone waiter":                   {0, func(context.Context, *Client) {}, true},
+		"just before a keep-alive is due": {9 * time.Second, func(context.Context, *Client) {}, true},
+		"another waiter comes":            {0, func(ctx context.Context, c *Client) { _, _ = c.Acquire(ctx, "held") }, true},
+		"a retry is granted":              {0, func(ctx context.Context, c *Client) { _, _ = c.TryAcquire(ctx, "free") }, false},
+		"an acquire has given up": {0, func(ctx context.Context, c *Client) {
+			ctx, cancel := context.WithCancel(ctx)
+			time.AfterFunc(time.Second, cancel)
+			_, _ = c.Acquire(ctx, "held")
+		}, false},
+		"a retry is given up": {0, func(ctx context.Context, c *Client) {
+			ctx, cancel := context.WithCancel(ctx)
+			go func(silent *conn) {
+				<-silent.ended
+				time.AfterFunc(resetDelay/4, cancel)
+			}(c.main.current.Load())
+			_, _ = c.Acquire(ctx, "held")
+		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
@@ -393,9 +407,7 @@ func TestASilentConnectionIsResetAfterTheRetryOfAWaiter(t *testing.T) {
 				pass(time.Millisecond)
 				first := c.env.client.main.current.Load()
 				c.setCut(0, true)
-				for _, at := range trial.triesAt {
-					time.AfterFunc(at, func() { _, _ = c.env.client.TryAcquire(ctx, "free") })
-				}
+				go trial.afterCut(ctx, c.env.client)
 				<-first.ended
 				pass(resetDelay / 2)
 				if wasReset := first.nc.(resettable).wasReset.Load(); wasReset == trial.isDelayed {

@@ -31,6 +31,8 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 		r.caller = caller.From(ctx)
 	}
 	p.startDeadline(r)
+	var owed delayedReset
+	defer func() { owed.carryOut() }()
 	// This is retry written out. Each frame on the way to a wait costs a busy client time.
 	for failed := (failures{}); ; {
 		cn, err := p.connectionFor(ctx, r)
@@ -43,6 +45,10 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 		}
 		if late, ok := err.(lateRenewal); ok {
 			return p.renewAgain(ctx, late.call, r)
+		}
+		if reset := cn.resetOwedBy(r); reset != nil {
+			owed.carryOut()
+			owed = reset
 		}
 		if err := p.giveUpAfter(ctx, r, &failed, err); err != nil {
 			return answer{}, err

@@ -57,7 +57,6 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"RELAY_CHECK_MIN": relayCheckMin,
 		"RELAY_CHECK_MAX": relayCheckMax,
 		"RESET_DELAY":     resetDelay,
-		"DELIVERY_TIME":   deliveryTime,
 	}
 	if !maps.Equal(own, shared) {
 		t.Errorf("the client has the timers\n%v\nbut testdata/timers.txt has\n%v", own, shared)

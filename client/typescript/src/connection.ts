@@ -6,7 +6,7 @@ import type { Greetings } from "./greetings.js";
 import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
 import type { DelayedResets } from "./resets.js";
 import type { Endpoint } from "./servers.js";
-import { DELIVERY_TIME, DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
+import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
 import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply, TurnedAway } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
@@ -534,8 +534,9 @@ export class Connection extends Alarm implements Receiver {
     }
     this.phase = "ended";
     this.owner.alarms.cancel(this);
-    if (cause instanceof Silence && this.mayDelayReset()) {
-      this.owner.resets.add(this.transport);
+    const waiters = cause instanceof Silence ? this.waitersThatDelayReset() : [];
+    if (waiters.length > 0) {
+      this.owner.resets.add(this.transport, waiters);
     } else {
       this.transport.close(this.unanswered > 0);
     }
@@ -556,11 +557,11 @@ export class Connection extends Alarm implements Receiver {
     this.countStrays(-this.strays);
   }
 
-  /** Whether it has waiters whose retries keep their positions, and nothing on its way that a reset must discard. */
-  private mayDelayReset(): boolean {
-    const hasWaiters = this.level > Level.Basic && [...this.requests()].some(({ operation }) => operation === "acquire");
-    const onTheirWay = [...this.calls()].filter(({ request }) => now() - request.sentAt < DELIVERY_TIME);
-    return hasWaiters && onTheirWay.every(({ request }) => HARMLESS_WHEN_LATE.includes(request.operation));
+  /** Returns its waiters whose retries keep their positions, or none if it has anything else that a reset must discard. */
+  private waitersThatDelayReset(): Sender[] {
+    const harmful = [...this.calls()].filter(({ request }) => !HARMLESS_WHEN_LATE.includes(request.operation));
+    const areWaiters = this.level > Level.Basic && harmful.every(({ request, abandoned }) => request.operation === "acquire" && !abandoned);
+    return areWaiters ? harmful.map(({ request }) => request) : [];
   }
 }
 

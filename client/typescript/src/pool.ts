@@ -244,7 +244,6 @@ export class Pool implements Dispatcher, Owner {
         for (const connection of this.cluster.connections) {
           connection.end();
         }
-        this.resets.flush();
         for (const request of [...take(this.search.waiting), ...take(this.upgrade.waiting)]) {
           request.fail(new ClientClosedError());
         }

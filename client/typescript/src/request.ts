@@ -2,6 +2,7 @@ import { Alarm, type Alarms } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import type { Call, Connection, Sender } from "./connection.js";
 import { MAX_BASIC_DURATION, MAX_DURATION } from "./limits.js";
+import type { DelayedResets } from "./resets.js";
 import { ANSWER_TIME } from "./timers.js";
 import { Level, newRequestNumber, type Operation, PROBE_TOKEN, type ReplyFrame, type Terms } from "./wire.js";
 
@@ -24,6 +25,7 @@ const NOBODY: Requester = { answered: () => undefined, failed: () => undefined }
 /** What a request needs from its client. */
 export interface Dispatcher {
   readonly alarms: Alarms;
+  readonly resets: DelayedResets;
   /** How long a caller's request looks for a server that answers it, beyond its wait. */
   readonly leaderTimeout: number;
   /** Counts the connections that have broken after their server had decided a request. */
@@ -256,6 +258,7 @@ export class Request extends Alarm implements Sender {
   private end(): void {
     this.ended = true;
     this.dispatcher.alarms.cancel(this);
+    this.dispatcher.resets.requestEnded(this);
   }
 }
 

@@ -37,4 +37,3 @@ export const RELAY_AFTER = 500;
 export const RELAY_CHECK_MIN = 15_000;
 export const RELAY_CHECK_MAX = 45_000;
 export const RESET_DELAY = 2000;
-export const DELIVERY_TIME = 3000;

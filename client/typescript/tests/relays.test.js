@@ -291,10 +291,11 @@ describe("Going back to a direct connection", () => {
   });
 });
 
-// A reset still reaches a leader whose answers are lost, and would cost the waiter its position.
+// A reset still reaches a leader whose answers are lost, and would cost the waiter its position. But it must discard
+// a try that is stuck, before that could arrive after the end of its acquire.
 describe("The reset of a silent connection", () => {
-  /** Returns when the waiter's retry has been sent through a relay. The tries follow the cut, 2 s apart. */
-  async function retriedWaiter(t, idle = 0, tries = 0) {
+  /** Returns when the waiter's retry has been sent through a relay. */
+  async function retriedWaiter(t, idle = 0, afterCut = async () => {}) {
     const world = new RelayingWorld(t);
     const client = world.client();
     await world.tryFreeKey(client, 2000);
@@ -303,33 +304,39 @@ describe("The reset of a silent connection", () => {
     client.acquire("taken", { signal: impatient.signal }).catch(() => {});
     await world.pass(10);
     world.leader.state = "vanished";
-    for (let number = 0; number < tries; number++) {
-      await world.pass(number ? 2000 : 0);
-      client.tryAcquire(`free${number}`).catch(() => {});
-    }
+    afterCut(client).catch(() => {});
     await world.pass(MINUTE, () => world.sent("acquire").at(-1).link.relayedTo);
     return { world, client, impatient, first: world.links[0] };
   }
 
-  for (const [name, idle, tries, delay] of [
-    ["comes after the retry of a lone waiter", 0, 0, RESET_DELAY],
-    ["does so if the waiter came just before a keep-alive was due", 9000, 0, RESET_DELAY],
-    ["does so if a late answer shows the cut", 0, 1, RESET_DELAY],
-    ["comes at once if an acquire may still be on its way", 0, 2, 0],
+  async function giveUp(client) {
+    const impatient = new AbortController();
+    const acquired = client.acquire("taken", { signal: impatient.signal });
+    impatient.abort();
+    await acquired;
+  }
+
+  for (const [name, idle, afterCut, isDelayed] of [
+    ["comes after the retry of a lone waiter", 0, undefined, true],
+    ["does so if the waiter came just before a keep-alive was due", 9000, undefined, true],
+    ["does so if another waiter comes", 0, (client) => client.acquire("taken"), true],
+    ["comes when a retry is granted", 0, (client) => client.tryAcquire("free"), false],
+    ["comes at once if an acquire has given up", 0, giveUp, false],
   ]) {
     test(name, async (t) => {
-      const { world, first } = await retriedWaiter(t, idle, tries);
-      const retriedAt = world.time;
-      await world.pass(2 * RESET_DELAY);
-      assert.deepEqual([first.wasReset, first.closedAt - retriedAt], [true, delay]);
+      const { world, first } = await retriedWaiter(t, idle, afterCut);
+      await world.pass(20);
+      assert.equal(first.closedAt === undefined, isDelayed);
+      await world.pass(RESET_DELAY);
+      assert.ok(first.wasReset);
     });
   }
 
-  test("does not keep the process alive", async (t) => {
+  test("comes when a retry is given up, and leaves no timer that keeps the process alive", async (t) => {
     const { world, impatient, first } = await retriedWaiter(t);
     impatient.abort();
     await world.pass(20);
-    assert.deepEqual([first.closedAt, world.clientTimer.hasRef], [undefined, false]);
+    assert.deepEqual([first.wasReset, world.clientTimer.hasRef], [true, false]);
   });
 
   test("does not hold up closing the client", async (t) => {

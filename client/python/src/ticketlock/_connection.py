@@ -13,10 +13,11 @@ from ._addresses import Endpoint
 from ._greetings import Greetings
 from ._keeper import Keeper
 from ._request import Origin, Request
+from ._resets import DelayedResets
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
-from ._timers import DELIVERY_TIME, DIAL_LIMIT, HANDSHAKE_STALL_MIN, RESET_DELAY, SILENCE_LIMIT
+from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
 
 STALLED_REASON = "the handshake took too long"
 
@@ -46,7 +47,7 @@ class Owner(Protocol):
     sessions: Sessions
     greetings: Greetings
     connections: list["Connection"]  # each adds and removes itself
-    delayed_resets: dict[Socket, float]  # the sockets of connections that have ended, and when to close each
+    resets: DelayedResets
 
     def wants_reserve(self) -> bool: ...
     def on_ready(self, connection: "Connection") -> None: ...
@@ -199,7 +200,7 @@ class Connection:
     def close(self, why: Disconnected) -> None:
         if self.ended:
             return
-        self._close_socket(delays_reset=why.silent and self._may_delay_reset())
+        self._close_socket(self._waiters_that_delay_reset() if why.silent else None)
         self._owner.connections.remove(self)
         if self.probe:
             self.probe.over = True
@@ -217,24 +218,19 @@ class Connection:
         oldest = min(self._requests(), key=lambda request: request.serial, default=None)
         return oldest in self.pending.get(wire.PROBE_TAG, [])
 
-    def _may_delay_reset(self) -> bool:
-        """Report whether it has waiters, and nothing on its way that could do harm by arriving late.
-
-        If only the leader's answers are lost, a reset still reaches it. That would take the waiters out of their queues
-        before their retries arrive through a relay.
-        """
+    def _waiters_that_delay_reset(self) -> set[Request]:
+        """Return its waiters, or none if it has anything else that could do harm by arriving late."""
         tries = [(kind, each) for (kind, _), requests in self.pending.items() for each in requests]
-        if any(kind in ("acquire", "withdraw") and now() - each.sent_at < DELIVERY_TIME for kind, each in tries):
-            return False
-        return any(kind == "acquire" and each.is_open for kind, each in tries)
+        if any(kind == "withdraw" or (kind == "acquire" and not each.is_open) for kind, each in tries):
+            return set()
+        return {each for kind, each in tries if kind == "acquire"}
 
-    def _close_socket(self, delays_reset: bool = False) -> None:
+    def _close_socket(self, after_retries_of: set[Request] | None = None) -> None:
         self.ended = self.retired = True
         if self._socket:
             Stream(self._socket).discard_on_close()
-            if delays_reset:
-                self._keeper.unwatch(self._socket)
-                self._owner.delayed_resets[self._socket] = now() + RESET_DELAY
+            if after_retries_of:
+                self._owner.resets.add(self._socket, after_retries_of)
             else:
                 self._keeper.close(self._socket)
             self._socket = None

@@ -23,12 +23,13 @@ from ._max_lease import ShortenedLeaseWarning
 from ._nesting import warn_of_nesting
 from ._relay import WayBack
 from ._request import Carrier, Origin, Request, new_probe
+from ._resets import DelayedResets
 from ._roles import ActiveHold, Renewing, Resumable
 from ._search import Search, refused_secret
 from ._settings import Settings
 from ._spare import Spare
 from ._stream import Sessions
-from ._system import Socket, now
+from ._system import now
 from ._timers import ANSWER_TIME, IDLE_TIME, SILENCE_LIMIT
 from ._typos import TypoWarnings
 
@@ -62,7 +63,7 @@ class Router:
         self.next_tick = math.inf
         self.broke_at = -math.inf  # when a connection that had worked last ended
         self.connections: list[Connection] = []
-        self.delayed_resets: dict[Socket, float] = {}
+        self.resets = DelayedResets(keeper)
         self._directory = Directory(settings.addresses, keeper, self._on_lookup)
         self._current_since = self._idle_since = self._nesting_due_at = -math.inf
         self._forget_requests()
@@ -129,6 +130,7 @@ class Router:
     def drop(self, request: Request) -> None:
         request.over = True
         self._unsent.pop(request, None)
+        self.resets.on_over(request)
 
     def replace(self, request: Request) -> None:
         request.replaced = True
@@ -191,7 +193,7 @@ class Router:
         self.tick_by(self._way_back.check(self.current, self.connections, time))
         spare_due_at = self._spare.check(self.current, self.connections, time)
         self.tick_by(min(self._alarms.next_due(), self.renewals.next_due(), spare_due_at))
-        self._reset_sockets(time)
+        self.tick_by(self.resets.check(time))
 
     def start_over(self) -> None:
         """Build everything anew from the holds and the backlog, after an error that may have struck anywhere."""
@@ -201,6 +203,7 @@ class Router:
             if connection.ended or connection.take(self):
                 connection.retire()
         self.lanes.forget_retired()
+        self.resets.check(math.inf)
         for request in self.backlog.requests:
             request.over, request.connection, request.late_at = False, None, math.inf
             self._put_aside(request)
@@ -234,6 +237,8 @@ class Router:
 
     def on_decided(self, connection: Connection, request: Request) -> None:
         self._alarms.changed.discard(request)
+        if request.repeated:
+            self.resets.on_over(request)
         if self._doubts.connections or connection.doubt_at < math.inf or connection.deposed:
             was_in_doubt = connection.in_doubt
             self._doubts.on_decided(connection, request, connection.decided_at)
@@ -457,14 +462,6 @@ class Router:
             if is_lane and not connection.ended:
                 connection.watch()  # this lets callers have it again
 
-    def _reset_sockets(self, time: float) -> None:
-        for sock, due_at in self.delayed_resets.copy().items():
-            if time >= due_at:
-                self.keeper.close(sock)
-                del self.delayed_resets[sock]
-            else:
-                self.tick_by(due_at)
-
     def _on_due(self, request: Request, time: float) -> None:
         if time >= request.deadline:
             self._fail(request, self._error())
@@ -499,7 +496,7 @@ class Router:
         self._end_search()  # this remembers the leader
         for connection in self.connections.copy():
             connection.close(_NOT_NEEDED)
-        self._reset_sockets(math.inf)
+        self.resets.check(math.inf)
         self.backlog = Backlog()
         self._forget_requests()
         self.next_tick = math.inf

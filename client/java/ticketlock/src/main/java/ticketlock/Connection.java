@@ -10,7 +10,9 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * One connection to one server, after its handshake. All callers share it, and the loop's mutex guards it. Locks do not belong to a
@@ -341,11 +343,12 @@ final class Connection {
         ended = true;
         writer.cancel();
         watchdog.cancel();
-        if (cause instanceof Silence && mayDelayReset()) {
-            selection.cancel();
-            pool.resetLater(this);
-        } else {
+        Set<Request> waiters = cause instanceof Silence ? waitersThatDelayReset() : Set.of();
+        if (waiters.isEmpty()) {
             closeSocket();
+        } else {
+            selection.cancel();
+            pool.resetLater(this, waiters);
         }
         // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
         // connection when it redirects a probe, so it may have become the leader and carried out the others.
@@ -353,13 +356,15 @@ final class Connection {
     }
 
     /**
-     * Reports whether it has waiters, and nothing on its way that could do harm by arriving late. If only the leader's answers are lost, a
+     * Returns its waiters, or none if it has anything else that could do harm by arriving late. If only the leader's answers are lost, a
      * reset still reaches it. That would take the waiters out of their queues before their retries come through a relay.
      */
-    private boolean mayDelayReset() {
-        long now = loop.clock.now();
-        return features != Features.BASIC && hasCall(call -> call.isOpen() && call.request.kind == Request.Kind.ACQUIRE)
-                && !hasCall(call -> now - call.sentAt < Timers.DELIVERY_TIME && !call.request.mayArriveLate());
+    private Set<Request> waitersThatDelayReset() {
+        Predicate<Call> isWaiter = call -> call.isOpen() && call.request.kind == Request.Kind.ACQUIRE;
+        if (features == Features.BASIC || hasCall(call -> !isWaiter.test(call) && !call.request.mayArriveLate())) {
+            return Set.of();
+        }
+        return acquires.values().stream().filter(isWaiter).map(call -> call.request).collect(Collectors.toSet());
     }
 
     private boolean oldestIsProbe() {

@@ -496,6 +496,9 @@ final class Router implements Loop.Owner {
 
     private void forget(Request request) {
         request.ended = true;
+        if (request.repeated) {
+            pool.discardTriesOf(request);
+        }
         if (request.alarm != null) {
             request.alarm.cancel();
         }

@@ -39,7 +39,6 @@ final class Timers {
     static final long RELAY_CHECK_MIN = 15 * Limits.SECOND;
     static final long RELAY_CHECK_MAX = 45 * Limits.SECOND;
     static final long RESET_DELAY = 2 * Limits.SECOND;
-    static final long DELIVERY_TIME = 3 * Limits.SECOND;
 
     private Timers() {
     }

@@ -119,7 +119,6 @@ class DoubtTest extends Scene {
         pass(500 * MILLISECOND);
         second.answer(second.expect('X'), 'A');
         assertTrue(waiter.get().isValid());
-        pass(Timers.RESET_DELAY);
         a.expectReset();
     }
 
@@ -190,6 +189,7 @@ class DoubtTest extends Scene {
         new Caller<>(request()::acquire);
         a.expect('X');
         pass(SECOND);
+        pass(Timers.RESET_DELAY); // it has a waiter
         a.expectReset();
     }
 

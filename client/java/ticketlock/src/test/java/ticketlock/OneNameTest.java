@@ -103,9 +103,9 @@ class OneNameTest extends Scene {
         a.expect('R');
         pass(Timers.ANSWER_TIME_MIN);
         b.answer(b.expect('R'), 'N');
-        a.expectReset();
         b.answer(b.expect('P'), 'K');
         b.answer(b.expect('X'), 'A');
+        a.expectReset();
         assertTrue(waiter.get().isValid());
         assertEquals(2, count("dial"));
     }

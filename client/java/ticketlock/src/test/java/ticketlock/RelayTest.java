@@ -324,31 +324,42 @@ class RelayTest extends Scene {
         assertRelays(0);
     }
 
-    /** Returns the leader's session once the waiter has asked again through a relay. The tries follow the cut, 2 s apart. */
-    private Session cutAWaiter(int idleSeconds, int tries) throws Exception {
+    private enum AfterCut { NOTHING, WAITER, TRY, GIVING_UP }
+
+    /** Returns the leader's session once the waiter has asked again through a relay. */
+    private Session cutAWaiter(int idleSeconds, AfterCut afterCut) throws Exception {
         useAFreeKey(2 * SECOND);
         run(idleSeconds * SECOND);
         waitForAHeldKey();
         first.cut();
-        for (int number = 0; number < tries; number++) {
-            run(number == 0 ? 0 : 2 * SECOND);
-            call(client.lock("free" + number).tryOnce()::acquire);
+        if (afterCut != AfterCut.NOTHING) {
+            Caller<Held> other = call((afterCut == AfterCut.TRY ? client.lock("free").tryOnce() : client.lock("held"))::acquire);
             exchange();
+            if (afterCut == AfterCut.GIVING_UP) {
+                other.thread.interrupt();
+                other.failsWith(InterruptedException.class);
+            }
         }
-        assertTrue(runUntil(() -> waiters() == 2, Timers.SILENCE_LIMIT));
+        assertTrue(runUntil(() -> cluster.sessions.stream().anyMatch(each -> each.relayed && each.waiters > 0), Timers.SILENCE_LIMIT));
+        exchange();
         return cluster.sessions.get(0);
     }
 
-    /** A reset still reaches a leader whose answers are lost, and would cost the waiter its position. */
+    /**
+     * A reset still reaches a leader whose answers are lost, and would cost the waiter its position. But it must discard a try that is
+     * stuck, before that could arrive after the end of its acquire.
+     */
     @ParameterizedTest(name = "{0}")
     @CsvSource({
-        "a lone waiter, 0, 0, true",
-        "just before a keep-alive is due, 9, 0, true",
-        "a late answer shows the cut, 0, 1, true",
-        "an acquire may still be on its way, 0, 2, false",
+        "a lone waiter, 0, NOTHING, true",
+        "just before a keep-alive is due, 9, NOTHING, true",
+        "another waiter comes, 0, WAITER, true",
+        "a retry is granted, 0, TRY, false",
+        "an acquire has given up, 0, GIVING_UP, false",
     })
-    void aSilentConnectionIsResetAfterTheRetryOfAWaiter(String name, int idleSeconds, int tries, boolean isDelayed) throws Exception {
-        Session silent = cutAWaiter(idleSeconds, tries);
+    void aSilentConnectionIsResetAfterTheRetryOfAWaiterAndBeforeItsEnd(String name, int idleSeconds, AfterCut afterCut, boolean isDelayed)
+            throws Exception {
+        Session silent = cutAWaiter(idleSeconds, afterCut);
         run(Timers.RESET_DELAY - 1);
         assertEquals(!isDelayed, silent.wasReset);
         run(1);
@@ -357,7 +368,7 @@ class RelayTest extends Scene {
 
     @Test
     void closingTheClientDoesNotWaitForADelayedReset() throws Exception {
-        Session silent = cutAWaiter(0, 0);
+        Session silent = cutAWaiter(0, AfterCut.NOTHING);
         Caller<Void> closing = Caller.running(client::close);
         while (!closing.isDone()) { // the clock stands still
             cluster.serve();

@@ -97,9 +97,10 @@ func (p *pool) retireNeedlessRelays() {
 // If only the leader's answers are lost, a reset still reaches it, and would take the waiters out of their queues before
 // their retries arrive through a relay. The caller holds mu.
 func (c *conn) mayDelayReset() (hasWaiters bool) {
+	resetAt := c.pool.client.now() + resetDelay
 	for cl := range c.calls.all() {
 		switch op := cl.request.op; {
-		case c.repeatable(&cl.request) && !cl.abandoned:
+		case c.repeatable(&cl.request) && !cl.abandoned && cl.sentAt+cl.request.wait > resetAt: // a server forgets an acquire when its wait ends
 			hasWaiters = true
 		case op != proto.OpKeep && op != proto.OpRelease && op != proto.OpInspect && op != proto.OpAskTime:
 			return false
@@ -111,7 +112,7 @@ func (c *conn) mayDelayReset() (hasWaiters bool) {
 // delayedReset resets a connection that has ended, unless that has happened already. It is nil if there is no such reset.
 //
 // An acquire must carry it out before it returns. Its try may not have left this machine, and would take the key for
-// nobody if it arrived afterwards. While the acquire lasts, the server ignores that try or lets the retry replace it.
+// nobody if it arrived afterwards. Until then, the server ignores that try or lets the retry replace it.
 type delayedReset func()
 
 func (reset delayedReset) carryOut() {

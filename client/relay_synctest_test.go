@@ -382,7 +382,8 @@ func TestASilentConnectionIsResetAfterTheRetryOfAWaiterAndBeforeItsEnd(t *testin
 		"a lone waiter":                   {0, func(context.Context, *Client) {}, true},
 		"just before a keep-alive is due": {9 * time.Second, func(context.Context, *Client) {}, true},
 		"another waiter comes":            {0, func(ctx context.Context, c *Client) { _, _ = c.Acquire(ctx, "held") }, true},
-		"a retry is granted":              {0, func(ctx context.Context, c *Client) { _, _ = c.TryAcquire(ctx, "free") }, false},
+		"a retry is granted":              {0, func(ctx context.Context, c *Client) { _, _ = c.Acquire(ctx, "free") }, false},
+		"a wait is over":                  {0, func(ctx context.Context, c *Client) { _, _ = c.TryAcquire(ctx, "held") }, false},
 		"an acquire has given up": {0, func(ctx context.Context, c *Client) {
 			ctx, cancel := context.WithCancel(ctx)
 			time.AfterFunc(time.Second, cancel)

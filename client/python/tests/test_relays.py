@@ -292,7 +292,8 @@ class DelayedReset(RelayCase):
             ("a lone waiter", 0, lambda: None, timers.RESET_DELAY),
             ("just before a keep-alive is due", 9, lambda: None, timers.RESET_DELAY),
             ("another waiter comes", 0, lambda: self.ask("taken"), timers.RESET_DELAY),
-            ("a retry is granted", 0, lambda: self.ask("free", wait=0), 0),
+            ("a retry is granted", 0, lambda: self.ask("free"), 0),
+            ("a wait is over", 0, lambda: self.ask("taken", wait=0), 0),
             ("an acquire has given up", 0, lambda: self.ask("taken").stop(), 0),
         ):
             with self.subTest(name):

@@ -6,7 +6,7 @@ import type { Greetings } from "./greetings.js";
 import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
 import type { DelayedResets } from "./resets.js";
 import type { Endpoint } from "./servers.js";
-import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
+import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, RESET_DELAY, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
 import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply, TurnedAway } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
@@ -560,8 +560,9 @@ export class Connection extends Alarm implements Receiver {
   /** Returns its waiters whose retries keep their positions, or none if it has anything else that a reset must discard. */
   private waitersThatDelayReset(): Sender[] {
     const harmful = [...this.calls()].filter(({ request }) => !HARMLESS_WHEN_LATE.includes(request.operation));
-    const areWaiters = this.level > Level.Basic && harmful.every(({ request, abandoned }) => request.operation === "acquire" && !abandoned);
-    return areWaiters ? harmful.map(({ request }) => request) : [];
+    const resetAt = now() + RESET_DELAY; // a server forgets an acquire when its wait ends
+    const isWaiter = ({ request, abandoned }: Call): boolean => !abandoned && request.sentAt + request.wait > resetAt;
+    return this.level > Level.Basic && harmful.every(isWaiter) ? harmful.map(({ request }) => request) : [];
   }
 }
 

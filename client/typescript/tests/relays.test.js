@@ -320,7 +320,8 @@ describe("The reset of a silent connection", () => {
     ["comes after the retry of a lone waiter", 0, undefined, true],
     ["does so if the waiter came just before a keep-alive was due", 9000, undefined, true],
     ["does so if another waiter comes", 0, (client) => client.acquire("taken"), true],
-    ["comes when a retry is granted", 0, (client) => client.tryAcquire("free"), false],
+    ["comes when a retry is granted", 0, (client) => client.acquire("free"), false],
+    ["comes at once if a wait is over", 0, (client) => client.tryAcquire("taken"), false],
     ["comes at once if an acquire has given up", 0, giveUp, false],
   ]) {
     test(name, async (t) => {

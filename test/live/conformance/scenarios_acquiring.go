@@ -105,23 +105,33 @@ var nothingLeftBehind = []scenario{
 	{name: "a lost grant is replaced", play: func(s *scene) { loseGrant(s, ask{lease: longLease}) }},
 	{name: "a lost grant is replaced in a single try", play: func(s *scene) { loseGrant(s, ask{lease: longLease, once: true}) }},
 	{name: "a stuck try is discarded when its retry is granted", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
-		expectStuckTryDiscarded(s, (*call).awaitWorking)
+		s.setRule(proxy.First(proxy.Acquire, silence))
+		s.patience += silenceMax
+		c := s.start().call(ask{lease: longLease})
+		expectFirstTryDiscarded(s, c.awaitWorking().at)
+		c.succeed()
 	}},
-	{name: "a stuck try is discarded when its retry is refused", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "a stuck try is discarded before its retry is refused", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.take(s.key)
-		expectStuckTryDiscarded(s, (*call).expectRefusal)
+		stickFirstTry, delayRefusal := proxy.First(proxy.Acquire, silence), proxy.Every(proxy.Refused, proxy.Action{Delay: 2 * time.Second})
+		s.setRule(func(f proxy.Frame) proxy.Action {
+			if f.FromClient {
+				return stickFirstTry(f)
+			}
+			return delayRefusal(f)
+		})
+		s.start().call(ask{once: true, lease: longLease}).expectRefusal()
+		expectFirstTryDiscarded(s, s.awaitFrame(proxy.Refused).At)
 	}},
 }
 
-// expectStuckTryDiscarded checks that a client closes the connection of an unanswered try no later than its acquire ends.
+// expectFirstTryDiscarded checks that a client has closed the connection of its first try by the time that the retry was decided.
 // The client's system goes on sending the try until then, and it would take the key for nobody if it got through.
-func expectStuckTryDiscarded(s *scene, awaitEnd func(*call) event) {
-	s.setRule(proxy.First(proxy.Acquire, silence))
-	c := s.start().call(ask{once: true, lease: longLease})
-	stuck, ended := s.awaitFrame(proxy.Acquire).Conn, awaitEnd(c).at
+func expectFirstTryDiscarded(s *scene, decided time.Time) {
+	stuck := s.awaitFrame(proxy.Acquire).Conn
 	s.await("the client to close the connection of its first try", func() bool { return s.sawOn(stuck, proxy.Closed) })
 	closed := find(s.journal, func(f frame) bool { return f.Kind == proxy.Closed && f.Conn == stuck })[0].At
-	s.require(closed.Sub(ended) < s.lease/2, "the first try could still arrive %v after the acquire had ended", closed.Sub(ended))
+	s.require(closed.Sub(decided) < s.lease/2, "the first try could still arrive %v after its retry was decided", closed.Sub(decided))
 }
 
 func loseGrant(s *scene, asked ask) {

@@ -17,7 +17,7 @@ from ._resets import DelayedResets
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
-from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
+from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, RESET_DELAY, SILENCE_LIMIT
 
 STALLED_REASON = "the handshake took too long"
 
@@ -137,7 +137,8 @@ class Connection:
     def expect(self, request: Request, tag: wire.Tag, wait: float) -> None:
         request.connection, request.max_lease = self, self.max_lease
         request.serial = next(self._serials)
-        request.late_at = request.sent_at + wait + request.answer_time
+        request.wait_ends_at = request.sent_at + wait
+        request.late_at = request.wait_ends_at + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
     def has_open_probe(self) -> bool:
@@ -221,9 +222,9 @@ class Connection:
     def _waiters_that_delay_reset(self) -> set[Request]:
         """Return its waiters, or none if it has anything else that could do harm by arriving late."""
         tries = [(kind, each) for (kind, _), requests in self.pending.items() for each in requests]
-        if any(kind == "withdraw" or (kind == "acquire" and not each.is_open) for kind, each in tries):
-            return set()
-        return {each for kind, each in tries if kind == "acquire"}
+        harmful = {each for kind, each in tries if kind in ("acquire", "withdraw")}
+        reset_at = now() + RESET_DELAY  # a server forgets an acquire when its wait ends
+        return harmful if all(each.is_open and each.wait_ends_at > reset_at for each in harmful) else set()
 
     def _close_socket(self, after_retries_of: set[Request] | None = None) -> None:
         self.ended = self.retired = True

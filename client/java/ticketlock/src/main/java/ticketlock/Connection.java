@@ -360,7 +360,8 @@ final class Connection {
      * reset still reaches it. That would take the waiters out of their queues before their retries come through a relay.
      */
     private Set<Request> waitersThatDelayReset() {
-        Predicate<Call> isWaiter = call -> call.isOpen() && call.request.kind == Request.Kind.ACQUIRE;
+        long resetAt = loop.clock.now() + Timers.RESET_DELAY; // a server forgets an acquire when its wait ends
+        Predicate<Call> isWaiter = call -> call.isOpen() && call.wait > resetAt - call.sentAt;
         if (features == Features.BASIC || hasCall(call -> !isWaiter.test(call) && !call.request.mayArriveLate())) {
             return Set.of();
         }

@@ -324,7 +324,7 @@ class RelayTest extends Scene {
         assertRelays(0);
     }
 
-    private enum AfterCut { NOTHING, WAITER, TRY, GIVING_UP }
+    private enum AfterCut { NOTHING, WAITER, GRANT, TRY, GIVING_UP }
 
     /** Returns the leader's session once the waiter has asked again through a relay. */
     private Session cutAWaiter(int idleSeconds, AfterCut afterCut) throws Exception {
@@ -333,7 +333,8 @@ class RelayTest extends Scene {
         waitForAHeldKey();
         first.cut();
         if (afterCut != AfterCut.NOTHING) {
-            Caller<Held> other = call((afterCut == AfterCut.TRY ? client.lock("free").tryOnce() : client.lock("held"))::acquire);
+            var request = client.lock(afterCut == AfterCut.GRANT ? "free" : "held");
+            Caller<Held> other = call((afterCut == AfterCut.TRY ? request.tryOnce() : request)::acquire);
             exchange();
             if (afterCut == AfterCut.GIVING_UP) {
                 other.thread.interrupt();
@@ -354,7 +355,8 @@ class RelayTest extends Scene {
         "a lone waiter, 0, NOTHING, true",
         "just before a keep-alive is due, 9, NOTHING, true",
         "another waiter comes, 0, WAITER, true",
-        "a retry is granted, 0, TRY, false",
+        "a retry is granted, 0, GRANT, false",
+        "a wait is over, 0, TRY, false",
         "an acquire has given up, 0, GIVING_UP, false",
     })
     void aSilentConnectionIsResetAfterTheRetryOfAWaiterAndBeforeItsEnd(String name, int idleSeconds, AfterCut afterCut, boolean isDelayed)

@@ -218,7 +218,8 @@ func (s *scene) makeLeaderVanish(node int) error {
 	// Only a spare brings the announcement of the next leader, and a slow first search puts that off by seconds.
 	s.await("a spare connection for the holder and the waiter", func() bool {
 		opened := find(s.journal, func(f frame) bool { return f.Kind == proxy.Digest && f.Front < len(s.servers.addrs)-1 })
-		return len(slices.DeleteFunc(opened, func(f frame) bool { return s.sawOn(f.Conn, proxy.Closed) })) >= 2
+		spares := slices.DeleteFunc(opened, func(f frame) bool { return s.sawOn(f.Conn, proxy.Closed) })
+		return len(spares) >= 2 || s.client.speaksHTTP() // such a client has none
 	})
 	s.setRule(func(f proxy.Frame) proxy.Action {
 		if f.Front == len(s.servers.addrs)-1 { // see targets

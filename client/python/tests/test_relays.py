@@ -300,7 +300,7 @@ class DelayedReset(RelayCase):
                 self.setUp()
                 silent, _ = self.cut_a_waiter(idle, after_cut)
                 self.wait(3)
-                self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + delay, delta=0.02)
+                self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + delay, delta=0.01)
 
     def test_it_is_reset_when_a_retry_is_given_up(self):
         silent, waiter = self.cut_a_waiter()

@@ -316,20 +316,19 @@ describe("The reset of a silent connection", () => {
     await acquired;
   }
 
-  for (const [name, idle, afterCut, isDelayed] of [
-    ["comes after the retry of a lone waiter", 0, undefined, true],
-    ["does so if the waiter came just before a keep-alive was due", 9000, undefined, true],
-    ["does so if another waiter comes", 0, (client) => client.acquire("taken"), true],
-    ["comes when a retry is granted", 0, (client) => client.acquire("free"), false],
-    ["comes at once if a wait is over", 0, (client) => client.tryAcquire("taken"), false],
-    ["comes at once if an acquire has given up", 0, giveUp, false],
+  for (const [name, idle, afterCut, delay] of [
+    ["comes after the retry of a lone waiter", 0, undefined, RESET_DELAY],
+    ["does so if the waiter came just before a keep-alive was due", 9000, undefined, RESET_DELAY],
+    ["does so if another waiter comes", 0, (client) => client.acquire("taken"), RESET_DELAY],
+    ["comes when a retry is granted", 0, (client) => client.acquire("free"), 1], // the answer takes that long
+    ["comes at once if a wait is over", 0, (client) => client.tryAcquire("taken"), 0],
+    ["comes at once if an acquire has given up", 0, giveUp, 0],
   ]) {
     test(name, async (t) => {
       const { world, first } = await retriedWaiter(t, idle, afterCut);
-      await world.pass(20);
-      assert.equal(first.closedAt === undefined, isDelayed);
-      await world.pass(RESET_DELAY);
-      assert.ok(first.wasReset);
+      const retriedAt = world.time;
+      await world.pass(2 * RESET_DELAY);
+      assert.deepEqual([first.wasReset, first.closedAt - retriedAt], [true, delay]);
     });
   }
 

@@ -220,7 +220,9 @@ func (c *conn) end(cause error) {
 	if delaysReset {
 		c.delayedReset = closeSocket
 	}
-	c.cause, c.calls, c.out = cause, callTable{}, nil
+	c.cause = cause
+	c.calls = callTable{}
+	c.out = nil
 	c.mu.Unlock()
 
 	c.pool.client.alarms.cancel(&c.alarm)

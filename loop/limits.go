@@ -176,20 +176,20 @@ const (
 	relayDialsMax = 8
 	_             = uint(transport.HandshakesMax - (consensus.MaxMembers-1)*relayDialsMax - 1)
 
-	// relayPatience is how long a request for a relay waits for its turn to dial, and again for the leader's verdict.
-	relayPatience = 2 * time.Second
+	// RelayPatience is how long a request for a relay waits for its turn to dial, and again for the leader's verdict.
+	RelayPatience = 2 * time.Second
 
 	// relayFailurePause keeps a turn from being used again, so that a leader that refuses is not kept busy.
 	relayFailurePause = 100 * time.Millisecond
 
-	// relayRefusalLife is how long clients of one kind get the same refusal without another dial.
-	relayRefusalLife = time.Second
+	// RelayRefusalLife is how long clients of one kind get the same refusal without another dial.
+	RelayRefusalLife = time.Second
 
 	// relayRefusalMax is how much of a leader's refusal fits into the frame for the client, beside any address.
 	relayRefusalMax = proto.RelayReplyMaxBytes - proto.TextMaxBytes - len("Y \n")
 
-	// relayGrace is how long a relay stays when another member leads, for the last answers of the former leader.
-	relayGrace = 250 * time.Millisecond
+	// RelayGrace is how long a relay stays when another member leads, for the last answers of the former leader.
+	RelayGrace = 250 * time.Millisecond
 
 	// relayedHostLife is how long a host is reported after its last relay, so that one with short commands is seen too.
 	relayedHostLife = time.Minute

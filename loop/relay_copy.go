@@ -36,7 +36,7 @@ func (r *relays) copy(client net.Conn, unread []byte, t *tunnel) {
 	select {
 	case <-oneEnded:
 	case <-t.term.ctx.Done():
-		linger = relayGrace
+		linger = RelayGrace
 	}
 	overdue := time.AfterFunc(linger, reset)
 	pipes.Wait()

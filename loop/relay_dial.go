@@ -102,7 +102,7 @@ func (t *tunnel) reset() {
 func (r *relays) openTunnel(term leaderTerm, client peer.RelayedClient, secret string) (t *tunnel, refusal string) {
 	select {
 	case r.turns <- struct{}{}:
-	case <-time.After(relayPatience):
+	case <-time.After(RelayPatience):
 		return nil, refusedCrowded
 	case <-term.ctx.Done():
 		return nil, redirectInstead // the client may well reach the new leader itself
@@ -125,7 +125,7 @@ func (r *relays) openTunnel(term leaderTerm, client peer.RelayedClient, secret s
 	return nil, refusal
 }
 
-// lastRefusal returns what such a client was told within relayRefusalLife.
+// lastRefusal returns what such a client was told within RelayRefusalLife.
 func (r *relays) lastRefusal(who relayKind) (refusal string, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -138,12 +138,12 @@ func (r *relays) noteRefusal(who relayKind, refusal string) {
 	defer r.mu.Unlock()
 	now := r.server.cfg.Clock()
 	maps.DeleteFunc(r.refusals, func(_ relayKind, old recentRefusal) bool { return now >= old.until })
-	r.refusals[who] = recentRefusal{refusal, after(now, relayRefusalLife)}
+	r.refusals[who] = recentRefusal{refusal, after(now, RelayRefusalLife)}
 }
 
 func (r *relays) introduce(term leaderTerm, introduction []byte) (_ *tunnel, refusal string) {
 	// A distant leader gets as long for its verdict as for a member's handshake.
-	ctx, cancel := context.WithTimeout(term.ctx, max(relayPatience, 2*r.server.cfg.Transport.ElectionTimeout))
+	ctx, cancel := context.WithTimeout(term.ctx, max(RelayPatience, 2*r.server.cfg.Transport.ElectionTimeout))
 	defer cancel()
 	nc, err := r.server.transport.DialTunnel(ctx, term.leader)
 	if err != nil {

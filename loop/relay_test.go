@@ -316,7 +316,7 @@ func TestClientsThatTheLeaderRefusesKeepNoOtherFromItsTurn(t *testing.T) {
 		}
 	})
 	var refused []*client // more than can have a dial and its pause within the patience of the last
-	for range 2 * relayDialsMax * int(relayPatience/relayFailurePause) {
+	for range 2 * relayDialsMax * int(RelayPatience/relayFailurePause) {
 		refused = append(refused, c.follower().connectWith(t, "old"))
 	}
 	good := c.follower().connectWith(t, "new")

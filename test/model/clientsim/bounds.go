@@ -1,0 +1,42 @@
+package clientsim
+
+import "time"
+
+// The clients' timers from which the bounds follow. A test compares them with client/testdata/timers.txt.
+const (
+	answerTime           = 3 * second
+	answerTimeAfterStall = 500 * millisecond
+	dialHeadStart        = 250 * millisecond
+	patientHeadStartMax  = 3 * second
+	patientPauseMax      = 2 * second
+	keepAliveMissed      = 12 * second
+	relayAfter           = 500 * millisecond
+)
+
+// roundTripsMax are enough for two handshakes, a redirect, a request for a relay, a probe, the request and a renewal,
+// if each takes half as long again as the average.
+const roundTripsMax = 12
+
+// searchTime is how long a client takes to find an open way once it looks for one: it passes over the two other
+// members, and then asks for a relay.
+func (p *Plan) searchTime() time.Duration {
+	return 2*dialHeadStart + relayAfter + roundTripsMax*2*p.latency
+}
+
+// answerBound is how long a request may take whose answer is due at once. It moves when its answer is late, another
+// connection has done better, and the old one has had its grace.
+func (p *Plan) answerBound() time.Duration { return answerTime + p.searchTime() + answerTimeAfterStall }
+
+// waiterBound is the same for a call that has long been waiting. No answer is due to it, so it must first miss a keep-alive.
+func (p *Plan) waiterBound() time.Duration { return keepAliveMissed + p.answerBound() }
+
+// renewalBound is how long a lock's ways must have been steady before its deadline. A renewal is repeated as soon as
+// its answer is late.
+func (p *Plan) renewalBound(lease time.Duration) time.Duration {
+	return min(lease/3, answerTime) + p.searchTime()
+}
+
+// releaseBound is how long a key may stay taken for nobody. The backlog searches patiently.
+func (p *Plan) releaseBound() time.Duration {
+	return p.answerBound() + 2*patientHeadStartMax + patientPauseMax
+}

@@ -1,0 +1,78 @@
+package clientsim
+
+import (
+	"fmt"
+	"time"
+)
+
+// Property is a promise to users.
+type Property string
+
+const (
+	oneHolder    Property = "one-holder"    // two users never hold a key at once, and tokens only rise
+	lockIsKept   Property = "lock-is-kept"  // no lock is lost while a way is open
+	nothingStays Property = "nothing-stays" // no key is taken for nobody
+	inOrder      Property = "in-order"      // no waiter is passed by one that reached the leader a second later
+	noLongPause  Property = "no-long-pause" // no caller pauses for long, or fails, while a way is open and its keys are free
+)
+
+// Excuse is a fault of the run that releases a client from a property. It never is a symptom, and the manual states each.
+// Nothing excuses two holders.
+type Excuse string
+
+const (
+	noExcuse Excuse = ""
+	// noWay: a client without a way can neither renew, nor come back for its position.
+	noWay Excuse = "no-way"
+	// faultsInARow: some way was open all the time, but the ways changed again before the client could have found it.
+	faultsInARow Excuse = "faults-in-a-row"
+	// staleTry: the network kept back a try of an acquire until the client had given up its connection.
+	staleTry Excuse = "stale-try"
+	// killedHolder: the process was killed, and the key was granted before the leader could know.
+	killedHolder Excuse = "killed-holder"
+	// turnBeforeReturn: a waiter's turn came before it could have returned from a change of leader or a break.
+	turnBeforeReturn Excuse = "turn-before-return"
+	// unheardGrant: a grant's lease ended before its waiter could have found a way around a fault.
+	unheardGrant Excuse = "unheard-grant"
+	// brokenConnection: a fault broke a waiter's connection, and its position ends with that.
+	brokenConnection Excuse = "broken-connection"
+	// cutWhileWaiting: a call that may wait met a cut. No answer is due to it, so it must miss a keep-alive.
+	cutWhileWaiting Excuse = "cut-while-waiting"
+)
+
+// Finding is something that a user has suffered. It is a violation unless it has an excuse.
+type Finding struct {
+	Property Property
+	Excuse   Excuse
+	What     string
+
+	at     time.Duration
+	victim *call
+}
+
+// Kind is the same for findings that are alike.
+func (f Finding) Kind() string {
+	if f.Excuse == noExcuse {
+		return string(f.Property)
+	}
+	return fmt.Sprintf("%s/%s", f.Property, f.Excuse)
+}
+
+func (j *judge) violate(p Property, victim *call, format string, args ...any) {
+	j.find(p, noExcuse, victim, format, args...)
+}
+
+func (j *judge) find(p Property, excuse Excuse, victim *call, format string, args ...any) {
+	j.findings = append(j.findings, Finding{p, excuse, fmt.Sprintf(format, args...), j.w.now(), victim})
+}
+
+// excuseByWays returns an excuse unless the client's ways have been open and steady for so long.
+func (j *judge) excuseByWays(client machine, needed time.Duration) Excuse {
+	switch ways, since := j.waysOf(client), j.w.now()-needed; {
+	case ways.noneUntil > since:
+		return noWay
+	case ways.changedAt > since:
+		return faultsInARow
+	}
+	return noExcuse
+}

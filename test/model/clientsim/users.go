@@ -1,0 +1,185 @@
+package clientsim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"ticketing/client"
+)
+
+// role is what a user does, again and again.
+type role string
+
+const (
+	holder  role = "holder"  // keeps a key of its own until the end of the run
+	visitor role = "visitor" // briefly takes keys that nobody else ever uses
+	waiter  role = "waiter"  // shares keys with others, and takes one or a set
+	laggard role = "laggard" // a waiter whose work may outlast its fixed lease
+	job     role = "job"     // a waiter with a holder ID
+)
+
+var allRoles = []role{holder, holder, visitor, visitor, waiter, waiter, waiter, waiter, laggard, job}
+
+// sharedKeys are the only ones that can have a queue.
+var sharedKeys = []string{"a", "b"}
+
+// manner is how a call waits.
+type manner string
+
+const (
+	withoutLimit manner = "waits without a limit"
+	withLimit    manner = "waits"
+	cancelled    manner = "is cancelled after"
+	once         manner = "tries once"
+)
+
+var allManners = []manner{withoutLimit, withoutLimit, withLimit, cancelled, once}
+
+const forever = 1000 * time.Hour
+
+// user is a goroutine of an application.
+type user struct {
+	number int
+	client machine
+	role   role
+	seed   uint64
+	begins time.Duration
+}
+
+func (u user) name() string { return fmt.Sprint(u.role, u.number) }
+
+// work makes calls until the users' time is over, or the process is killed.
+func (u user) work(p *process) {
+	w := p.host.w
+	r := rand.New(rand.NewPCG(u.seed, userStream))
+	manners := pick(r, allManners, []manner{pick(r, allManners...)}, []manner{pick(r, allManners...)})
+	keys := pick(r, sharedKeys[:1], sharedKeys[:1], sharedKeys[:1], sharedKeys[1:], sharedKeys)
+	longestPause := pick(r, 300*millisecond, 2*second, 6*second)
+	longestWork := pick(r, 20*millisecond, second, 4*second, 12*second)
+	p.sleep(u.begins-w.now(), nil)
+	for {
+		if p.sleep(between(r, 0, longestPause), nil); w.now() >= w.plan.usersStop || p.ctx.Err() != nil {
+			return
+		}
+		c := &call{user: u, process: p, keys: keys, manner: pick(r, manners...), lease: pick(r, 5*second, 30*second, 30*second, 30*second)}
+		w.locked(func() { w.judge.name(c) })
+		work := between(r, 0, longestWork)
+		switch u.role {
+		case holder:
+			c.keys, c.manner = []string{c.name}, withoutLimit
+			c.lease, work = pick(r, 5*second, 10*second, 30*second), w.plan.usersStop-w.now()
+		case visitor:
+			c.keys, work = []string{c.name}, work/10
+		case laggard:
+			c.lease = pick(r, second, 2*second, 5*second)
+			work = between(r, 0, 2*c.lease)
+		}
+		switch c.manner {
+		case withoutLimit:
+			c.wait = forever
+		case withLimit, cancelled:
+			c.wait = between(r, 100*millisecond, 8*second)
+		}
+		if u.role == job {
+			c.runJob(work)
+		} else {
+			c.run(work)
+		}
+	}
+}
+
+// sleep returns early if the process ends or lost, which may be nil, is closed.
+func (p *process) sleep(d time.Duration, lost <-chan struct{}) {
+	select {
+	case <-time.After(d):
+	case <-lost:
+	case <-p.ctx.Done():
+	}
+}
+
+// begin returns what the acquire of c needs. cancel must be called when that has returned.
+func (c *call) begin() (ctx context.Context, cancel func(), options []client.AcquireOption) {
+	c.process.report(func(j *judge) { j.begins(c) })
+	ctx, cancel = c.process.ctx, func() {}
+	options = []client.AcquireOption{client.WithNote(c.name)}
+	switch c.manner {
+	case once:
+		options = append(options, client.TryOnce())
+	case withLimit:
+		options = append(options, client.WithWait(c.wait))
+	case cancelled:
+		ctx, cancel = context.WithTimeout(ctx, c.wait)
+	}
+	return ctx, cancel, options
+}
+
+// run acquires a lock, works under it and releases it.
+func (c *call) run(work time.Duration) {
+	p := c.process
+	ctx, cancel, options := c.begin()
+	options = append(options, client.WithLease(c.lease))
+	if c.user.role != laggard {
+		options = append(options, client.AutoRenew())
+	}
+	lock, err := p.client.AcquireSet(ctx, c.keys, options...)
+	if cancel(); err != nil {
+		p.report(func(j *judge) { j.fails(c, err) })
+		return
+	}
+	c.hold(lock.Token(), func() bool { return lock.Err() == nil })
+	var lost error
+	if c.user.role == laggard {
+		p.sleep(work, nil)
+	} else {
+		p.sleep(work, lock.Lost())
+		lost = lock.Err()
+	}
+	p.report(func(j *judge) { j.letsGo(c, lost) })
+	_ = lock.Release(context.Background()) // after a failure, the client goes on by itself
+}
+
+// runJob is run with a holder ID, whose lock the client neither renews nor releases by itself.
+func (c *call) runJob(work time.Duration) {
+	p, w := c.process, c.process.host.w
+	ctx, cancel, options := c.begin()
+	receipt, err := p.client.AcquireAs(ctx, c.holderID, c.keys, c.lease, options...)
+	if cancel(); err != nil {
+		p.report(func(j *judge) { j.fails(c, err) })
+		if errors.Is(err, client.ErrUnknownOutcome) {
+			c.releaseJob()
+		}
+		return
+	}
+	until := w.now() + receipt.Remaining
+	c.hold(receipt.Token, func() bool { return w.now() < until })
+	p.sleep(min(work, receipt.Remaining/2), nil)
+	_, lost := p.client.KeepAs(p.ctx, c.holderID, c.keys, c.lease)
+	if !errors.Is(lost, client.ErrNotHeld) || w.now() >= until {
+		lost = nil
+	}
+	p.report(func(j *judge) { j.letsGo(c, lost) })
+	c.releaseJob()
+}
+
+func (c *call) releaseJob() {
+	for {
+		_, err := c.process.client.ReleaseAs(context.Background(), c.holderID, c.keys)
+		if !errors.Is(err, client.ErrUnavailable) {
+			return
+		}
+	}
+}
+
+// hold tells the judge of a lock that c has got. isValid asks the client, so the world must not be locked meanwhile.
+func (c *call) hold(token uint64, isValid func() bool) {
+	var rivals []*call
+	c.process.report(func(j *judge) { rivals = j.holds(c, token, isValid) })
+	for _, rival := range rivals {
+		if rival.isValid() && isValid() {
+			c.process.report(func(j *judge) { j.violate(oneHolder, c, "%v holds %v while %v does", c, c.keys, rival) })
+		}
+	}
+}

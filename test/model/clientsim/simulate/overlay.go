@@ -19,17 +19,28 @@ type edit struct{ pkg, file, old, new string }
 var exactEdits = []edit{
 	{"runtime", "rand.go", "func rand() uint64 {", `func rand() uint64 {
 	if simulationSeed != 0 && getg().bubble != nil {
-		simulationSeed += 0xa0761d6478bd642f
-		hi, lo := math.Mul64(simulationSeed, simulationSeed^0xe7037ed1a0b428db)
-		return hi ^ lo
+		simulationDraws++
+		return simulationRand(simulationDraws)
+	}`},
+	// A map's order goes by the virtual time. So a change that only reads a map once more shifts no later draw.
+	{"runtime", "rand.go", "func maps_rand() uint64 {", `func maps_rand() uint64 {
+	if bubble := getg().bubble; simulationSeed != 0 && bubble != nil {
+		return simulationRand(uint64(bubble.now))
 	}`},
 	{"runtime", "rand.go", "\nvar readRandomFailed bool\n", `
 var readRandomFailed bool
 
-var simulationSeed uint64
+var simulationSeed, simulationDraws uint64
 
 //go:linkname setSimulationSeed
-func setSimulationSeed(seed uint64) { simulationSeed = seed }
+func setSimulationSeed(seed uint64) { simulationSeed, simulationDraws = seed, 0 }
+
+//go:nosplit
+func simulationRand(n uint64) uint64 {
+	x := simulationSeed*0x9e3779b97f4a7c15 + n*0xa0761d6478bd642f
+	hi, lo := math.Mul64(x, x^0xe7037ed1a0b428db)
+	return hi ^ lo
+}
 `},
 	{"runtime", "select.go", "cheaprandn(uint32(norder + 1))", "randn(uint32(norder + 1))"},
 	{"runtime", "time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"},

@@ -79,7 +79,7 @@ func (c *Client) newCall(r *request) *call {
 		cl = &call{wake: make(chan struct{}, 1)}
 		cl.alarm.owner = cl
 	}
-	cl.request, cl.abandoned = *r, r.probe
+	cl.request, cl.abandoned = *r, r.isProbe()
 	return cl
 }
 

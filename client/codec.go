@@ -10,18 +10,14 @@ import (
 
 // request is what the client asks of a server, in either protocol.
 type request struct {
-	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpAskTime, OpRenewHolder or OpFindHolder
-	keys       []string      // sorted
-	id         uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
-	lease      time.Duration // acquire, renewal
-	delay      time.Duration // release later
-	probe      bool          // it has no effect, and only shows that the leader answers
-	onlyAsks   bool          // it has no effect either, but a caller waits for its answer however late that is
-	challenges bool          // it is a probe after a member has announced a leader
-	onSpare    bool          // it is a probe that leaves its connection a spare; see spare_probe.go
+	op      proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpAskTime, OpRenewHolder or OpFindHolder
+	keys    []string      // sorted
+	id      uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
+	lease   time.Duration // acquire, renewal
+	delay   time.Duration // release later
+	purpose purpose
 
-	asksForRelay bool // it is such a probe, and asks a follower to relay the connection; see relay.go
-	wantsReserve bool // in that case, whether a full leader is asked for its reserve
+	wantsReserve bool // a request for a relay asks a full leader for its reserve
 
 	deadline time.Duration // when to stop trying, by the client's clock
 	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another
@@ -60,10 +56,27 @@ type request struct {
 	onUnconfirmedWithdrawal func()
 }
 
-// hasEffect reports whether it matters that a try of r may have reached a server.
-func (r *request) hasEffect() bool { return !r.probe && !r.onlyAsks }
+// purpose is why a request is sent. From probing on, each is a probe: it has no effect, only the leader answers it, and
+// no caller waits for that answer once it is late.
+type purpose uint8
 
-// isProbeToServer reports whether a server takes r for a probe. Unlike the field probe, that includes
+const (
+	acting          purpose = iota // it acquires, renews, releases or withdraws
+	asking                         // it has no effect, but a caller waits for its answer however late that is
+	probing                        // it shows whether the server still answers
+	challenging                    // it does that in a hurry, because a member has announced another leader
+	probingSpare                   // it asks whether a spare's member leads, and leaves it a spare; see spare_probe.go
+	requestingRelay                // it does that too, and asks a follower to relay the connection; see relay.go
+)
+
+// hasEffect reports whether it matters that a try of r may have reached a server.
+func (r *request) hasEffect() bool { return r.purpose == acting }
+
+func (r *request) isProbe() bool { return r.purpose >= probing }
+
+func (r *request) isOnSpare() bool { return r.purpose >= probingSpare }
+
+// isProbeToServer reports whether a server takes r for a probe. Unlike isProbe, that includes
 // a ping and a caller's release of noToken.
 func (r *request) isProbeToServer() bool { return r.op == proto.OpRelease && r.id == noToken }
 

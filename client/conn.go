@@ -176,7 +176,7 @@ func (c *conn) queue(cl *call, offersToRead bool) error {
 		return abortedError{cause: cmp.Or(c.cause, errRetired)}
 	}
 	c.lastNumber, c.lastRequestAt = c.lastNumber+1, now
-	if !cl.request.onSpare {
+	if !cl.request.isOnSpare() {
 		c.lastKeys = cl.request.keys
 	}
 	cl.number, cl.sentAt, cl.answer.breaks = c.lastNumber, now, breaks
@@ -311,7 +311,7 @@ func (c *conn) deliver(f *serverFrame) error {
 		c.retire(f.rejected) // first, or the caller's next try would come back to this server
 		cl.err = abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true}
 	} else {
-		if cl.request.probe && !c.features.renewal {
+		if cl.request.isProbe() && !c.features.renewal {
 			c.probedAt = max(c.probedAt, cl.sentAt)
 		}
 		if !c.answered.Load() {
@@ -324,7 +324,7 @@ func (c *conn) deliver(f *serverFrame) error {
 		if c.pool.hasDoubts.Load() {
 			c.pool.outdo(cl.sentAt)
 		}
-		if cl.request.onSpare {
+		if cl.request.isOnSpare() {
 			c.pool.probeAnswered(c)
 		}
 		f.from, f.breaks, f.sentAt, f.since = c, cl.answer.breaks, cl.sentAt, max(cl.sentAt, c.probedAt)

@@ -164,7 +164,7 @@ func (c *conn) checkSilence(now time.Duration) (next, dead time.Duration) {
 	// The probe also gets a word out of a server that sends keep-alives only while both sides are idle.
 	if c.open > 0 && c.missedAt != heardAt {
 		c.missedAt = heardAt
-		c.probeSoon(false)
+		c.probeSoon(probing)
 	}
 	// After a freeze of the process, this alarm may ring before the reader has taken in what has arrived.
 	// So the last moment of the silence counts only once it has passed with the process running.

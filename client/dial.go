@@ -80,7 +80,7 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	e.failure = err
 	e.trouble = err
 	if err != nil {
-		p.search.forgetLeader(e)
+		p.search.hint.fail(e)
 		p.dialFailed(e.server)
 		return false
 	}
@@ -98,8 +98,9 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	}
 	isOnlyOne := p.usableConn(e, 0) == nil && p.probedConn(e) == nil
 	p.start(cn)
-	switch current, s := p.current.Load(), &p.search; {
-	case current == nil && s.leader != e && (s.leader != nil && isOnlyOne || p.asksForRelay(cn)) && cn.takesProbe(s.keys):
+	s := &p.search
+	switch current, leader := p.current.Load(), s.hint.leader(); {
+	case current == nil && leader != e && (leader != nil && isOnlyOne || p.asksForRelay(cn)) && cn.takesProbe(s.keys):
 		// Another member is said to lead, so a request on cn would probably be redirected, which closes cn. Each round of
 		// the search would then need another handshake. A probe leaves cn open.
 		p.startProbe(cn, s.keys)

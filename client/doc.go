@@ -45,7 +45,8 @@
 // valid. To test an application against real servers, use ticketing/server/servertest.
 //
 // docs/internals/CLIENTS.md describes the design. To read the source, start at do.go, then
-// acquire.go, retry.go (one request, until it is answered), pool.go (which server to dial,
-// and when), conn.go (the life of a connection), codec.go (what differs between wire 2 and
-// wire 3), lease.go and renew.go.
+// acquire.go, retry.go (one request, until it is answered), pool.go (the connections),
+// search.go (which server to try next), hint.go (who is said to lead), conn.go (the life of a
+// connection), doubt.go (what becomes of it when an answer is late), codec.go (what differs
+// between wire 2 and wire 3), lease.go and renew.go.
 package client

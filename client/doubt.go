@@ -44,7 +44,7 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 	}
 	first := c.doubt == nil
 	c.beginDoubt(now, cl.sentAt+answerTime)
-	if cl.request.challenges {
+	if cl.request.purpose == challenging {
 		signal(c.doubt.deposed)
 	} else if first {
 		c.pool.passOverSilent(cl.sentAt)
@@ -154,7 +154,7 @@ func (p *pool) outdo(sentAt time.Duration) {
 func (c *conn) challenge() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.probeSoon(true)
+	c.probeSoon(challenging)
 }
 
 // followUp asks whether the server still answers, after a caller has run out of time before its
@@ -162,17 +162,17 @@ func (c *conn) challenge() {
 func (c *conn) followUp() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.probeSoon(false)
+	c.probeSoon(probing)
 }
 
 // probeSoon sends a probe, so that a connection with only waiters has an answer that can be late. One
 // that has carried no request has none to lose. The caller holds mu.
-func (c *conn) probeSoon(challenges bool) {
+func (c *conn) probeSoon(why purpose) {
 	if c.cause != nil || c.lastKeys == nil {
 		return
 	}
 	client, r := c.pool.client, probe(c.lastKeys)
-	r.challenges = challenges
+	r.purpose = why
 	client.workers.Go(func() {
 		cl := c.send(r)
 		lateAt := cl.sentAt + answerTimeOf(&r)
@@ -192,7 +192,7 @@ func (c *conn) isSilent(now time.Duration) bool {
 	defer c.mu.Unlock()
 	if c.cause == nil {
 		c.beginDoubt(now, now)
-		c.probeSoon(false)
+		c.probeSoon(probing)
 	}
 	return true
 }

@@ -11,7 +11,7 @@ const noToken = proto.ProbeToken
 
 // probe is a request that has no effect, and that only a leader answers.
 func probe(keys []string) request {
-	return request{op: proto.OpRelease, keys: keys[:1], id: noToken, probe: true}
+	return request{op: proto.OpRelease, keys: keys[:1], id: noToken, purpose: probing}
 }
 
 // freshnessInterval says how often to send a probe while r waits; usually never.

@@ -33,7 +33,7 @@ func (c *Client) Inspect(ctx context.Context, name string) (*Inspection, error) 
 	if err != nil {
 		return nil, err
 	}
-	got, err := c.main.ask(ctx, &request{op: proto.OpInspect, keys: keys, onlyAsks: true})
+	got, err := c.main.ask(ctx, &request{op: proto.OpInspect, keys: keys, purpose: asking})
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +65,6 @@ func inspectionOf(key []byte, found *proto.Inspection) (*Inspection, error) {
 //
 // The errors are ErrUnavailable, ErrAuth, ErrProtocol, ErrClosed and that of ctx.
 func (c *Client) Ping(ctx context.Context) error {
-	_, err := c.main.ask(ctx, &request{op: proto.OpRelease, keys: []string{"ticketlock/ping"}, id: noToken, onlyAsks: true})
+	_, err := c.main.ask(ctx, &request{op: proto.OpRelease, keys: []string{"ticketlock/ping"}, id: noToken, purpose: asking})
 	return err
 }

@@ -126,7 +126,7 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 	if answered || cause == errRetired || p.client.now()-p.search.usedAt >= answerTime {
 		p.search.restart()
 		if !blamesTheServer(cause) {
-			p.search.first = cn.endpoint
+			p.search.hint.guess(cn.endpoint)
 		}
 	}
 	p.noteFailure(cn.endpoint, cause)
@@ -134,7 +134,7 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 
 // noteFailure records why the search cannot go on with e, and follows a redirect. The caller holds mu.
 func (p *pool) noteFailure(e *endpoint, cause error) {
-	p.search.forgetLeader(e)
+	p.search.hint.fail(e)
 	if cause != errRetired {
 		e.trouble = cause
 	}

@@ -20,14 +20,14 @@ func (p *pool) asksForRelay(cn *conn) bool {
 	if p.current.Load() != nil || !cn.codec.relays() || cn.isRelayed() {
 		return false
 	}
-	if !s.begun || s.soughtName == "" || p.client.now()-s.beganAt < relayAfter {
+	if !s.begun || s.hint.name == "" || p.client.now()-s.beganAt < relayAfter {
 		return false
 	}
-	if s.sought != nil {
-		return !s.sought.isReached()
+	if leader := s.hint.lastNamed(); leader != nil {
+		return !leader.isReached()
 	}
 	// Any endpoint may be the leader under another address, except for one that has named it.
-	return !slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return e.named != s.soughtName && e.isReached() })
+	return !slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return e.named != s.hint.name && e.isReached() })
 }
 
 // isReached reports whether e has turned the client away, or a dial to it waits only for the handshakes or a processor.

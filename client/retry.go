@@ -249,7 +249,7 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 		}
 		switch doubted, lateAt = cn.answerIsLate(cl, answerTimeOf(r)); {
 		case !doubted:
-		case r.probe:
+		case r.isProbe():
 			return answer{}, abortedError{cause: errSilent}
 		case r.op == proto.OpKeep:
 			cn.abandon(cl)
@@ -296,7 +296,7 @@ func answerTimeOf(r *request) time.Duration {
 	switch {
 	case r.op == proto.OpKeep:
 		return min(answerTime, max(cmp.Or(r.heldLease, r.lease)/3, answerTimeMin))
-	case r.challenges:
+	case r.purpose == challenging:
 		return answerTimeMin
 	}
 	return answerTime

@@ -14,10 +14,12 @@ func (c *conn) takesProbe(keys []string) bool {
 // startProbe sends a probe on the spare cn, which takes no requests while the probe is open. The caller holds mu.
 func (p *pool) startProbe(cn *conn, keys []string) *attempt {
 	r := probe(keys)
-	r.onSpare = true
-	r.asksForRelay = p.asksForRelay(cn)
+	r.purpose = probingSpare
+	if p.asksForRelay(cn) {
+		r.purpose = requestingRelay
+	}
 	r.wantsReserve = p.wantsReserve()
-	cn.probe = &attempt{beganAt: p.client.now(), done: make(chan struct{}), asksForRelay: r.asksForRelay}
+	cn.probe = &attempt{beganAt: p.client.now(), done: make(chan struct{}), asksForRelay: r.purpose == requestingRelay}
 	p.client.workers.Go(func() { cn.send(r) }) // send takes the connection's mu, which must come before the pool's
 	return cn.probe
 }
@@ -45,7 +47,7 @@ func (p *pool) endProbe(cn *conn, failure error) {
 func (p *pool) abortProbe(cn *conn, cause error) {
 	// If the leader is none of the endpoints as far as the client knows, a request for a relay may have gone to the
 	// leader itself, in place of the waiting requests. They must learn of its failure as if they had been sent.
-	if cn.probe.asksForRelay && p.current.Load() == nil && p.search.sought == nil && cause != errRetired {
+	if cn.probe.asksForRelay && p.current.Load() == nil && p.search.hint.lastNamed() == nil && cause != errRetired {
 		p.endProbe(cn, cause)
 		p.noteFailure(cn.endpoint, cause)
 		return
@@ -97,7 +99,7 @@ func (p *pool) probeRefused(cn *conn, cause error) (kept bool) {
 	// If the member keeps naming a leader whose address the client does not have, a load balancer may be in between.
 	// It would keep this connection at the former leader, and only a new connection would reach the new one.
 	s := &p.search
-	namesStranger := isMoved && !moved.known && moved.addr != s.listed
+	namesStranger := isMoved && !moved.known && moved.addr != s.hint.listed
 	mayBeTied := namesStranger && s.begun && p.client.now()-s.beganAt >= secondDialTime
 	return !mayBeTied
 }

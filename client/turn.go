@@ -30,7 +30,7 @@ func (p *pool) stampFor(ctx context.Context, cn *conn, r *request) (uint64, erro
 	if arrival == nil || !cn.codec.stamps() {
 		return 0, nil
 	}
-	got, err := p.try(ctx, cn, &request{op: proto.OpAskTime, keys: r.keys, onlyAsks: true, deadline: r.deadline})
+	got, err := p.try(ctx, cn, &request{op: proto.OpAskTime, keys: r.keys, purpose: asking, deadline: r.deadline})
 	if err != nil {
 		return 0, err
 	}

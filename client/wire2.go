@@ -93,7 +93,7 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 		b = proto.AppendCaller(b, r.caller)
 	}
 	switch {
-	case r.asksForRelay:
+	case r.purpose == requestingRelay:
 		return proto.AppendRelayRequest(b, proto.RelayRequest{Key: key, WantsReserve: r.wantsReserve}), echo
 	case r.op == proto.OpRelease:
 		return proto.AppendRelease(b, r.id, key), echo

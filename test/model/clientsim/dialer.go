@@ -86,7 +86,9 @@ func (c *clientConn) Write(b []byte) (int, error) {
 	case s.err != nil:
 		return 0, s.err
 	case len(b) > 0:
-		s.note("sends %v", requests{bytes.Clone(b), !c.hasWritten})
+		if string(b) != "\n" { // its keep-alives decide nothing, and would fill a story
+			s.note("sends %v", requests{bytes.Clone(b), !c.hasWritten})
+		}
 		c.hasWritten = true
 		s.write(b)
 	}

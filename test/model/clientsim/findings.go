@@ -32,6 +32,8 @@ const (
 	killedHolder Excuse = "killed-holder"
 	// turnBeforeReturn: a waiter's turn came before it could have returned from a change of leader or a break.
 	turnBeforeReturn Excuse = "turn-before-return"
+	// lateReturn: faults kept a waiter from hearing of a new leader, or from reaching it, while its position was kept.
+	lateReturn Excuse = "late-return"
 	// unheardGrant: a grant's lease ended before its waiter could have found a way around a fault.
 	unheardGrant Excuse = "unheard-grant"
 	// brokenConnection: a fault broke a waiter's connection, and its position ends with that.
@@ -47,6 +49,7 @@ type Finding struct {
 	What     string
 
 	at     time.Duration
+	climax time.Duration // where its story may end
 	victim *call
 }
 
@@ -63,7 +66,7 @@ func (j *judge) violate(p Property, victim *call, format string, args ...any) {
 }
 
 func (j *judge) find(p Property, excuse Excuse, victim *call, format string, args ...any) {
-	j.findings = append(j.findings, Finding{p, excuse, fmt.Sprintf(format, args...), j.w.now(), victim})
+	j.findings = append(j.findings, Finding{p, excuse, fmt.Sprintf(format, args...), j.w.now(), j.w.now(), victim})
 }
 
 // excuseByWays returns an excuse unless the client's ways have been open and steady for so long.

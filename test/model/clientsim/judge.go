@@ -1,6 +1,7 @@
 package clientsim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,7 +82,8 @@ func (j *judge) name(c *call) {
 	switch {
 	case c.user.role != job:
 	case last != nil && last.process.isKilled:
-		c.holderID, c.position.arrivedAt = last.holderID, last.position.arrivedAt
+		c.holderID = last.holderID
+		c.position.inherited = cmp.Or(last.position.inherited, last.position.arrivedAt)
 	default:
 		c.holderID = c.name
 	}
@@ -129,6 +131,8 @@ func (j *judge) fails(c *call, err error) {
 	switch isFree := c.freeSince == c.beganAt; {
 	case errors.Is(err, context.DeadlineExceeded):
 	case errors.Is(err, client.ErrTimeout) && !isFree:
+	case errors.Is(err, client.ErrLost) && c.position.lost:
+		j.find(noLongPause, c.position.excuse, c, "%v fails: %v", c, err)
 	case errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrLost):
 		j.find(noLongPause, j.excuseForFailure(c), c, "%v fails: %v", c, err)
 	default:
@@ -137,7 +141,11 @@ func (j *judge) fails(c *call, err error) {
 }
 
 func (j *judge) excuseForFailure(c *call) Excuse {
-	return j.excuseByWays(c.user.client, j.w.plan.answerBound())
+	excuse := j.excuseByWays(c.user.client, j.w.plan.answerBound())
+	if excuse == noExcuse && c.manner != once && j.mayBeReturning(c) {
+		return cutWhileWaiting
+	}
+	return excuse
 }
 
 // letsGo is called before c releases its lock. lost is why the lock has ended already, or nil.
@@ -190,7 +198,7 @@ func (j *judge) judgePause(c *call) {
 		return
 	}
 	switch {
-	case c.manner == once || now >= max(changedAt, c.beganAt)+p.waiterBound():
+	case c.manner == once || now >= j.waitersDue(c.user.client) && (c.beganAt < changedAt || now >= c.beganAt+p.waiterBound()):
 		c.paused = true
 		j.violate(noLongPause, c, "%v has paused for %v", c, pause.Round(millisecond))
 	case c.beganAt > changedAt && pause < p.answerBound()+sampleInterval:

@@ -11,6 +11,7 @@ const orderMargin = second
 // position is the history of a call's place in the queues.
 type position struct {
 	arrivedAt time.Duration // when the call first showed up in the table; 0 until then
+	inherited time.Duration // the same for a killed process of its job, whose position it may have taken over
 	// lost is set if the call has since left the table, although it still wanted its keys.
 	lost       bool
 	excuse     Excuse        // for that
@@ -24,17 +25,19 @@ func (j *judge) stillWants(c *call) bool { return j.w.now() < c.beganAt+c.wait }
 func (j *judge) followPosition(c *call, before *table) {
 	p, now := &c.position, j.w.now()
 	wasWaiter, wasGranted := before.waiterOf(c), before.grantOf(c)
-	switch isThere := j.table.waiterOf(c) != nil || j.table.grantOf(c) != nil; {
-	case isThere:
-		p.arrivedAt = cmp.Or(p.arrivedAt, now)
-		p.rejoinedAt = cmp.Or(p.rejoinedAt, now)
-	case !j.stillWants(c):
+	isWaiter, isGranted := j.table.waiterOf(c), j.table.grantOf(c)
+	switch {
+	case !j.stillWants(c), isGranted != nil:
 	case wasGranted != nil:
 		j.w.noteTable(c, "the grant of %v ends before its call has returned", c)
 		p.lose(j.excuseForLostGrant(c, wasGranted))
-	case wasWaiter != nil:
-		j.w.noteTable(c, "%v leaves the queue", c)
+	case wasWaiter != nil && (isWaiter == nil || isWaiter.since != wasWaiter.since):
+		j.w.noteTable(c, "%v loses its position", c)
 		p.lose(j.excuseForLeaving(c, wasWaiter))
+	}
+	if isWaiter != nil || isGranted != nil {
+		p.arrivedAt = cmp.Or(p.arrivedAt, now)
+		p.rejoinedAt = cmp.Or(p.rejoinedAt, now)
 	}
 }
 
@@ -47,18 +50,15 @@ func (p *position) lose(excuse Excuse) {
 }
 
 // judgeOrder looks for waiters that a new grant to winner has passed.
-func (j *judge) judgeOrder(winner *call) {
-	arrivedAt := cmp.Or(winner.position.arrivedAt, j.w.now())
+func (j *judge) judgeOrder(winner *call, before *table) {
+	arrivedAt := cmp.Or(winner.position.inherited, winner.position.arrivedAt, j.w.now())
 	for _, c := range j.open {
 		p := &c.position
 		if p.arrivedAt == 0 || p.arrivedAt+orderMargin > arrivedAt || !c.sharesKeyWith(winner) || !j.stillWants(c) {
 			continue
 		}
-		if c.holderID != "" && len(c.tries) == 0 { // only its job's earlier process has arrived
-			continue
-		}
 		excuse := noExcuse
-		switch q := j.table.waiterOf(c); {
+		switch q := cmp.Or(before.waiterOf(c), j.table.waiterOf(c)); { // the same entry may have brought its retry
 		case p.lost && (p.rejoinedAt == 0 || p.rejoinedAt+orderMargin > arrivedAt):
 			excuse = p.excuse
 		case q != nil && q.isDetached && j.mayBeReturning(c):
@@ -70,7 +70,7 @@ func (j *judge) judgeOrder(winner *call) {
 
 // mayBeReturning reports whether the waiter c cannot be blamed yet for being on a dead connection.
 func (j *judge) mayBeReturning(c *call) bool {
-	return j.excuseByWays(c.user.client, j.w.plan.waiterBound()) != noExcuse
+	return j.w.now() < j.waitersDue(c.user.client)
 }
 
 func (j *judge) excuseForLostGrant(c *call, g *grant) Excuse {
@@ -84,10 +84,12 @@ func (j *judge) excuseForLostGrant(c *call, g *grant) Excuse {
 }
 
 func (j *judge) excuseForLeaving(c *call, q *queued) Excuse {
-	if q.isDetached {
-		return j.excuseByWays(c.user.client, j.w.plan.waiterBound())
-	}
-	if q.connection.endedAt != 0 && j.excuseByWays(c.user.client, limits.KeepAlive+j.w.plan.waiterBound()) != noExcuse {
+	switch {
+	case q.isDetached && q.arrivedAt < j.electedAt:
+		if j.mayBeReturning(c) {
+			return lateReturn
+		}
+	case q.connection.endedAt != 0 && j.excuseByWays(c.user.client, limits.KeepAlive+j.w.plan.waiterBound()) != noExcuse:
 		return brokenConnection
 	}
 	return noExcuse

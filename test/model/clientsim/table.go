@@ -26,9 +26,10 @@ type grant struct {
 }
 
 type queued struct {
-	call       *call
-	connection *connection
-	isDetached bool // by a change of leader
+	call *call
+	try
+	since      lock.Time // stays the same for as long as it keeps its position
+	isDetached bool      // by a change of leader
 }
 
 // connection is one of a client, which a server has admitted.
@@ -88,7 +89,7 @@ func (j *judge) readTable(from node.TableReader, slot uint64) {
 		}
 		j.w.noteTable(g.call, "the leader grants %v to %v, with token %d", g.call.keys, g.call, g.token)
 		if !slices.ContainsFunc(before.grants, func(old *grant) bool { return old.call.isSameHolder(g.call) }) {
-			j.judgeOrder(g.call)
+			j.judgeOrder(g.call, &before)
 		}
 	}
 }
@@ -114,7 +115,7 @@ func (j *judge) readWaiters(from node.TableReader) (waiters []queued) {
 	for _, key := range sharedKeys {
 		from.Queue(key, func(info *lock.WaiterInfo) bool {
 			c, try := j.tryOf(info.Identity)
-			waiters = append(waiters, queued{c, try.connection, info.Detached})
+			waiters = append(waiters, queued{c, try, info.Since, info.Detached})
 			return true
 		})
 	}
@@ -159,6 +160,7 @@ func (j *judge) judgeGrant(g *grant) {
 	}
 	g.judged = true
 	j.find(nothingStays, j.excuseForGrant(g), c, "%v is still taken for %v, with token %d", c.keys, c, g.token)
+	j.findings[len(j.findings)-1].climax = max(since, g.at) + second
 }
 
 // decisionTime is ample for a leader to decide what it has read.

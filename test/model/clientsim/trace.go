@@ -76,7 +76,7 @@ func (r *Run) Story(f Finding) string {
 		case l.at > f.at:
 		case l.isAboutFault():
 			story = append(story, l)
-		case concernsVictim && left > 0:
+		case concernsVictim && l.at <= f.climax && left > 0:
 			story = append(story, l)
 			left--
 		}

@@ -1,6 +1,7 @@
 package clientsim
 
 import (
+	"slices"
 	"time"
 
 	"ticketing/consensus"
@@ -12,10 +13,9 @@ import (
 // ways are those of one machine.
 type ways struct {
 	through   [memberCount]bool
-	changedAt time.Duration // also by a new leader, and by a fault that has broken the connections
-	noneUntil time.Duration // when there last was no way
-	// heardAt is when a member first announced a leader to the client or greeted it, since about changedAt. It is 0 until then.
-	heardAt time.Duration
+	changedAt time.Duration   // also by a new leader, and by a fault that has broken the connections
+	noneUntil time.Duration   // when there last was no way
+	heard     []time.Duration // when members have greeted the client, or announced a leader to it
 }
 
 func (w *ways) isOpen() bool { return w.through != [memberCount]bool{} }
@@ -27,7 +27,7 @@ func (j *judge) surveyWays() {
 	leader := j.w.leader()
 	if leader != nil {
 		if ballot := leader.server.node.Consensus().Ballot; ballot != j.ballot {
-			j.ballot, j.lastLeader = ballot, leader.machine
+			j.term = term{leader.machine, ballot, j.w.now()}
 			j.w.noteFault("%v leads", leader.machine)
 			for _, h := range j.w.hosts {
 				j.disturb(h.machine)
@@ -51,16 +51,27 @@ func (j *judge) surveyWays() {
 }
 
 // disturb notes a change of a client's ways.
-func (j *judge) disturb(client machine) {
-	ways := j.waysOf(client)
-	ways.changedAt, ways.heardAt = j.w.now(), 0
-}
+func (j *judge) disturb(client machine) { j.waysOf(client).changedAt = j.w.now() }
 
 // hearsOfLeader notes that the client has had reason to ask who leads.
 func (j *judge) hearsOfLeader(client machine) {
-	if ways := j.waysOf(client); ways.heardAt == 0 {
-		ways.heardAt = j.w.now()
+	ways := j.waysOf(client)
+	ways.heard = append(ways.heard, j.w.now())
+}
+
+// electionSpread is how far apart the members and the judge may learn of an election.
+const electionSpread = 200 * millisecond
+
+// waitersDue returns when a client's waiters must be on a connection that works. After an election that is sooner if
+// the client has heard from a member since.
+func (j *judge) waitersDue(client machine) time.Duration {
+	ways, p := j.waysOf(client), j.w.plan
+	due := ways.changedAt + p.waiterBound()
+	i, _ := slices.BinarySearch(ways.heard, j.electedAt-electionSpread)
+	if ways.changedAt < j.electedAt+electionSpread && i < len(ways.heard) {
+		return min(due, max(ways.heard[i], ways.changedAt)+p.answerBound())
 	}
+	return due
 }
 
 // leader returns the member that can decide requests, or nil.
@@ -87,4 +98,5 @@ func (m *member) leadsTo(leader *member) bool {
 type term struct {
 	lastLeader machine
 	ballot     consensus.Ballot
+	electedAt  time.Duration
 }

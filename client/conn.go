@@ -100,6 +100,7 @@ type conn struct {
 	// reads it without mu.
 	answered     atomic.Bool
 	lastAnswerAt time.Duration
+	provenAt     time.Duration // of the latest answer that showsProgress
 	doubt        *doubt        // nil unless an answer is late
 	behindUntil  time.Duration // see isBehind
 	delayedReset delayedReset
@@ -318,8 +319,10 @@ func (c *conn) deliver(f *serverFrame) error {
 			c.answered.Store(true)
 			c.pool.forgetFailure()
 		}
-		if c.lastAnswerAt = time.Duration(c.lastReadAt.Load()); c.doubt != nil {
-			c.endDoubt()
+		if c.lastAnswerAt = time.Duration(c.lastReadAt.Load()); cl.showsProgress(c.lastAnswerAt) {
+			if c.provenAt = c.lastAnswerAt; c.doubt != nil {
+				c.endDoubt()
+			}
 		}
 		if c.pool.hasDoubts.Load() {
 			c.pool.outdo(cl.sentAt)

@@ -60,8 +60,21 @@ func (p *pool) startDial(e *endpoint) *attempt {
 		if !p.finishDial(e, a, cn, err) && cn != nil {
 			_ = cn.nc.Close()
 		}
+		if cn != nil {
+			p.checkWaiters(cn)
+		}
 	})
 	return a
+}
+
+// checkWaiters is called when opened has connected. A member announces a leader only to the clients that it has at that
+// moment, so the waiters on the other connections may have missed an election.
+func (p *pool) checkWaiters(opened *conn) {
+	for _, cn := range p.openConns() {
+		if cn != opened {
+			cn.checkWaiters()
+		}
+	}
 }
 
 // finishDial publishes the result of a dial, and reports whether cn is kept.

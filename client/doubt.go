@@ -12,7 +12,7 @@ import (
 // So the connection is put in doubt: it takes no new requests, and stays open until another has
 // done better.
 
-// doubt lasts until the server decides a request, or the connection ends.
+// doubt lasts until the server shows progress, or the connection ends.
 type doubt struct {
 	since time.Duration
 	// verdict ends with the doubt, or with errOutdone when another connection has done better.
@@ -27,7 +27,13 @@ type doubt struct {
 
 var errOutdone = errors.New("another connection has been answered")
 
-// answerIsLate puts the connection in doubt, unless its server has decided some request within
+// showsProgress reports whether the answer to cl, which has just arrived, shows that the server is working through the
+// connection's requests. The end of a wait does not, unless it is overdue. It also comes while all that the client sends is lost.
+func (cl *call) showsProgress(now time.Duration) bool {
+	return cl.request.wait == 0 || now > cl.sentAt+cl.request.wait+answerTimeMin
+}
+
+// answerIsLate puts the connection in doubt, unless its server has shown progress within
 // patience, or bytes wait in its socket. It reports whether the connection is in doubt, and when to ask again.
 func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, again time.Duration) {
 	c.mu.Lock()
@@ -36,8 +42,8 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 	if cl.removed || c.cause != nil { // it is about to complete
 		return false, now + patience
 	}
-	if c.answered.Load() && now < c.lastAnswerAt+patience {
-		return false, c.lastAnswerAt + patience
+	if c.provenAt != 0 && now < c.provenAt+patience {
+		return false, c.provenAt + patience
 	}
 	if c.doubt == nil && c.isBehind(now) { // a new connection would slow this process further
 		return false, c.behindUntil
@@ -99,19 +105,30 @@ func (c *conn) compare(d *doubt, keys []string) {
 		r.deadline = p.client.now() + retryTime // WithLeaderTimeout is for callers
 		_, _ = p.do(d.verdict, &r)              // its answer, however late, goes to outdo
 	}
-	if context.Cause(d.verdict) != errOutdone {
-		return
-	}
-	select {
-	case <-time.After(max(d.graceFrom-p.client.now(), 0) + answerTimeAfterStall):
-	case <-d.deposed:
-	case <-c.ended:
-	}
-	c.mu.Lock()
-	lost := c.doubt == d
-	c.mu.Unlock()
-	if lost {
+	if context.Cause(d.verdict) == errOutdone && c.outlastsGrace(d) {
 		c.end(errSilent)
+	}
+}
+
+// outlastsGrace waits until the connection has had its last chance, and reports whether it is still in doubt. Any answer
+// prolongs that chance, because an overloaded server may still be granting acquires that came before the late request.
+func (c *conn) outlastsGrace(d *doubt) bool {
+	now := c.pool.client.now
+	for from := max(d.graceFrom, now()); ; {
+		isFinal := true
+		select {
+		case <-time.After(from + answerTimeAfterStall - now()):
+			isFinal = false
+		case <-d.deposed:
+		case <-c.ended:
+		}
+		c.mu.Lock()
+		isInDoubt, lastAnswerAt := c.doubt == d, c.lastAnswerAt
+		c.mu.Unlock()
+		if isFinal || !isInDoubt || lastAnswerAt <= from {
+			return isInDoubt
+		}
+		from = lastAnswerAt
 	}
 }
 
@@ -163,6 +180,15 @@ func (c *conn) followUp() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.probeSoon(probing)
+}
+
+// checkWaiters asks whether the server still answers, if requests wait here and nothing has raised that question yet.
+func (c *conn) checkWaiters() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.hasWaiting() && c.doubt == nil && c.features.extended {
+		c.probeSoon(probing)
+	}
 }
 
 // probeSoon sends a probe, so that a connection with only waiters has an answer that can be late. One

@@ -31,6 +31,12 @@ const (
 // guess is for a new search.
 func (h *hint) guess(e *endpoint) { h.at = e }
 
+// hear notes that a server has named a leader. The lookup of an older name must not override that.
+func (h *hint) hear(leader string) {
+	h.name, h.outdated = leader, true
+	h.lookingUp = ""
+}
+
 // confirm notes that a server has named e as the leader.
 func (h *hint) confirm(e *endpoint) {
 	h.at, h.state = e, named
@@ -83,7 +89,7 @@ func (p *pool) aimAt(leader string) {
 	s := &p.search
 	defer s.tell(nil)
 	if leader != "" {
-		s.hint.name, s.hint.outdated = leader, true
+		s.hint.hear(leader)
 	}
 	if e := p.endpointOf(leader); e != nil {
 		p.prefer(e)
@@ -143,8 +149,11 @@ func (p *pool) followLeader(from *conn, addr string) {
 	// Requests that wait at another server have to move. But the announcement may be out of
 	// date, and leaving a live leader would cost them their positions in the queues.
 	for _, cn := range p.openConns() {
-		if !isNamed(cn) && cn.features.extended {
+		switch {
+		case !isNamed(cn) && cn.features.extended:
 			cn.challenge()
+		case cn != from: // its relay's follower may have vanished, or the leader's machine may have restarted
+			cn.checkWaiters()
 		}
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -20,7 +21,7 @@ func (p *pool) asksForRelay(cn *conn) bool {
 	if p.current.Load() != nil || !cn.codec.relays() || cn.isRelayed() {
 		return false
 	}
-	if !s.begun || s.hint.name == "" || p.client.now()-s.beganAt < relayAfter {
+	if !s.begun || s.hint.name == "" || p.client.now()-s.beganAt < relayAfter && !s.replacesRelay {
 		return false
 	}
 	if leader := s.hint.lastNamed(); leader != nil {
@@ -28,6 +29,14 @@ func (p *pool) asksForRelay(cn *conn) bool {
 	}
 	// Any endpoint may be the leader under another address, except for one that has named it.
 	return !slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return e.named != s.hint.name && e.isReached() })
+}
+
+// replaceRelay has the new search ask for another relay at once, after the current one has fallen silent. Finding out
+// again that the leader is out of reach would take the time that a short lease has left. The caller holds mu.
+func (p *pool) replaceRelay(silent *conn) {
+	p.followRedirect(*silent.relayedTo.Load())
+	p.search.hint.used = true
+	p.search.replacesRelay = true
 }
 
 // isReached reports whether e has turned the client away, or a dial to it waits only for the handshakes or a processor.
@@ -38,6 +47,9 @@ func (e *endpoint) isReached() bool {
 
 // handleRelayReply treats a refusal as a redirect. Otherwise the connection leads to the leader from now on.
 func (c *conn) handleRelayReply(reply *proto.RelayReply) error {
+	if !c.awaitsRelay() {
+		return fmt.Errorf("%w: a reply about a relay matches no request", ErrProtocol)
+	}
 	if reply.Refusal != "" {
 		return c.judgeFatal(movedError{addr: reply.Leader, relayRefusal: reply.Refusal})
 	}
@@ -46,6 +58,18 @@ func (c *conn) handleRelayReply(reply *proto.RelayReply) error {
 	c.endpoint.named = reply.Leader
 	c.relayedTo.Store(&reply.Leader)
 	return nil
+}
+
+// awaitsRelay reports whether a request for a relay is open, and has had no reply.
+func (c *conn) awaitsRelay() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for cl := range c.calls.all() {
+		if cl.request.purpose == requestingRelay {
+			return !c.isRelayed()
+		}
+	}
+	return false
 }
 
 func (c *conn) isRelayed() bool { return c.relayedTo.Load() != nil }

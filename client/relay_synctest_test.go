@@ -28,8 +28,10 @@ type relayingCluster struct {
 }
 
 type playedSession struct {
-	member  int
-	relayed bool
+	member      int
+	relayed     bool
+	isForgotten bool // by a firewall
+	hasWaiter   bool
 }
 
 type askedRelay struct {
@@ -98,7 +100,9 @@ func (c *relayingCluster) serve(s *session, member int) {
 	c.change(func() { c.sessions[s] = played })
 	defer c.change(func() { delete(c.sessions, s) })
 	send := func(b []byte) error {
-		if c.isCut(member) || c.isFrozen(member) {
+		isForgotten := false
+		c.change(func() { isForgotten = played.isForgotten })
+		if isForgotten || c.isCut(member) || c.isFrozen(member) {
 			return nil
 		}
 		_, err := s.nc.Write(b)
@@ -138,6 +142,7 @@ func (c *relayingCluster) answer(s *session, played *playedSession, r proto.Requ
 	case !isServed:
 		return proto.AppendMoved(nil, leader)
 	case r.Op == opX && string(r.Key) == "held":
+		played.hasWaiter = true
 		return nil
 	}
 	return map[proto.Op][]byte{opX: granted(r, 5), proto.OpRenew: kept(r), proto.OpRelease: released(r), proto.OpWithdraw: withdrawn(r)}[r.Op]
@@ -156,6 +161,44 @@ func (c *relayingCluster) elect(leader int) {
 			}
 		}
 	})
+}
+
+// announce has the members that the client reaches name the present leader again.
+func (c *relayingCluster) announce() {
+	c.change(func() {
+		for s, played := range c.sessions {
+			if !played.relayed && !c.cut[played.member] {
+				s.send(proto.AppendLeader(nil, memberAddrs[c.leader]))
+			}
+		}
+	})
+}
+
+func (c *relayingCluster) forgetConnections() {
+	c.change(func() {
+		for _, played := range c.sessions {
+			played.isForgotten = true
+		}
+	})
+}
+
+func (c *relayingCluster) findSession(matches func(*playedSession) bool) (found *playedSession) {
+	c.change(func() {
+		for _, played := range c.sessions {
+			if matches(played) {
+				found = played
+			}
+		}
+	})
+	return found
+}
+
+func (c *relayingCluster) relayingMember() int {
+	return c.findSession(func(s *playedSession) bool { return s.relayed }).member
+}
+
+func (c *relayingCluster) hasWaiterAt(member int) bool {
+	return c.findSession(func(s *playedSession) bool { return s.member == member && s.hasWaiter }) != nil
 }
 
 func (c *relayingCluster) wantRelays(want int) {

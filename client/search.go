@@ -29,7 +29,8 @@ type search struct {
 	tried   []*endpoint
 	last    *endpoint // of the latest try; the next one goes on behind it
 
-	hint hint
+	hint          hint
+	replacesRelay bool // see replaceRelay
 
 	dial   *attempt // the dial or probe that the search waits for before it tries the next endpoint, or nil
 	dialAt time.Duration
@@ -263,9 +264,8 @@ func (p *pool) nextEndpoint(pace pace) *endpoint {
 	return left[max(slices.IndexFunc(left, func(e *endpoint) bool { return p.usableConn(e, s.silentSince) != nil }), 0)]
 }
 
-// passOverSilent keeps the search from connections that have never had an answer, such as the spare,
-// unless something has arrived there since a late request was sent. A firewall that has forgotten one
-// connection has often forgotten all.
+// passOverSilent keeps the search from the connections on which nothing has arrived since a late request was sent.
+// A firewall that has forgotten one connection has often forgotten all.
 func (p *pool) passOverSilent(sentAt time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -217,9 +217,6 @@ func TestACallerLearnsFromProbesThatThereIsNoLeader(t *testing.T) {
 // A request leaves the search after each refusal, and a caller between its calls. Neither makes the client idle.
 func TestSparesStayBetweenTriesUntilTheClientIsIdle(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *playedCluster) {
-		if strings.HasSuffix(c.names[0], ":9") { // with mapped ports, the client cannot tell the members from a balancer
-			return
-		}
 		c.kill(0) // the others go on naming it
 		failAndPause := func() {
 			_, err := c.env.client.TryAcquire(t.Context(), "k")
@@ -231,7 +228,10 @@ func TestSparesStayBetweenTriesUntilTheClientIsIdle(t *testing.T) {
 		for range 5 {
 			failAndPause()
 		}
-		c.wantDials(-1, first, second)
+		// With mapped ports the client cannot tell the members from a balancer, so it closes a spare that names a stranger.
+		if !strings.HasSuffix(c.names[0], ":9") {
+			c.wantDials(-1, first, second)
+		}
 		if pass(idleTime); len(c.open()) != 0 {
 			t.Errorf("an idle client has %d connections", len(c.open()))
 		}

@@ -31,9 +31,13 @@ func (p *Plan) answerBound() time.Duration { return answerTime + p.searchTime() 
 func (p *Plan) waiterBound() time.Duration { return keepAliveMissed + p.answerBound() }
 
 // renewalBound is how long a lock's ways must have been steady before its deadline. A renewal is repeated as soon as
-// its answer is late.
-func (p *Plan) renewalBound(lease time.Duration) time.Duration {
-	return min(lease/3, answerTime) + p.searchTime()
+// its answer is late. If two ways have broken in a row, it may be stuck on the first, and then be repeated on the second.
+func (p *Plan) renewalBound(lease time.Duration, w *ways) time.Duration {
+	late := min(lease/3, answerTime)
+	if w.lostAt[1] != 0 && w.lostAt[0] < w.lostAt[1]+late {
+		return 2*late + p.searchTime()
+	}
+	return late + p.searchTime()
 }
 
 // releaseBound is how long a key may stay taken for nobody. The backlog searches patiently.

@@ -102,7 +102,7 @@ func blockConnections(w *world, f *strike) func() {
 	for _, s := range w.network.sockets {
 		s.blocked = s.blocked || s.here == f.client || s.there == f.client
 	}
-	w.judge.disturb(f.client)
+	w.judge.breakWay(f.client)
 	return nil
 }
 
@@ -113,7 +113,7 @@ func resetConnections(w *world, f *strike) func() {
 			s.fail(syscall.ECONNRESET)
 		}
 	}
-	w.judge.disturb(f.client)
+	w.judge.breakWay(f.client)
 	return nil
 }
 

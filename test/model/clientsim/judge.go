@@ -157,7 +157,8 @@ func (j *judge) letsGo(c *call, lost error) {
 	case errors.Is(lost, client.ErrNotHeld):
 		j.violate(lockIsKept, c, "%v: %v", c, lost)
 	default:
-		j.find(lockIsKept, j.excuseByWays(c.user.client, j.w.plan.renewalBound(c.lease)), c, "%v: %v", c, lost)
+		needed := j.w.plan.renewalBound(c.lease, j.waysOf(c.user.client))
+		j.find(lockIsKept, j.excuseByWays(c.user.client, needed), c, "%v: %v", c, lost)
 	}
 }
 
@@ -198,7 +199,7 @@ func (j *judge) judgePause(c *call) {
 		return
 	}
 	switch {
-	case c.manner == once || now >= j.waitersDue(c.user.client) && (c.beganAt < changedAt || now >= c.beganAt+p.waiterBound()):
+	case c.manner == once || pause >= p.waiterBound() || c.beganAt < changedAt && !j.mayBeReturning(c):
 		c.paused = true
 		j.violate(noLongPause, c, "%v has paused for %v", c, pause.Round(millisecond))
 	case c.beganAt > changedAt && pause < p.answerBound()+sampleInterval:

@@ -13,9 +13,10 @@ import (
 // ways are those of one machine.
 type ways struct {
 	through   [memberCount]bool
-	changedAt time.Duration   // also by a new leader, and by a fault that has broken the connections
-	noneUntil time.Duration   // when there last was no way
-	heard     []time.Duration // when members have greeted the client, or announced a leader to it
+	changedAt time.Duration    // also by a new leader, and by a fault that has broken the connections
+	noneUntil time.Duration    // when there last was no way
+	lostAt    [2]time.Duration // the last two changes that have broken a way, the latest first
+	heard     []time.Duration  // when members have greeted the client, or announced a leader to it
 }
 
 func (w *ways) isOpen() bool { return w.through != [memberCount]bool{} }
@@ -30,7 +31,7 @@ func (j *judge) surveyWays() {
 			j.term = term{leader.machine, ballot, j.w.now()}
 			j.w.noteFault("%v leads", leader.machine)
 			for _, h := range j.w.hosts {
-				j.disturb(h.machine)
+				j.waysOf(h.machine).changedAt = j.w.now()
 			}
 		}
 	}
@@ -41,17 +42,27 @@ func (j *judge) surveyWays() {
 		}
 		ways := j.waysOf(h.machine)
 		if through != ways.through {
-			ways.through = through
-			j.disturb(h.machine)
+			ways.changedAt = j.w.now()
 		}
+		for i := range through {
+			if ways.through[i] && !through[i] {
+				j.breakWay(h.machine)
+				break
+			}
+		}
+		ways.through = through
 		if !ways.isOpen() {
 			ways.changedAt, ways.noneUntil = j.w.now(), j.w.now()
 		}
 	}
 }
 
-// disturb notes a change of a client's ways.
-func (j *judge) disturb(client machine) { j.waysOf(client).changedAt = j.w.now() }
+// breakWay notes that a client's connections may have stopped working.
+func (j *judge) breakWay(client machine) {
+	ways := j.waysOf(client)
+	ways.changedAt = j.w.now()
+	ways.lostAt = [2]time.Duration{j.w.now(), ways.lostAt[0]}
+}
 
 // hearsOfLeader notes that the client has had reason to ask who leads.
 func (j *judge) hearsOfLeader(client machine) {
@@ -66,7 +77,7 @@ const electionSpread = 200 * millisecond
 // the client has heard from a member since.
 func (j *judge) waitersDue(client machine) time.Duration {
 	ways, p := j.waysOf(client), j.w.plan
-	due := ways.changedAt + p.waiterBound()
+	due := ways.changedAt + limits.KeepAlive + p.waiterBound() // if only its own packets are lost, one more keep-alive arrives
 	i, _ := slices.BinarySearch(ways.heard, j.electedAt-electionSpread)
 	if ways.changedAt < j.electedAt+electionSpread && i < len(ways.heard) {
 		return min(due, max(ways.heard[i], ways.changedAt)+p.answerBound())

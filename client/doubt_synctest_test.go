@@ -1,0 +1,249 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ticketing/proto"
+)
+
+// This file tests what counts as a sign of life, and what the client does without one.
+
+// waitInBackground has a caller wait for the key "held" until the test ends. Its error goes to the channel.
+func (env *testEnv) waitInBackground() <-chan error {
+	ended := make(chan error, 1)
+	go func() {
+		_, err := env.client.Acquire(context.Background(), "held", WithLease(time.Hour))
+		ended <- err
+	}()
+	return ended
+}
+
+// answerUntil is a leader that keeps acquires of "held" waiting, and answers all else. From the given time on, whatever
+// the client sends is lost. It passes the waiters to onWaiter.
+func (env *testEnv) answerUntil(deafAt time.Duration, onWaiter func(*session, proto.Request)) func(*session) {
+	return func(s *session) {
+		s.sendKeepAlives()
+		for r, ok := s.next(); ok; r, ok = s.next() {
+			switch {
+			case env.elapsed() >= deafAt:
+			case r.Op == opQ && string(r.Key) == "held":
+				onWaiter(s, r)
+			default:
+				s.send(map[proto.Op][]byte{opQ: granted(r, 5), proto.OpRenew: kept(r), proto.OpRelease: released(r)}[r.Op])
+			}
+		}
+	}
+}
+
+func TestTheEndOfAWaitDoesNotHideACutOfTheRequests(t *testing.T) {
+	const cutAt = 2 * time.Second
+	for name, answer := range map[string]func(proto.Request) []byte{"a grant": func(r proto.Request) []byte { return granted(r, 9) }, "a refusal": timedOut} {
+		for _, after := range []time.Duration{time.Second, answerTime - time.Millisecond, answerTime + time.Millisecond} {
+			t.Run(fmt.Sprint(name, " after ", after), func(t *testing.T) {
+				withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+					env.serveInTurn("a:1", env.answerUntil(cutAt, func(s *session, r proto.Request) {
+						time.AfterFunc(cutAt+after-env.elapsed(), func() { s.send(answer(r)) })
+					}), answerAfter(0))
+					env.waitInBackground()
+					pass(cutAt)
+					_, err := env.client.TryAcquire(t.Context(), "free")
+					wantErrors(t, err)
+					if took := env.elapsed() - cutAt; took > max(answerTime, after)+answerTimeAfterStall {
+						t.Errorf("a free key has taken %v", took)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The server answers in order, ten requests a second. A new connection would not have to queue behind them.
+func TestAnOverloadedServerIsNotTakenForADeadOne(t *testing.T) {
+	for name, trial := range map[string]struct {
+		earlier  []AcquireOption
+		dialsMax int
+	}{
+		"behind single tries":             {[]AcquireOption{TryOnce()}, 1},
+		"behind waits that are long over": {[]AcquireOption{WithWait(time.Millisecond)}, 1},
+		"behind acquires that may wait":   {nil, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+				var repeats atomic.Int32
+				env.serve("a:1", func(s *session) {
+					var busyUntil time.Duration
+					for r, ok := s.next(); ok; r, ok = s.next() {
+						repeats.Add(int32(r.Try))
+						busyUntil = max(busyUntil, env.elapsed()) + 100*time.Millisecond
+						answer := map[proto.Op][]byte{opQ: granted(r, 5), proto.OpRelease: released(r)}[r.Op]
+						time.AfterFunc(busyUntil-env.elapsed(), func() { s.send(answer) })
+					}
+				})
+				for i := range 50 {
+					go env.client.Acquire(t.Context(), fmt.Sprint("k", i), append(trial.earlier, WithLease(time.Hour))...)
+				}
+				pass(time.Millisecond)
+				_, err := env.client.TryAcquire(t.Context(), "last", WithLease(time.Hour))
+				wantErrors(t, err)
+				if dials := env.dialled("a:1"); len(dials) > trial.dialsMax || repeats.Load() > 0 {
+					t.Errorf("%d repeats, and dials at %v", repeats.Load(), dials)
+				}
+			})
+		})
+	}
+}
+
+// The first connection stays open after its late answer, and is as dead as the second when the next cut comes.
+func TestAConnectionThatOnceWorkedCostsNoLockInASecondCut(t *testing.T) {
+	const lease, secondCutAt = 5 * time.Second, 7 * time.Second
+	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) {
+			grantAndLeave(s)
+			late := s.want(proto.OpRenew)
+			pass(2 * time.Second)
+			s.send(kept(late))
+			s.swallow()
+		}, env.answerUntil(secondCutAt, nil), answerAfter(0))
+		lock, err := env.acquire(t.Context(), "k", 0, lease)
+		wantErrors(t, err)
+		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(time.Minute); return nil }))
+	})
+}
+
+// timeOfRenewal returns how long after it has fallen due the next renewal of a new lock is confirmed. trouble begins just before.
+func (c *relayingCluster) timeOfRenewal(trouble func()) time.Duration {
+	t := c.env.t
+	lock, err := c.env.client.TryAcquire(t.Context(), "k", AutoRenew())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Release(t.Context())
+	renewed := lock.Renewed()
+	for began := c.env.elapsed(); c.env.elapsed() < began+allConnected; {
+		<-renewed
+	}
+	pass(DefaultLease/3 - time.Millisecond)
+	trouble()
+	dueAt := c.env.elapsed() + time.Millisecond
+	select {
+	case <-renewed:
+	case <-lock.Lost():
+		t.Error(lock.Err())
+	}
+	return c.env.elapsed() - dueAt
+}
+
+// A patient holder would give each silent spare, and each dial to the leader, a head start of 3 s.
+func TestAHolderWastesNoTimeOnWhatIsCut(t *testing.T) {
+	for name, trial := range map[string]struct {
+		trouble func(c *relayingCluster)
+		within  time.Duration
+	}{
+		"a firewall forgets all connections": {(*relayingCluster).forgetConnections, answerTime},
+		"the leader is cut":                  {func(c *relayingCluster) { c.setCut(0, true) }, answerTime + relayAfter},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+				if took := c.timeOfRenewal(func() { trial.trouble(c) }); took > trial.within {
+					t.Errorf("the renewal has taken %v", took)
+				}
+			})
+		})
+	}
+}
+
+func TestAHolderWhoseRelayFallsSilentAsksTheOtherFollowerAtOnce(t *testing.T) {
+	for _, given := range [][]string{memberAddrs, {memberAddrs[0], memberAddrs[2], memberAddrs[1]}} {
+		withRelayingCluster(t, given, func(t *testing.T, c *relayingCluster) {
+			c.setCut(0, true)
+			took := c.timeOfRenewal(func() { c.setCut(c.relayingMember(), true) })
+			if took > answerTime+relayAfter {
+				t.Errorf("with %v, the renewal has taken %v", given, took)
+			}
+		})
+	}
+}
+
+func TestAWaiterLeavesAVanishedRelayWhenTheSameLeaderIsElectedAgain(t *testing.T) {
+	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+		c.setCut(0, true)
+		c.env.waitInBackground()
+		pass(2 * time.Minute)
+		vanished := c.relayingMember()
+		c.setCut(vanished, true)
+		c.announce()
+		if pass(answerTime + 2*relayAfter + answerTimeAfterStall); !c.hasWaiterAt(3 - vanished) {
+			t.Error("the waiter has not moved")
+		}
+	})
+}
+
+// The only spare's member restarts while the leader vanishes, so nobody announces the election.
+func TestAWaiterLeavesAVanishedLeaderWhenASpareOpensAfterTheElection(t *testing.T) {
+	withRelayingCluster(t, memberAddrs[:2], func(t *testing.T, c *relayingCluster) {
+		c.env.waitInBackground()
+		pass(30*time.Second + time.Millisecond) // just after a keep-alive
+		c.change(func() {
+			c.cut[0], c.leader = true, 1
+			for s, played := range c.sessions {
+				if played.member == 1 {
+					s.nc.Close()
+				}
+			}
+		})
+		if pass(spareDelayMax + answerTime + answerTimeAfterStall); !c.hasWaiterAt(1) {
+			t.Error("the waiter has not moved")
+		}
+	})
+}
+
+// Two redirects name a leader each. The lookup of the first name ends after the second redirect.
+func TestTheLookupOfAnOlderLeaderDoesNotOverrideANewerOne(t *testing.T) {
+	const newer = "127.0.0.9:1"
+	withExtendedEnv(t, []string{"all.test:1", newer}, func(t *testing.T, env *testEnv) {
+		env.client.lookup = func(_ context.Context, host string) ([]string, error) {
+			switch host {
+			case "all.test":
+				return threeIPs, nil
+			case "older.test":
+				pass(lookupPatience / 2)
+				return threeIPs[2:], nil
+			}
+			return []string{host}, nil
+		}
+		env.serve("127.0.0.1:1", func(s *session) {
+			s.want(opQ)
+			s.send(proto.AppendMoved(nil, "older.test:1"))
+		})
+		env.serve(newer, grantAll)
+		time.AfterFunc(time.Millisecond, func() {
+			env.client.main.mu.Lock()
+			defer env.client.main.mu.Unlock()
+			env.client.main.followRedirect(newer) // as from a connection in doubt
+		})
+		env.mustAcquire()
+		wantAt(t, "acquired", env.elapsed(), time.Millisecond)
+	})
+}
+
+func TestAReplyAboutARelayThatNobodyAskedForIsAProtocolError(t *testing.T) {
+	for _, refusal := range []string{"", "it is Monday"} {
+		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			env.greet = func(s *session, _ string) bool {
+				s.detailed, s.relays = true, true
+				return s.handshake()
+			}
+			env.serveInTurn("a:1", func(s *session) {
+				r := s.want(opX)
+				s.send(proto.AppendRelayReply(nil, proto.RelayReply{Leader: "b:1", Refusal: refusal}), granted(r, 5))
+				s.swallow()
+			}, grantAll)
+			_, err := env.client.TryAcquire(t.Context(), "k")
+			wantErrors(t, err, ErrProtocol)
+		})
+	}
+}

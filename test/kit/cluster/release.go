@@ -31,8 +31,9 @@ var (
 	Release150 = Release{"1.5.0", "0f344661ff2426e16fc8385e65f625cc476c8062", 4}
 	Release160 = Release{"1.6.0", "8aad53a817e84dd24008d7e0127f2b42c556a6ff", 5}
 	Release170 = Release{"1.7.0", "7f2a01c5090da857895bb13f4a1071f2d6d18164", 5}
+	Release180 = Release{"1.8.0", "9f00eab6048a97ac77b56c9eef93a4fc68820524", 6}
 	// Releases lists them, oldest first.
-	Releases = []Release{Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170}
+	Releases = []Release{Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170, Release180}
 )
 
 // compileQuickly switches off inlining and debug information for our own packages, because CI compiles

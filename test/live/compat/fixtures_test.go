@@ -88,6 +88,12 @@ var fixtures = map[string]fixture{
 	"days":                {observeDays, since(release170)},
 	"ticketjepsen-phases": {observeJudgedPhases, since(release170)},
 
+	// What came with release 1.8.0.
+	"protocol2-stamps":    {observeStamps, releases(rules6)},
+	"relays":              {observeRelays, since(release180)},
+	"missing-checks":      {observeMissingChecks, since(release180)},
+	"ticketjepsen-relays": {observeJudgedRelays, since(release180)},
+
 	// The log is one that release 1.5.0 has written.
 	"histogram-log": {observeHistogramLog, since(release150)},
 
@@ -101,6 +107,8 @@ var fixtures = map[string]fixture{
 	"store-rules4-joined":     {rules4Stores.observeJoined, []version{rules4Stores.release}},
 	"store-rules5-standalone": {rules5Stores.observeStandalone, []version{rules5Stores.release}},
 	"store-rules5-joined":     {rules5Stores.observeJoined, []version{rules5Stores.release}},
+	"store-rules6-standalone": {rules6Stores.observeStandalone, []version{rules6Stores.release}},
+	"store-rules6-joined":     {rules6Stores.observeJoined, []version{rules6Stores.release}},
 }
 
 const exceptionsFile = "testdata/exceptions.txt"

@@ -38,6 +38,7 @@ var (
 	release150 = version{cluster.Release150}
 	release160 = version{cluster.Release160}
 	release170 = version{cluster.Release170}
+	release180 = version{cluster.Release180}
 	today      = version{cluster.Release{Name: "today", Rules: rules6}}
 )
 
@@ -67,6 +68,9 @@ var withRules4 = []version{release120, release130, release140, release150}
 
 // withRules5 are the releases that have pools, and whose stores have the switch to rules 6 ahead of them.
 var withRules5 = []version{release160, release170}
+
+// beforeRelays are the releases whose members neither relay a client nor accept a relayed one.
+var beforeRelays = slices.Concat(beforeRules4, withRules4, withRules5)
 
 // oldestInCI and newestInCI keep CI short. They choose one version for a slow test, unless NIGHTLY=1.
 func oldestInCI(all []version) []version { return need.Size(all[:1], all) }

@@ -73,7 +73,7 @@ func digest2(secret, nonce string) string {
 }
 
 func readFrame2(w *wire) string {
-	headerBytes := map[string]int{"A": 16, "T": 8, "B": 8, "R": 8, "N": 8, "K": 8, "W": 8, "H": refusalHeaderBytes, "G": receiptHeaderBytes}
+	headerBytes := map[string]int{"A": 16, "T": 8, "B": 8, "R": 8, "N": 8, "K": 8, "W": 8, "C": 16, "H": refusalHeaderBytes, "G": receiptHeaderBytes}
 	op := w.read(1)
 	for ctx := patiently(w.t); op == "\n"; op = w.read(1) {
 		if ctx.Err() != nil {

@@ -12,9 +12,38 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// A released leader takes every tunnel for that of a gateway, which has all rights.
-func TestNoClientIsRelayedToOrThroughARelease(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+func TestClientsAreRelayedToAndThroughARelease(t *testing.T) {
+	forEach(t, newestInCI(since(release180)), func(t *testing.T, released version) {
+		d := newCluster(t, released, "--election-timeout=2s")
+		d.startNew(released)
+		leader := d.leader()
+		upgraded := d.except(leader)[0]
+		upgraded.start(today.server(t))
+		d.settle()
+		wantRelay(t, upgraded, "to the release")
+
+		d.elect(upgraded)
+		d.settle()
+		wantRelay(t, d.except(upgraded)[0], "through the release")
+	})
+}
+
+// wantRelay gives today's client only the address of a follower, and requires that it gets a lock.
+func wantRelay(t *testing.T, follower *node, way string) {
+	t.Helper()
+	c := require.Value(client.New([]string{follower.Addr}))
+	defer c.Close()
+	if _, err := c.TryAcquire(patiently(t), strings.ReplaceAll(way, " ", "-")); err != nil {
+		t.Errorf("%s: %v", way, err)
+	}
+	if len(follower.status().RelayedHosts) == 0 {
+		t.Errorf("%s: node %d has relayed nobody", way, follower.number)
+	}
+}
+
+// The leader of such a release takes every tunnel for that of a gateway, which has all rights.
+func TestNoClientIsRelayedToOrThroughAnOlderRelease(t *testing.T) {
+	forEach(t, beforeRelays, func(t *testing.T, released version) {
 		d := newCluster(t, released, "--election-timeout=2s")
 		d.startNew(released)
 		leader := d.leader()
@@ -24,7 +53,7 @@ func TestNoClientIsRelayedToOrThroughARelease(t *testing.T) {
 		wantRedirect(t, upgraded, leader)
 		if released.Rules > rules2 { // otherwise the follower offers no relay
 			w := connect2(t, upgraded.Addr, "")
-			w.send("Y" + u8(0) + "k\n" + acquire2(0, 60, 7, "k"))
+			w.send(askForRelay2("k") + acquire2(0, 60, 7, "k"))
 			if got, want := readFrame2(w), "M"+leader.Addr+"\n"; got != want {
 				t.Errorf("a request for a relay gets %q, want %q", got, want)
 			}

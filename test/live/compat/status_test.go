@@ -24,6 +24,7 @@ type status struct {
 	Uptime                    float64  `json:"uptime_s"`
 	MaxLease                  float64  `json:"max_lease_s"`
 	StrandedHosts             []string `json:"stranded_hosts"`
+	RelayedHosts              []string `json:"relayed_hosts"`
 	Members                   []struct{ Up bool }
 	Rules                     struct {
 		Active, Newest int

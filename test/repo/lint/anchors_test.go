@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// releasedAnchors are the sections to which the alerts and messages of releases 1.0.0 to 1.7.0 send their readers.
+// releasedAnchors are the sections to which the alerts and messages of releases 1.0.0 to 1.8.0 send their readers.
 // Those files and programs stay in use, so an entry is never removed. Add the new ones of each release.
 var releasedAnchors = []string{
 	"docs/CONCEPTS.md#tokens",
@@ -34,6 +34,7 @@ var releasedAnchors = []string{
 	"docs/SECURITY.md#rotating-secrets-and-certificates",
 	"docs/SIZING.md#election-timeout",
 	"docs/STORAGE.md#corruption",
+	"docs/UPGRADING.md#a-secret-file-that-begins-with-a-comment",
 }
 
 // manualAnchor matches a section of the manual, named by its path from the root of the project.

@@ -22,7 +22,7 @@ type flags struct {
 	Seed    uint64        `help:"Seed of the simulation, or of the first of several." default:"1"`
 	Seeds   int           `help:"Number of simulations to run, starting at --seed." default:"1"`
 	For     time.Duration `help:"Run as many simulations as fit in this time, starting at --seed. Takes precedence over --seeds." placeholder:"60s"`
-	Changes bool          `help:"Change the members in every simulation. Without it, every third seed from 51 on does."`
+	Changes bool          `help:"Change the members in every simulation. Without it, a third of them do."`
 	Load    bool          `help:"Overload a cluster of finite speed, and look for clients that pay for the load of others."`
 	Shrink  bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
 	Bug     string        `help:"Enable this mutation; 'help' lists them." placeholder:"NAME"`

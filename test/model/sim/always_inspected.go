@@ -10,19 +10,14 @@ import (
 	"ticketing/test/model/history"
 )
 
-// firstInspectingSeed leaves the runs of the lowest seeds alone, with which most mutations are recorded.
-const firstInspectingSeed = 25
-
 // firstInspectNumber keeps the numbers of inspects apart from all owners.
 const firstInspectNumber = 1 << 62
 
-// drawInspects lets the clients of every fifth run inspect keys. It also lifts the limit on a connection's
+// drawInspects lets the clients inspect keys. It also lifts the limit on a connection's
 // requests, because they go on asking a server that does not answer.
-func drawInspects(seed uint64, p *Params) {
-	if seed >= firstInspectingSeed && seed%5 == 0 {
-		p.InspectEvery = newRNG(seed, streamInspectParams).span(50*millisecond, second)
-		p.MaxInflight = []int{1 << 16}
-	}
+func drawInspects(r rng, p *Params) {
+	p.InspectEvery = r.span(50*millisecond, second)
+	p.MaxInflight = []int{1 << 16}
 }
 
 // keepInspecting asks about one key after another, without waiting for the answers. So a leader that

@@ -20,9 +20,6 @@ const (
 
 // drawQuota also lifts the limit on a connection's requests, so that an edge answers nothing as busy.
 func drawQuota(r rng, p *Params) {
-	if !r.chance(0.12) {
-		return
-	}
 	p.MaxInflight = []int{1 << 16}
 	for p.Quota == (quota.Quota{}) {
 		p.Quota = quota.Quota{Keys: r.IntN(2) * r.between(2, 12), Waiters: r.IntN(2) * r.between(1, 4)}

@@ -2,14 +2,12 @@ package sim
 
 import "ticketing/consensus"
 
-// drawWaiterDelay lets the leaders defer acquires that will only become waiters. Below firstUnrecordedSeed, it picks
-// runs that are not recorded as catching a mutation, some with routine renewals and some without. The delay may be
+// drawWaiterDelay lets the leaders defer acquires that will only become waiters. The delay may be
 // longer than that of ticketd, so that more faults fall into it.
-func drawWaiterDelay(seed uint64, p *Params) {
-	if seed >= firstUnrecordedSeed || seed >= firstRenewingSeed && (seed%20 == 2 || seed%10 == 3) {
-		p.WaiterDelay = newRNG(seed, streamWaiterDelay).span(millisecond, 20*millisecond)
-	}
-}
+func drawWaiterDelay(r rng, p *Params) { p.WaiterDelay = r.span(millisecond, 20*millisecond) }
+
+// drawCommitNotices limits the leaders' commit notices, to at most as many as ticketd allows.
+func drawCommitNotices(r rng, p *Params) { p.CommitNoticesMax = r.between(1, 8) }
 
 // countDeferrals is called after a round of h. A leader with nothing in flight has no other reason
 // to leave commands for a later time.

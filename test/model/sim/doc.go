@@ -5,8 +5,8 @@
 // A run uses no real clock or socket; only Many starts goroutines, one for each concurrent
 // run.
 //
-// Start reading at Run in simulation.go. host.go stands in for the server's loop, and disk.go,
-// network.go, session.go and clock.go for its environment. faults.go schedules the faults;
+// Start reading at Run in simulation.go. params.go and features.go draw what a run has. host.go stands in for the
+// server's loop, and disk.go, network.go, session.go and clock.go for its environment. faults.go schedules the faults;
 // client.go, task.go, call.go, jobs.go and stamps.go are the workload. Each checker has a file named for
 // when its property must hold: always_, eventually_, finally_. narrator.go, explain.go and timeline.go
 // explain a failure, and shrink.go makes it smaller. load.go begins another kind of run, with many

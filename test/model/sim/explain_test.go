@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ticketing/test/kit/need"
+	"ticketing/test/model/history"
 )
 
 // short keeps a run cheap.
@@ -14,10 +15,7 @@ var short = Reduction{Requests: 500, HealAt: 10 * second}
 
 func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
 	need.Slow(t)
-	// An inspect is not in the log, and so has no explanation.
-	seeds := jobSeeds(2, func(p *Params) bool {
-		return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && p.InspectEvery == 0 && p.Jobs.Stamped == 0
-	})
+	seeds := seedsWith(2, func(p *Params) bool { return p.Jobs.ByID > 0 && p.UpgradeDelay == 0 })
 	for i := range uint64(8) {
 		seeds = append(seeds, *firstSeed+i)
 	}
@@ -39,6 +37,9 @@ func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
 			}
 		}
 		for _, o := range sim.history {
+			if o.Kind == history.Inspect || o.Kind == history.AskTime { // these are not in the log, and so have no explanation
+				continue
+			}
 			// A node answers busy by itself if a connection has too many requests.
 			if o.settled && o.lastReply.Op != 'B' && !strings.HasPrefix(o.logSays, reply{Reply: *o.lastReply}.String()) {
 				t.Fatalf("seed %d: %v got %s, but the explanation is %q", seed, o, o.answers, o.logSays)

@@ -95,9 +95,7 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 	}()
 	r.startCluster()
 	r.drawClients()
-	if seed >= firstDeviceSeed && seed%2 == 0 {
-		r.addDevicePool()
-	}
+	r.drawDevicePool(seed)
 	interrupt := r.drawInterruption()
 	r.startHolders()
 

@@ -7,9 +7,6 @@ import (
 	"ticketing/proto"
 )
 
-// firstDeviceSeed is above the seeds of the runs with load that were recorded as catching a mutation.
-const firstDeviceSeed = 108
-
 // poolDevices is how many keys a device pool has.
 const poolDevices = 6
 
@@ -30,7 +27,14 @@ type deviceWorker struct {
 	take int
 }
 
-func (r *loadRun) addDevicePool() {
+// drawDevicePool gives half of the runs a pool. As with the features of other runs, it has a stream of its own.
+func (r *loadRun) drawDevicePool(seed uint64) {
+	if draws := newFeatureRNG(seed, "device pool"); draws.chance(0.5) {
+		r.addDevicePool(draws)
+	}
+}
+
+func (r *loadRun) addDevicePool(draws rng) {
 	p := &devicePool{run: r, users: map[string]*deviceWorker{}}
 	prefix := r.newPrefix(10)
 	var keys []string
@@ -39,10 +43,10 @@ func (r *loadRun) addDevicePool() {
 	}
 	p.keys = strings.Join(keys, " ")
 	r.extraNames++ // a quota on waiters would count each of them once for each key
-	for i := range r.rand.between(2, 12) {
-		w := &deviceWorker{pool: p, take: r.rand.between(1, poolDevices)}
+	for i := range draws.between(2, 12) {
+		w := &deviceWorker{pool: p, take: draws.between(1, poolDevices)}
 		w.caller = r.newCaller("worker", "devices", false)
-		if r.rand.chance(0.5) {
+		if draws.chance(0.5) {
 			w.id = fmt.Sprint("job-", i)
 		}
 		w.declareRequests(2 * w.requestBytes(p.keys))

@@ -10,8 +10,8 @@ import (
 // Otherwise a member would stay cut off in the calm, however often it dials again.
 func TestHealingACloggedLinkDeliversWhatWaited(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
-		sim := newSimulation(*firstSeed, Options{Members: 3, params: func(p *Params) {
-			p.Network.Ordered, p.BareMajority, p.Changes = ordered, false, ChangeParams{}
+		sim := newSimulation(*firstSeed, Options{Members: 3, features: noFeatures, params: func(p *Params) {
+			p.Network.Ordered, p.BareMajority = ordered, false
 		}})
 		defer sim.close()
 		for _, h := range sim.hosts {

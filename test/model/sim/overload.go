@@ -20,9 +20,6 @@ const (
 
 // drawOverload also lifts the limits that would refuse a burst, or that are meant for small entries.
 func drawOverload(r rng, p *Params) {
-	if !r.chance(0.12) {
-		return
-	}
 	p.Overload = OverloadParams{WindowBytes: r.between(1, 400), BurstEvery: r.span(second, p.Duration/3)}
 	p.MaxInflight, p.Limits = []int{1 << 16}, consensus.Limits{}
 }

@@ -148,10 +148,7 @@ const (
 	runRequests = 2000
 )
 
-// firstUnrecordedSeed is above those that are recorded as catching mutations, which depend on their timing.
-const firstUnrecordedSeed = 1000
-
-// draw returns the parameters of a seed, without changes of members.
+// draw returns the parameters of a seed, without its features.
 func draw(seed uint64) Params {
 	r := newRNG(seed, streamSwarm)
 	p := Params{
@@ -185,15 +182,7 @@ func draw(seed uint64) Params {
 		p.Fault.LongIsolation = 20 * second // ten seconds there are as hours elsewhere
 	}
 	drawSharing(newRNG(seed, streamSharingParams), &p)
-	drawOverload(newRNG(seed, streamOverload), &p)
-	drawQuota(newRNG(seed, streamQuota), &p)
 	drawRules4(newRNG(seed, streamRules4Params), &p)
-	drawInspects(seed, &p)
-	drawRenewals(seed, &p)
-	drawWaiterDelay(seed, &p)
-	if p.RenewalGap > 0 || seed >= firstUnrecordedSeed {
-		p.CommitNoticesMax = 1 + int(seed%8)
-	}
 	return p
 }
 

@@ -15,13 +15,6 @@ type ChangeParams struct {
 	Ambush       float64 // of lists, whose proposal or choice sets off a fault
 }
 
-// firstChangingSeed leaves the runs of the lower seeds without changes. Most mutations are
-// recorded with one of them, and need a cluster that goes through other faults undisturbed.
-const firstChangingSeed = 51
-
-// changesByDefault reports whether the run of a seed changes its members without being asked to.
-func changesByDefault(seed uint64) bool { return seed >= firstChangingSeed && seed%3 == 0 }
-
 // drawChanges lets an operator change the members in this run.
 func drawChanges(r rng, p *Params) {
 	every := func(lo, hi Time) Time {

@@ -19,12 +19,6 @@ type JobParams struct {
 	TwoTeams  bool // the clients have two secrets' names, so each ID stands for two holders
 }
 
-// firstJobSeed is above all even seeds that were recorded as catching a mutation of older rules.
-const firstJobSeed = 222
-
-// usesJobs reports whether the clients of a seed use pools and holder IDs, if its servers allow that.
-func usesJobs(seed uint64) bool { return seed >= firstJobSeed && seed%2 == 0 }
-
 // drawJobs also decides whether the run begins on rules 4, and whether it stays there.
 func drawJobs(r rng, p *Params) {
 	if p.Settings[0].Version < lock.JobsVersion {

@@ -45,7 +45,8 @@ func quietCluster(seed uint64, healAt Time) *Simulation {
 }
 
 func quietRun(seed uint64, members int, healAt Time, changes ChangeParams) *Simulation {
-	return newSimulation(seed, Options{Members: members, Reduction: Reduction{Clients: []int{}, HealAt: healAt}, params: func(p *Params) {
+	quiet := Reduction{Clients: []int{}, HealAt: healAt}
+	return newSimulation(seed, Options{Members: members, Reduction: quiet, features: noFeatures, params: func(p *Params) {
 		if p.Changes = changes; p.changesMembers() {
 			p.useNewestRules()
 		}
@@ -156,7 +157,7 @@ func majorityIsLostUnderHolders(seed uint64) *Failure {
 }
 
 func TestSlowClientsAreNotTakenForStuck(t *testing.T) {
-	r := Run(1, Options{Members: 1, params: func(p *Params) {
+	r := Run(1, Options{Members: 1, features: noFeatures, params: func(p *Params) {
 		p.Sharing, p.Fault = SharingParams{}, FaultParams{}
 		p.Settings = []lock.Settings{{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16}}
 		c := &p.Client
@@ -172,7 +173,7 @@ func TestATryThatIsWithdrawnBehindACrowdMayTimeOutWithoutTheLog(t *testing.T) {
 	need.Slow(t)
 	sim := quietRun(1, 3, 20*second, ChangeParams{SwitchOff: 1}) // such a run has the newest rules
 	p := &sim.params
-	sim.reduction.Clients, p.Overload, p.Quota, p.SyncTime = nil, OverloadParams{}, quota.Quota{}, 50*millisecond
+	sim.reduction.Clients, p.SyncTime = nil, 50*millisecond
 	p.MaxInflight = []int{1 << 16}
 	sim.at(15*second, sim.sendReaderBurst)
 	sim.at(15*second+30*millisecond, func() {
@@ -189,5 +190,39 @@ func TestATryThatIsWithdrawnBehindACrowdMayTimeOutWithoutTheLog(t *testing.T) {
 	}
 	if sim.checks.stats.SupersededWhileHeld == 0 {
 		t.Error("no try was held back until its withdrawal")
+	}
+}
+
+// An acquire that names the keys of two locks of its holder ID enters neither, so the check must let a quota refuse it.
+func TestAQuotaMayRefuseAHolderConflict(t *testing.T) {
+	const healAt = 20 * second
+	sim := quietRun(1, 3, healAt, ChangeParams{})
+	p := &sim.params
+	p.Settings = []lock.Settings{{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16}}
+	p.MaxInflight, p.Quota = []int{1 << 16}, quota.Quota{Keys: 2}
+	// The client has the name with the quota. It connects, and sends only what the script does.
+	c := sim.clients[1]
+	c.wire3 = false
+	sim.reduction = Reduction{Clients: []int{c.id}, Requests: 1, Idle: healAt}
+	var outcomes []history.Outcome
+	sim.at(5*second, func() { c.leave(slices.Index(sim.hosts, sim.leader())) })
+	for i, keys := range [][]string{{"a"}, {"b"}, {"a", "b"}} {
+		o := &op{Op: sim.newRequest(keys, 1, 0, 5000)}
+		o.Take, o.Holder = 1, "job"
+		o.SecretName = c.secretName()
+		sent := Time(10+i) * second
+		sim.at(sent, func() { c.send(o) })
+		sim.at(sent+second/2, func() {
+			outcomes = append(outcomes, o.Outcome)
+			if o.Outcome == history.Granted {
+				sim.checks.held(c.believe(o))
+			}
+		})
+	}
+	if f := sim.run(); f != nil {
+		t.Fatal(f)
+	}
+	if want := []history.Outcome{history.Granted, history.Granted, history.Busy}; !slices.Equal(outcomes, want) {
+		t.Errorf("the acquires have got %v, want %v", outcomes, want)
 	}
 }

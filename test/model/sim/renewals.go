@@ -2,20 +2,16 @@ package sim
 
 import "ticketing/test/model/history"
 
-const (
-	// firstRenewingSeed keeps the earlier runs as they are, since they are recorded as catching mutations.
-	firstRenewingSeed = 42
-	// routineLease is in seconds. It is long enough for a renewal after a third of it to be routine.
-	routineLease = 4
-)
+// routineLease is in seconds. It is long enough for a renewal after a third of it to be routine.
+const routineLease = 4
 
-// drawRenewals makes every tenth run one in which holders renew as real clients do, and the leaders let such
-// renewals share entries. Eight clients are no fleet, so the gap may be longer than that of ticketd.
-func drawRenewals(seed uint64, p *Params) {
-	if seed >= firstRenewingSeed && seed%10 == 2 {
-		p.RenewalGap = newRNG(seed, streamRenewalParams).span(50*millisecond, 500*millisecond)
-		p.Client.Keys, p.Client.Keep, p.Client.LeaseMax = 8, 0.5, routineLease
-	}
+// drawRenewals lets holders renew as real clients do, and the leaders let such renewals share
+// entries. Eight clients are no fleet, so the gap may be longer than that of ticketd.
+func drawRenewals(r rng, p *Params) {
+	p.RenewalGap = r.span(50*millisecond, 500*millisecond)
+	p.Client.Keys = 8
+	p.Client.Keep = 0.5
+	p.Client.LeaseMax = routineLease
 }
 
 // renewsRoutinely plans a further renewal after a third of routineLease, or reports false.

@@ -6,7 +6,7 @@ import "math/rand/v2"
 // change in one does not reshuffle the others.
 type rng struct{ *rand.Rand }
 
-// The streams of a run.
+// The streams of a run, apart from those that draw its features. A new one goes last, or it would shift those after it.
 const (
 	streamSwarm uint64 = iota + 1
 	streamNetwork
@@ -24,18 +24,10 @@ const (
 	streamSharing
 	streamRules4Params
 	streamRules4
-	streamChangeParams
 	streamChanges
-	streamOverload
-	streamQuota
-	streamInspectParams
 	streamInspects
-	streamRenewalParams
 	streamLoad
-	streamJobParams
 	streamJobs
-	streamWaiterDelay
-	streamStampParams
 )
 
 func newRNG(seed, name uint64) rng {

@@ -13,7 +13,7 @@ var (
 	runCount  = flag.Int("worlds", 40, "how many runs")
 )
 
-func alone(uint64) Options { return Options{Members: 1} }
+func alone(uint64) Options { return Options{Members: 1, features: featuresWithout(memberChanges)} }
 
 func asDrawn(uint64) Options { return Options{} }
 
@@ -55,18 +55,11 @@ func TestTheSameSeedGivesTheSameRunWithLoad(t *testing.T) {
 
 func TestRunsWithDeferredCommandsKeepTheirPromises(t *testing.T) {
 	need.Slow(t)
-	for kind, seeds := range map[string][]uint64{"renewals": {52, 72}, "acquires": {43, 53}, "both": {42, 62}} {
-		deferrals := 0
-		for _, seed := range seeds {
-			r := Run(seed, asDrawn(seed))
-			if r.Failed() {
-				t.Errorf("seed %d: %v", seed, r.Failure)
-			}
-			deferrals += r.Stats.Deferrals
-		}
-		if deferrals == 0 {
-			t.Errorf("%s: nothing was deferred", kind)
-		}
+	for _, kind := range []struct{ renewals, acquires bool }{{true, false}, {false, true}, {true, true}} {
+		seeds := seedsWith(2, func(p *Params) bool {
+			return (p.RenewalGap > 0) == kind.renewals && (p.WaiterDelay > 0) == kind.acquires
+		})
+		requireSituations(t, seeds, "Deferrals")
 	}
 }
 
@@ -88,7 +81,7 @@ func TestTheSameSeedGivesTheSameSimulation(t *testing.T) {
 // A run in which nothing happens proves nothing: every counted situation must occur in some.
 func TestEverySituationOccurs(t *testing.T) {
 	need.Nightly(t)
-	const runs = firstJobSeed + 150
+	const runs = 400
 	sum := map[string]int{}
 	Many(*firstSeed, runs, 0, asDrawn, func(r Result) bool {
 		r.Stats.AddTo(sum)

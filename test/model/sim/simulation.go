@@ -66,6 +66,7 @@ type Options struct {
 	Explain bool
 	Reduction
 
+	features []feature         // if not nil, only these are drawn
 	params   func(*Params)     // changes what was drawn
 	watch    func(*Simulation) // is called after each fault
 	giveUpAt Time              // if not 0, the run ends then without a failure
@@ -146,15 +147,7 @@ func (sim *Simulation) run() (f *Failure) {
 // paramsOf returns the parameters of a seed, as changed by opt.
 func paramsOf(seed uint64, opt *Options) Params {
 	p := draw(seed)
-	if opt.Changes || changesByDefault(seed) {
-		drawChanges(newRNG(seed, streamChangeParams), &p)
-	}
-	if usesJobs(seed) {
-		drawJobs(newRNG(seed, streamJobParams), &p)
-	}
-	if usesStamps(seed) {
-		drawStamps(newRNG(seed, streamStampParams), &p)
-	}
+	drawFeatures(seed, opt, &p)
 	if opt.Members != 0 {
 		p.Members, p.Changes.ClusterOfOne = opt.Members, p.Changes.ClusterOfOne && opt.Members == 1
 	}

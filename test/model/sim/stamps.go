@@ -5,12 +5,6 @@ import (
 	"ticketing/test/model/history"
 )
 
-// firstStampSeed is above the multiples of four that were recorded as catching a mutation of rules 5, but for one.
-const firstStampSeed = 248
-
-// usesStamps reports whether the jobs of a seed stamp their requests, if its servers allow that.
-func usesStamps(seed uint64) bool { return seed >= firstStampSeed && seed%4 == 0 }
-
 // drawStamps also decides whether the run begins on rules 5.
 func drawStamps(r rng, p *Params) {
 	if !p.hasJobs() || p.StayOnOldRules {

@@ -1,0 +1,49 @@
+package sim
+
+import "hash/fnv"
+
+// feature is something that only some runs have. Each is drawn from a random stream of its own, so any two
+// meet in some runs, and a new one shifts no other's draws.
+type feature struct {
+	name  string  // selects the stream, so a new name changes which seeds have the feature
+	share float64 // of the runs
+	// draw adds the feature to p, with the rest of its stream.
+	draw func(r rng, p *Params)
+}
+
+// memberChanges is the feature that Options.Changes switches on.
+const memberChanges = "changes of members"
+
+// features are drawn in this order. A later one may depend on what an earlier one has set, or overwrite it.
+var features = []feature{
+	{"overload", 0.12, drawOverload},
+	{"quota", 0.12, drawQuota},
+	{"inspects", 0.2, drawInspects},
+	{"routine renewals", 0.1, drawRenewals},
+	// Only a standalone server in memory runs without these two.
+	{"deferred acquires", 0.9, drawWaiterDelay},
+	{"limited commit notices", 0.9, drawCommitNotices},
+	{memberChanges, 1.0 / 3, drawChanges},
+	{"pools and holder IDs", 0.5, drawJobs},
+	{"stamps", 0.5, drawStamps}, // of the runs with pools and holder IDs
+}
+
+// drawFeatures adds the features that the seed has to p.
+func drawFeatures(seed uint64, opt *Options, p *Params) {
+	candidates := opt.features
+	if candidates == nil {
+		candidates = features
+	}
+	for _, f := range candidates {
+		r := newFeatureRNG(seed, f.name)
+		if r.chance(f.share) || opt.Changes && f.name == memberChanges {
+			f.draw(r, p)
+		}
+	}
+}
+
+func newFeatureRNG(seed uint64, name string) rng {
+	stream := fnv.New64a()
+	stream.Write([]byte(name))
+	return newRNG(seed, stream.Sum64())
+}

@@ -100,8 +100,13 @@ func (a *alwaysHolders) applied(sim *Simulation) {
 	}
 }
 
+// predatesRecovery reports whether a lost cluster has granted l. Its client may rely on it, but the log no longer has it.
+func (l *heldLock) predatesRecovery(sim *Simulation) bool {
+	return l.op.session.host.first.Generation < sim.generation()
+}
+
 func (a *alwaysHolders) checkLog(sim *Simulation, l *heldLock) {
-	if l.op.session.host.first.Generation < sim.generation() { // a recovery keeps no locks
+	if l.predatesRecovery(sim) {
 		return
 	}
 	model := sim.checks.replay.model

@@ -101,7 +101,7 @@ func (a *alwaysQuotas) submits(e *hostEdge) {
 			}
 		}
 		for _, l := range checks.holders.locks {
-			if r := (reentry{c, l}); l.mayBeEnteredBy(&c) && !r.conflicts(h.sim) {
+			if r := (reentry{c, l}); l.mayBeEnteredBy(&c) && !l.predatesRecovery(h.sim) && !r.conflicts(h.sim) {
 				a.entering[sent] = &r
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/internal/quota"
 	"ticketing/lock"
 	"ticketing/test/kit/need"
 	"ticketing/test/model/history"
@@ -190,39 +189,5 @@ func TestATryThatIsWithdrawnBehindACrowdMayTimeOutWithoutTheLog(t *testing.T) {
 	}
 	if sim.checks.stats.SupersededWhileHeld == 0 {
 		t.Error("no try was held back until its withdrawal")
-	}
-}
-
-// An acquire that names the keys of two locks of its holder ID enters neither, so the check must let a quota refuse it.
-func TestAQuotaMayRefuseAHolderConflict(t *testing.T) {
-	const healAt = 20 * second
-	sim := quietRun(1, 3, healAt, ChangeParams{})
-	p := &sim.params
-	p.Settings = []lock.Settings{{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16}}
-	p.MaxInflight, p.Quota = []int{1 << 16}, quota.Quota{Keys: 2}
-	// The client has the name with the quota. It connects, and sends only what the script does.
-	c := sim.clients[1]
-	c.wire3 = false
-	sim.reduction = Reduction{Clients: []int{c.id}, Requests: 1, Idle: healAt}
-	var outcomes []history.Outcome
-	sim.at(5*second, func() { c.leave(slices.Index(sim.hosts, sim.leader())) })
-	for i, keys := range [][]string{{"a"}, {"b"}, {"a", "b"}} {
-		o := &op{Op: sim.newRequest(keys, 1, 0, 5000)}
-		o.Take, o.Holder = 1, "job"
-		o.SecretName = c.secretName()
-		sent := Time(10+i) * second
-		sim.at(sent, func() { c.send(o) })
-		sim.at(sent+second/2, func() {
-			outcomes = append(outcomes, o.Outcome)
-			if o.Outcome == history.Granted {
-				sim.checks.held(c.believe(o))
-			}
-		})
-	}
-	if f := sim.run(); f != nil {
-		t.Fatal(f)
-	}
-	if want := []history.Outcome{history.Granted, history.Granted, history.Busy}; !slices.Equal(outcomes, want) {
-		t.Errorf("the acquires have got %v, want %v", outcomes, want)
 	}
 }

@@ -16,11 +16,17 @@ const (
 	burstRequests = 1200
 	burstsMax     = 2
 	heavyKey      = "heavy"
+
+	// windowBytesMax is the largest OverloadParams.WindowBytes, and has room for about ten commands.
+	windowBytesMax = 400
 )
 
 // drawOverload also lifts the limits that would refuse a burst, or that are meant for small entries.
 func drawOverload(r rng, p *Params) {
-	p.Overload = OverloadParams{WindowBytes: r.between(1, 400), BurstEvery: r.span(second, p.Duration/3)}
+	// A leader decides one window in a few rounds. So slow rounds need a larger one, or the
+	// ordinary clients alone would queue for longer than the checks allow.
+	least := max(1, int(windowBytesMax*p.RoundDelay/roundDelayMax))
+	p.Overload = OverloadParams{WindowBytes: r.between(least, windowBytesMax), BurstEvery: r.span(second, p.Duration/3)}
 	p.MaxInflight, p.Limits = []int{1 << 16}, consensus.Limits{}
 }
 

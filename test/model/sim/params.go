@@ -214,10 +214,12 @@ func some(r rng, f func() float64) float64 {
 	return v
 }
 
+const roundDelayMax = 50 * millisecond
+
 func drawHosts(r rng, p *Params) {
 	p.RoundDelay = r.span(microsecond, millisecond)
 	if r.chance(0.1) {
-		p.RoundDelay = r.span(millisecond, 50*millisecond)
+		p.RoundDelay = r.span(millisecond, roundDelayMax)
 	}
 	p.SyncTime = r.span(50*microsecond, 4*millisecond)
 	p.SyncSpike = some(r, func() float64 { return r.Float64() * 0.02 })

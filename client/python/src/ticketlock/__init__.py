@@ -10,7 +10,9 @@ ends with the last connection, except on Python 3.12. Importing the package or d
 opens no socket, and imports neither ssl nor asyncio.
 
 - After a cancellation, KeyboardInterrupt, gevent.Timeout or another exception, a waiting request leaves its queue, and
-  a block's lock is released. Your code waits up to a second for that.
+  a block's lock is released. Your code waits up to a second for that, however often its task is cancelled. A release
+  that you await gets the same second.
+- An exception that another thread raises in yours, with PyThreadState_SetAsyncExc, ends any wait within a second.
 - If the process is killed, also by an unhandled SIGTERM, its requests leave their queues, and its locks end with their
   leases. So does the lock of a block whose event loop is closed without cancelling its task.
 - Garbage collection releases a lock from lock(), but not a handle.

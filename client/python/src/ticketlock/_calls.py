@@ -59,9 +59,11 @@ class BaseCall(abc.ABC, Generic[T]):
             raise
         return self._outcome()
 
-    async def run_async(self) -> T:
+    async def run_async(self, *, is_release: bool = False) -> T:
         try:
             self._start()
+            if is_release:
+                await self._done.wait_for_cleanup()
             await self._done.wait_async()
         except BaseException:
             self._router.keeper.post(self._finish)

@@ -1,7 +1,8 @@
-"""How the loss of a lock interrupts an `async with` block."""
+"""How the loss of a lock interrupts an `async with` block, and how a release outlasts a cancellation."""
 
 import asyncio
 import inspect
+import math
 import types
 
 
@@ -28,6 +29,41 @@ class Canceller:
         """Return whether this, and nothing else, has cancelled the task."""
         self.armed = False
         return self._fired and self.task.uncancel() <= self._earlier
+
+
+class Cleanup(asyncio.Future[None]):
+    """A future that puts off the cancellation of the task that awaits it.
+
+    If a future refuses to be cancelled, its task remembers the cancellation, and raises it when the future is done.
+    So nothing has to catch CancelledError, and asyncio.timeout and AnyIO each still recognise their own.
+    """
+
+    def __init__(self, timeout: float, time_after_cancellation: float) -> None:
+        super().__init__()
+        self._time_after_cancellation = time_after_cancellation
+        self._timer: asyncio.TimerHandle | None = None
+        self._ends_at = math.inf
+        self._end_within(timeout)
+
+    def cancel(self, msg: object = None) -> bool:
+        if not self.done():
+            self._end_within(self._time_after_cancellation)
+        return False
+
+    def end(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        if not self.done():
+            self.set_result(None)
+
+    def _end_within(self, seconds: float) -> None:
+        loop = self.get_loop()
+        ends_at = loop.time() + seconds
+        if ends_at < self._ends_at:
+            if self._timer:
+                self._timer.cancel()
+            self._ends_at = ends_at
+            self._timer = loop.call_at(ends_at, self.end)
 
 
 def _bare_generator(frame: types.FrameType) -> str | None:

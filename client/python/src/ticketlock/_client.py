@@ -115,7 +115,7 @@ class Client:
 
     async def release_async(self, names: str | Iterable[str], token: int) -> None:
         """Like release, for asyncio."""
-        await release_call(self._router(), names, token).run_async()
+        await release_call(self._router(), names, token).run_async(is_release=True)
 
     def acquire_as(
         self,
@@ -184,7 +184,7 @@ class Client:
 
     async def release_as_async(self, holder_id: str, *names: str) -> bool:
         """Like release_as, for asyncio."""
-        return await ReleaseAs(self._router(), holder_id, names).run_async()
+        return await ReleaseAs(self._router(), holder_id, names).run_async(is_release=True)
 
     def inspect(self, name: str) -> Inspection:
         """Ask who holds a key, without taking it.

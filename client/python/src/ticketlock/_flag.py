@@ -9,6 +9,10 @@ from ._green import current_hub
 from ._system import ThreadLocal, new_mutex, now
 
 LONGEST_SLEEP = 3600.0  # no platform refuses this, and gevent takes a wait without a timer for a deadlock
+# An exception that another thread raises in a waiting one, as Dramatiq's time limit does, arrives only when that wakes.
+LONGEST_SLEEP_OF_THREAD = 1.0
+# How long a failing or interrupted caller waits for its lock to be released. The attempt goes on without it.
+HURRIED_EXIT_TIME = 1.0
 
 Callback = Callable[[], object]
 Scheduler = Callable[[Callback], object]  # has an event loop run a callback; any thread may call it
@@ -85,13 +89,25 @@ class Flag:
         finally:
             self._callbacks.pop(wake, False)
 
-    async def wait_async(self, timeout: float | None = None) -> None:
+    async def wait_async(self) -> None:
         import asyncio
 
         if not self.is_set:
             done = asyncio.get_running_loop().create_future()
             self.then_on_this_loop(lambda: None if done.done() else done.set_result(None))
-            await asyncio.wait([done], timeout=timeout)
+            await done
+
+    async def wait_for_cleanup(self, timeout: float = math.inf) -> None:
+        """Like wait_async, but a cancellation ends the wait only after HURRIED_EXIT_TIME, however often it comes.
+
+        AnyIO cancels every `await` of a cancelled scope. A program that then exits at once would leave its key held.
+        """
+        if not self.is_set:
+            from ._cancelling import Cleanup
+
+            cleanup = Cleanup(timeout, HURRIED_EXIT_TIME)
+            self.then_on_this_loop(cleanup.end)
+            await cleanup
 
     def _run_callbacks(self) -> None:
         for callback in self._callbacks.copy():
@@ -121,4 +137,4 @@ def _alarm() -> tuple[Callable[[], object], Callable[[float], object]]:
         return lambda: wakeups.add(hub.spawn, event.set), event.wait
     mutex = new_mutex()
     mutex.acquire()
-    return mutex.release, lambda seconds: mutex.acquire(True, seconds)
+    return mutex.release, lambda seconds: mutex.acquire(True, min(seconds, LONGEST_SLEEP_OF_THREAD))

@@ -12,8 +12,7 @@ from ._calls import BaseCall
 from ._claim import Claim, Duration, bounded_seconds
 from ._errors import AuthFailed, Denied, HolderConflict, LockError, LockLost, Unavailable
 from ._event import LockEvent
-from ._flag import Flag
-from ._lock import HURRIED_EXIT_TIME
+from ._flag import HURRIED_EXIT_TIME, Flag
 from ._log import logger
 from ._max_lease import too_long
 from ._names import describe, encode_holder_id, names_for, sorted_keys
@@ -106,7 +105,7 @@ class AcquireAs(BaseCall[Grant]):
             self._router.keeper.post(self._withdraw)
             if not isinstance(error, GeneratorExit):  # otherwise the coroutine is being destroyed, and cannot await
                 try:
-                    await self._withdrawn.wait_async(self._withdrawal_time())
+                    await self._withdrawn.wait_for_cleanup(self._withdrawal_time())
                     self._router.wait_for_keeper()
                 finally:
                     self._report_failure(error)

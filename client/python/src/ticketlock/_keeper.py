@@ -16,7 +16,19 @@ from typing import Any
 from ._flag import LONGEST_SLEEP, Flag, wakeups
 from ._log import Log
 from ._roles import Ticking
-from ._system import READABLE, Socket, jitter, new_mutex, new_poller, now, sleep, socket_pair, start_thread, thread_id
+from ._system import (
+    READABLE,
+    Socket,
+    inode_of,
+    jitter,
+    new_mutex,
+    new_poller,
+    now,
+    sleep,
+    socket_pair,
+    start_thread,
+    thread_id,
+)
 from ._threads import Threads
 
 # Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
@@ -78,7 +90,7 @@ class Keeper:
 
     def own(self, sock: Socket) -> Socket:
         """Note a socket that a forked child has to close."""
-        self._inodes[sock] = 0 if sys.platform == "win32" else os.fstat(sock.fileno()).st_ino
+        self._inodes[sock] = inode_of(sock)
         return sock
 
     def watch(self, sock: Socket, events: int, handler: Callable[[], object]) -> None:
@@ -100,7 +112,7 @@ class Keeper:
         for sock, inode in self._inodes.copy().items():
             with contextlib.suppress(OSError):
                 # After a fork from C this runs late, when the number may belong to another file.
-                if os.fstat(sock.fileno()).st_ino == inode:
+                if inode_of(sock) == inode:
                     sock.close()
             sock.detach()
 

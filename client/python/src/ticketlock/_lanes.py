@@ -70,7 +70,7 @@ class Lane(Connection):
             self.received += stream.receive()
             response, end = wire.parse(self.received, 0)
         except (OSError, EOFError, ValueError) as error:
-            if _comes_from_signal_handler(error):
+            if _comes_from_application(error):
                 raise
             return None
         if not response or response.tag != frame[0] or end != len(self.received) or self._may_be_refusal(response):
@@ -106,8 +106,10 @@ class Lane(Connection):
             self._keeper.unwatch(self.stream.socket)
 
 
-def _comes_from_signal_handler(error: BaseException) -> bool:
-    """Report whether the application raised the error, as a handler of SIGALRM does with TimeoutError."""
+def _comes_from_application(error: BaseException) -> bool:
+    """Report whether the application raised the error, such as a TimeoutError from SIGALRM or another thread."""
+    if isinstance(error, OSError) and error.errno is None:  # another thread leaves no frame of its own in the traceback
+        return True
     trace = error.__traceback__
     while trace:
         if trace.tb_frame.f_globals.get("__name__") not in _OUR_MODULES:

@@ -16,6 +16,7 @@ from ._atomic import warn_if_in_atomic_block
 from ._calls import Call, probe_call
 from ._claim import Claim, Duration, bounded_seconds, to_seconds
 from ._errors import AuthFailed, LockLost, Unavailable
+from ._flag import HURRIED_EXIT_TIME
 from ._green import current_greenlet, current_hub, hub_for_callbacks
 from ._hold import Hold
 from ._keeper import current_keeper
@@ -27,8 +28,6 @@ from ._router import Router
 if TYPE_CHECKING:
     from ._cancelling import Canceller  # otherwise only for `async with`, because importing asyncio imports ssl
 
-# How long a failing or interrupted caller waits for its lock to be released. The attempt goes on without it.
-HURRIED_EXIT_TIME = 1.0
 # How long a caller waits for the warning that its release has failed, which would be lost if the process ended.
 WARNING_TIME = 0.25
 
@@ -46,6 +45,16 @@ def current_lock() -> "Lock":
     return held
 
 
+# cloudpickle copies a decorated function with the globals that it names, and cannot copy a ContextVar. So the
+# decorator reaches _decorating only through these two, which are pickled by their names.
+def _make_current(held: "Lock") -> contextvars.Token["Lock"]:
+    return _decorating.set(held)
+
+
+def _restore_current(outer: contextvars.Token["Lock"]) -> None:
+    _decorating.reset(outer)
+
+
 class _Entered(dict[str, Hold]):
     """A lock's hold, once it has one. One call of setdefault decides which thread gets to enter.
 
@@ -55,6 +64,14 @@ class _Entered(dict[str, Hold]):
 
     is_handle = False
     observation: Observation | None = None
+
+    def __reduce__(self) -> tuple[type[Self], tuple[()]]:
+        if self:
+            raise TypeError(
+                f"{self['hold'].claim} cannot be pickled or deep-copied once it has been acquired, because it belongs "
+                "to this process: pass on its token and keys instead"
+            )
+        return type(self), ()
 
     def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
         # A KeyboardInterrupt can strike before the first line of __exit__, and must not leave the lock renewed forever.
@@ -77,6 +94,7 @@ class Lock:
     """What lock() returns and `as` binds, and the handle that acquire() returns. Any thread or task may use it.
 
     A handle can be used in a `with` or `async with` statement too, which releases it at the end.
+    A decorated function can be pickled, but a lock that has been acquired cannot.
     """
 
     _canceller: "Canceller"
@@ -239,11 +257,11 @@ class Lock:
             held = Lock(claim, find_router)
             held._decorated = function
             with held:
-                outer = _decorating.set(held)
+                outer = _make_current(held)
                 try:
                     result = function(*args, **kwargs)
                 finally:
-                    _decorating.reset(outer)
+                    _restore_current(outer)
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(f"{claim} would not cover the coroutine that {function!r} returns: use `async def`")
@@ -251,11 +269,11 @@ class Lock:
 
         async def locked_async(*args: Any, **kwargs: Any) -> Any:
             async with Lock(claim, find_router) as held:
-                outer = _decorating.set(held)
+                outer = _make_current(held)
                 try:
                     result = await function(*args, **kwargs)
                 finally:
-                    _decorating.reset(outer)
+                    _restore_current(outer)
             return covered(result)
 
         return cast(Function, functools.wraps(function)(locked_async if is_coroutine_function(function) else locked))
@@ -351,7 +369,7 @@ class Lock:
             hold.stop()
             if not canceller.is_abandoned():  # otherwise its coroutine is being destroyed, and cannot await
                 try:
-                    await hold.finished.wait_async(self._withdrawal_time())
+                    await hold.finished.wait_for_cleanup(self._withdrawal_time())
                     hold.router.wait_for_keeper()
                 finally:
                     self._observe_failure(error)
@@ -446,9 +464,9 @@ class Lock:
             hold.stop()
         try:
             if may_wait and not hold.inherited():
-                await hold.finished.wait_async(self._release_time(error))
+                await hold.finished.wait_for_cleanup(self._release_time(error))
                 if hold.reported is not hold.finished:
-                    await hold.reported.wait_async(WARNING_TIME)
+                    await hold.reported.wait_for_cleanup(WARNING_TIME)
                 hold.router.wait_for_keeper()
         finally:
             self._observe_end(may_wait)

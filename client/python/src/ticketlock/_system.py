@@ -1,7 +1,8 @@
 """The operating system's own clock, threads and sockets, whatever the application has patched.
 
 gevent and eventlet replace functions in the standard modules with cooperative ones, and freezegun replaces the clocks.
-Renewal must depend on none of them, and they may be installed before or after this package is imported.
+pyfakefs replaces the module os. Renewal must depend on none of them, and they may be installed before or after this
+package is imported.
 """
 
 import _socket
@@ -17,6 +18,9 @@ import types
 import typing
 from collections.abc import Callable
 from typing import Any, Protocol
+
+if sys.platform != "win32":
+    import posix
 
 
 def _unpatched(name: str) -> types.ModuleType:
@@ -99,6 +103,13 @@ def socket_pair() -> tuple[Socket, Socket]:
     first.setblocking(False)
     second.setblocking(False)
     return first, second
+
+
+def inode_of(sock: Socket) -> int:
+    """Return what tells a socket from a later file with its number. Windows has no fork, and so needs nothing."""
+    if sys.platform == "win32":
+        return 0
+    return posix.fstat(sock.fileno()).st_ino
 
 
 def look_up(host: str, port: int, flags: int = 0) -> list[tuple[int, Any]]:

@@ -20,6 +20,7 @@ import (
 	"ticketing/server/servertest"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func dial(t *testing.T, addrs []string, options ...client.Option) *client.Client {
@@ -183,6 +184,67 @@ func TestCanceledAcquiresLeaveNothingHeld(t *testing.T) {
 		}
 		if err := acquire(t, other, key).Release(t.Context()); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// A context stays cancelled, so it also meets every step of the clean-up. The program then closes its client and exits.
+func TestAProgramThatIsCancelledLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	other := dial(t, s.Addrs())
+	anHour := client.WithLease(time.Hour)
+	for form, hold := range map[string]func(ctx context.Context, c *client.Client, key string, work func() error) error{
+		"Do": func(ctx context.Context, c *client.Client, key string, work func() error) error {
+			return c.Do(ctx, key, func(context.Context, *client.Lock) error { return work() }, anHour)
+		},
+		"Acquire": func(ctx context.Context, c *client.Client, key string, work func() error) error {
+			lock, err := c.Acquire(ctx, key, anHour)
+			if err != nil {
+				return err
+			}
+			return errors.Join(work(), lock.Release(ctx))
+		},
+		"AcquireAs": func(ctx context.Context, c *client.Client, key string, work func() error) error {
+			if _, err := c.AcquireAs(ctx, "job", []string{key}, time.Hour); err != nil {
+				return err
+			}
+			stopped := work()
+			_, err := c.ReleaseAs(context.WithoutCancel(ctx), "job", []string{key}) // as the manual says
+			return errors.Join(stopped, err)
+		},
+	} {
+		for _, moment := range []string{"waiting", "granted", "holding"} {
+			t.Run(form+"/"+moment, func(t *testing.T) {
+				key, c := t.Name(), dial(t, s.Addrs())
+				rival := acquire(t, other, key)
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				working, ended := make(chan struct{}), make(chan error, 1)
+				go func() {
+					ended <- hold(ctx, c, key, func() error {
+						close(working)
+						<-ctx.Done()
+						return ctx.Err()
+					})
+				}()
+				require.Eventually(t, "the waiter", func() bool { return require.Value(other.Inspect(t.Context(), key)).Waiters == 1 })
+				if moment != "waiting" {
+					require.NoError(t, rival.Release(t.Context()))
+				}
+				if moment == "holding" {
+					<-working
+				}
+				cancel()
+				if err := <-ended; !errors.Is(err, context.Canceled) {
+					t.Errorf("got %v, want the cancellation", err)
+				}
+				c.Close()
+				if moment == "waiting" {
+					require.NoError(t, rival.Release(t.Context()))
+				}
+				require.NoError(t, acquire(t, other, key).Release(t.Context()))
+			})
 		}
 	}
 }

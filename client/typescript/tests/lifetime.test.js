@@ -3,7 +3,8 @@ const assert = require("node:assert/strict");
 const { once } = require("node:events");
 const { connect } = require("node:net");
 const { test } = require("node:test");
-const { isFree, runNode, start } = require("./helpers.js");
+const { Worker } = require("node:worker_threads");
+const { isFree, runNode, start, until } = require("./helpers.js");
 
 const limit = { timeout: 60_000 };
 
@@ -136,3 +137,49 @@ for (const kind of ["threads", "cluster"]) {
     assert.equal(await exitCode, 0);
   });
 }
+
+// Each form waits for the key, and then holds it until the signal aborts.
+const forms = {
+  "a block": `await client.withLock("k", { leaseMs, signal }, work);`,
+  "a handle": `const held = await client.acquire("k", { leaseMs, signal }); await work().finally(() => held.release());`,
+  "a holder ID": `await client.acquireAs("job", "k", { leaseMs, signal }); await work().finally(() => client.releaseAs("job", "k"));`,
+};
+
+for (const [form, code] of Object.entries(forms)) {
+  for (const moment of ["while it waits", "at its grant", "while it holds"]) {
+    test(`a process that is aborted again and again ${moment} exits, and leaves nothing behind: ${form}`, limit, async (t) => {
+      const { server, client } = await start(t);
+      const rival = await client.acquire("k");
+      const { child, nextLine, exitCode } = run(t, server, `
+        import { setTimeout as sleep } from "node:timers/promises";
+        const leaseMs = 3_600_000, stopping = new AbortController(), { signal } = stopping;
+        process.on("SIGTERM", () => setInterval(() => stopping.abort()).unref());
+        const work = () => (console.log("holding"), sleep(leaseMs, null, { signal }));
+        try { ${code} } catch (error) { process.exitCode = error.name === "AbortError" ? 0 : 1; }`);
+      await until(async () => (await client.inspect("k")).waiters === 1);
+      if (moment === "while it holds") {
+        await rival.release();
+        await nextLine();
+      }
+      child.kill("SIGTERM");
+      if (moment === "at its grant") {
+        await rival.release();
+      }
+      assert.equal(await exitCode, 0);
+      await rival.release();
+      await client.withLock("k", { waitMs: 30_000 }, () => {});
+    });
+  }
+}
+
+test("a worker thread that is terminated while it waits leaves the queue", limit, async (t) => {
+  const { server, client } = await start(t);
+  const rival = await client.acquire("k");
+  const program = `require(${JSON.stringify(require.resolve("ticketlock"))}).Client.fromEnvironment().acquire("k")`;
+  const worker = new Worker(program, { eval: true, env: server.env });
+  await until(async () => (await client.inspect("k")).waiters === 1);
+  await worker.terminate();
+  await until(async () => (await client.inspect("k")).waiters === 0);
+  await rival.release();
+  assert.ok(await isFree(client, "k"));
+});

@@ -29,12 +29,12 @@ const (
 	frozenPackage = "ticketlock.spring.frozen."
 )
 
-// GuideTest.java runs the classes in example/bank, which must therefore be those that users read.
+// GuideTest.java and ShutdownTest.java run these classes, which must therefore be those that users read.
 func TestSpringGuideShowsTheTestedExample(t *testing.T) {
 	guide, err := os.ReadFile("../../../docs/SPRING.md")
 	require.NoError(t, err)
-	for _, class := range []string{"Account", "Bank", "RefreshingBank"} {
-		source, err := os.ReadFile("testdata/spring/src/test/java/example/bank/" + class + ".java")
+	for _, class := range []string{"example/bank/Account", "example/bank/Bank", "example/bank/RefreshingBank", "election/Election"} {
+		source, err := os.ReadFile("testdata/spring/src/test/java/" + class + ".java")
 		require.NoError(t, err)
 		// The guide shows a class from its first annotation to its end, or to this comment.
 		declaration := regexp.MustCompile(`(?ms)^@.*?(^}|// The constructors and getters follow\.)$`).Find(source)

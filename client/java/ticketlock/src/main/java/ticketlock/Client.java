@@ -264,6 +264,28 @@ public final class Client implements AutoCloseable {
         router.log.flush();
     }
 
+    /**
+     * Is like {@link #close}, but first gives other threads up to this long to close the locks that they hold, even if this thread is
+     * interrupted. The client works as usual meanwhile. It closes at the first moment at which it holds no lock, so a waiter cannot be
+     * left with a lock that it has just been granted.
+     *
+     * @return how many locks were still held at the end of that time. Those with a holder ID do not count
+     */
+    public int closeAfterUnlocks(Duration time) {
+        Threads.waitUntil(() -> router.loop.getLocked(this::closeIfUnlocked), Limits.checked("the time", time, 0));
+        int stillHeld = router.loop.getLocked(router.leases::size);
+        close();
+        return stillHeld;
+    }
+
+    private boolean closeIfUnlocked() {
+        if (router.isUnlockPending()) {
+            return false;
+        }
+        router.close();
+        return true;
+    }
+
     /** Collects the settings of a client. Of two calls that set the same thing, the later wins. */
     public static final class Builder {
         private long leaderTimeout = Timers.RETRY_TIME;

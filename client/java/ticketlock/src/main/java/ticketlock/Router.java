@@ -514,6 +514,11 @@ final class Router implements Loop.Owner {
         }
     }
 
+    /** Reports whether the application holds a lock, or waits for the answer to a release. */
+    boolean isUnlockPending() {
+        return !leases.isEmpty() || foreground.stream().anyMatch(request -> request.cleansUp() && request.waiter != null);
+    }
+
     /** Fails all requests but those that free keys. The loop ends when those are done too, or after LINGER_TIME. */
     void close() {
         if (!closing) {

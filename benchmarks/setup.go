@@ -49,7 +49,7 @@ type Server struct {
 // StatusAccess says how to ask ticketd for its version and settings, which only its HTTP API tells.
 type StatusAccess struct {
 	Addr        string // empty: the usual port of the leader's host, if the load goes to the usual port too
-	AdminSecret []byte // nil: the client secret, which is enough with a rights file
+	AdminSecret []byte // nil: the client secret, if the server has a rights file
 }
 
 const (
@@ -92,10 +92,6 @@ func (c *Config) Describe(ctx context.Context, leader Endpoint, access StatusAcc
 }
 
 func (c *Config) describeTicketd(ctx context.Context, leader Endpoint, access StatusAccess) (Server, error) {
-	secret := access.AdminSecret
-	if secret == nil {
-		secret = c.Secret
-	}
 	addr := access.Addr
 	if addr == "" {
 		// Beside a port that is not the usual one, the usual HTTP port may well be another server's.
@@ -103,7 +99,7 @@ func (c *Config) describeTicketd(ctx context.Context, leader Endpoint, access St
 		if port != usualLockPort {
 			return Server{}, errors.New("give the address of its HTTP API with --http")
 		}
-		if c.TLS == nil && secret != nil {
+		if c.TLS == nil && (access.AdminSecret != nil || c.Secret != nil) {
 			return Server{}, errors.New("without TLS, a secret goes to its HTTP API in clear, so that takes an explicit --http")
 		}
 		addr = net.JoinHostPort(host, usualHTTPPort)
@@ -117,7 +113,14 @@ func (c *Config) describeTicketd(ctx context.Context, leader Endpoint, access St
 	}
 	transport := &http.Transport{TLSClientConfig: c.TLS.Clone(), DisableKeepAlives: true}
 	var status api.Status
-	err := api.HTTPClient{Do: transport.RoundTrip, Secret: string(secret)}.GetJSON(ctx, scheme+addr+"/status", &status)
+	ask := func(secret []byte) error {
+		return api.HTTPClient{Do: transport.RoundTrip, Secret: string(secret)}.GetJSON(ctx, scheme+addr+"/status", &status)
+	}
+	// The client secret goes only to a server that says it takes those. Any other would log it as a wrong secret.
+	err := ask(access.AdminSecret)
+	if refusal, ok := errors.AsType[api.ResponseError](err); ok && refusal.TakesClientSecrets && access.AdminSecret == nil {
+		err = ask(c.Secret)
+	}
 	if refusal, ok := errors.AsType[api.ResponseError](err); ok && refusal.Code == http.StatusUnauthorized {
 		return Server{}, fmt.Errorf("%s requires the admin secret: give --admin-token-file, or a host's --secrets-dir", addr)
 	}

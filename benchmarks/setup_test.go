@@ -43,3 +43,29 @@ func TestASetupHasTheFlagsThatAreSet(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+// A server logs and counts each secret that it refuses, and an operator takes that for an attack.
+func TestTheClientSecretGoesOnlyToAnHTTPAPIThatTakesIt(t *testing.T) {
+	const secret = "the secret of a client"
+	file := func(text string) string {
+		path := filepath.Join(t.TempDir(), "file")
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		return path
+	}
+	describe := func(flags ...string) (got Server, log string) {
+		s := cluster.Serve(t, append(flags, "--memory", "--admin-token-file", file("the secret of an administrator"))...)
+		cfg := Config{Target: "ticketd", Addrs: []string{s.Addr}, Conns: 1, Secret: []byte(secret)}
+		got = cfg.Describe(t.Context(), Endpoint{addr: s.Addr}, StatusAccess{Addr: s.HTTP}).Server
+		require.NoError(t, s.Stop()) // so that the log is complete
+		return got, s.Log.String()
+	}
+
+	got, log := describe("--auth-token-file", file(secret))
+	if !strings.Contains(got.Unknown, "requires the admin secret") || strings.Contains(log, "request rejected") {
+		t.Errorf("without a rights file, got %#v and the log:\n%s", got, log)
+	}
+	got, log = describe("--rights-file", file("[team]\nsecrets = [\""+secret+"\"]\nwrite = [\"\"]\n"))
+	if got.Version == "" || strings.Contains(log, "request rejected") {
+		t.Errorf("with a rights file, got %#v and the log:\n%s", got, log)
+	}
+}

@@ -51,7 +51,7 @@ type loadFlags struct {
 
 	Label          string `placeholder:"TEXT" help:"Name of the system in the result, and on the page of report (default: its kind and version)."`
 	HTTP           string `name:"http" placeholder:"HOST:PORT" help:"HTTP API of ticketd, which is asked for the version and settings that the result records (default: port 5280 of the leader, if the load goes to 5225)."`
-	AdminTokenFile string `type:"path" placeholder:"FILE" help:"File with the admin secret for --http (default: that in --secrets-dir, or else the client secret)."`
+	AdminTokenFile string `type:"path" placeholder:"FILE" help:"File with the admin secret for --http (default: that in --secrets-dir, or else the client secret if the server has a rights file)."`
 
 	Files  intervalFiles `embed:""`
 	Format format        `embed:""`

@@ -64,7 +64,7 @@ CONFORMANCE := $(GO) run ./test/live/conformance -ticketd bin/ticketd
 OLD_CONTRACT := TestReleasedClientsKeepTheirContract
 WITH_DATABASES := postgresql=$$(test/kit/database/install postgresql); mariadb=$$(test/kit/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
 # Without invariants, which changes only lock, but would have all that imports it compiled once more.
-TAGS        := benchparts,canary,browser,compat,fencing,installed,jpa,pipelines,proxies,shedlock,together
+TAGS        := benchparts,canary,browser,compat,fencing,handover,installed,jpa,pipelines,proxies,shedlock,together
 # The budget of each fuzz target in Go: a time, or a number of inputs such as 100000x.
 FUZZTIME    ?= 5s
 # The number of inputs for each fuzz target of the other clients.
@@ -174,7 +174,7 @@ $(filter-out ci,$(GROUPS)): nightly-programs
 
 ci: test-programs ## what CI runs for each change
 	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SEEDS=100 \
-	  $(call lanes,test-full conformance interop-python python typescript java demo jepsen compat race lint sim explore)
+	  $(call lanes,test-full conformance interop-python python typescript java handover demo jepsen compat race lint sim explore)
 
 # Go's fuzz targets get a time each, and would search less of it beside another lane.
 nightly: ## search for bugs with a new seed: simulations, walks, races, fuzzing, conformance, compatibility and faults
@@ -324,9 +324,9 @@ redis-py: build ## test our class with redis-py's own tests, with its older vers
 	client/python/integration/run redis_py client/python/integration/test_differential.py
 
 .PHONY: python-frameworks
-python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django, FastAPI and multiprocessing
+python-frameworks: build ## test our Python package in web servers and task queues, and with AnyIO, joblib and pyfakefs
 	@.ci/install redis-server gcc
-	client/python/integration/run frameworks --numprocesses 4
+	client/python/integration/run frameworks client/python/integration/test_libraries.py --numprocesses 4
 
 .PHONY: opentelemetry
 opentelemetry: need-go ## test the Go client's example for OpenTelemetry, with the real SDK and a server
@@ -360,6 +360,11 @@ typescript: build ## compile, lint and test our npm package
 .PHONY: java
 java: build ## lint, compile and test our Java artifacts
 	client/java/check
+
+.PHONY: handover
+handover: need-go ## send SIGTERM to the manual's services in Go, Python, TypeScript and Java, which must hand over
+	@.ci/install node=nodejs npm javac=default-jdk-headless
+	$(TEST) -count=1 -tags handover ./test/live/handover
 
 .PHONY: fencing
 fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL

@@ -46,7 +46,7 @@ func documentedExamples(t *testing.T) []example {
 // Every block in a runnable language is marked as run or as about another product. make
 // interop runs Python and Rust (run3: wire 3), TestGoExamples runs Go, and test/repo/module and
 // make python run the blocks that are marked as tests. make python also runs those for Redis and Django,
-// and make python-frameworks the one for FastAPI.
+// and make python-frameworks those for FastAPI and gunicorn. make handover runs the services.
 func TestExamplesAreMarked(t *testing.T) {
 	for _, e := range documentedExamples(t) {
 		switch e.Language {
@@ -54,9 +54,9 @@ func TestExamplesAreMarked(t *testing.T) {
 			special := e.Language == "rust" && e.Mark == "run3" || e.Mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md" || e.file == "LOCKING.md")
 			special = special || e.Mark == "fencing" && strings.HasPrefix(e.file, "FENCING") // make fencing runs these
 			special = special || e.Mark == "recipe" && e.file == "RECIPES.md"                // and make recipes these
-			special = special || e.Language == "go" && e.Mark == "body"
+			special = special || e.Language == "go" && (e.Mark == "body" || e.Mark == "service")
 			special = special || e.file == "CI.md" && (e.Mark == "ci" || e.Mark == "ci-file" || e.Mark == "ci-server")
-			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django" || e.Mark == "fastapi")
+			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django" || e.Mark == "fastapi" || e.Mark == "gunicorn")
 			if e.Mark != "run" && e.Mark != "theirs" && !special {
 				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.Line, e.Language)
 			}

@@ -10,10 +10,13 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 import celery
 import documents
+import dramatiq
 import pytest
+from dramatiq.brokers.redis import RedisBroker
 from helpers import PATIENCE, get, redis_server, until
 
 import ticketlock
@@ -21,6 +24,7 @@ import ticketlock
 LEASE = 3  # as in apps/jobs.py
 JOBS = 3
 FASTAPI_THREADS = 40
+HANDOVER_TIME = 15  # half of the default lease
 
 
 class Trial:
@@ -40,7 +44,7 @@ class Trial:
                 command, cwd=self.folder, env=env, stdout=output, stderr=output, start_new_session=True, **options
             )
         try:
-            yield
+            yield process
             process.terminate()
             assert process.wait(PATIENCE) == 0
             for trouble in "Traceback", "SIGKILL", "NO MERCY":  # the last two are said of a worker that does not end
@@ -142,6 +146,56 @@ def test_celery(trial):
             env={"CELERY_BROKER_URL": broker, "CELERY_RESULT_BACKEND": broker},
         ):
             trial.check(call)
+
+
+@pytest.mark.parametrize("actor", ["with_our_lock", "with_the_lock_of_redis_py"])
+def test_dramatiqs_time_limit_ends_a_wait(trial: Trial, actor: str) -> None:
+    """The worker has one thread, so it handles the second message only if the wait has ended."""
+    command = ["dramatiq", "--processes=1", "--threads=1", "actors"]
+    with redis_server(trial.folder) as url, trial.running(command, env={"REDIS_URL": url}):
+        broker = RedisBroker(url=url)
+        with ticketlock.lock("report"):
+            for name in actor, "unlocked":
+                broker.enqueue(dramatiq.Message("default", name, args=(), kwargs={}, options={}))
+            until(lambda: trial.holders()[0]["waiters"])
+            assert until(trial.journal) == [("unlocked", 0)]
+            assert trial.holders()[0]["waiters"] == 0
+        assert trial.holders() == []
+
+
+@pytest.mark.parametrize("worker", ["sync", "sync --preload", "gthread", "gevent", "uvicorn.workers.UvicornWorker"])
+def test_one_of_gunicorns_workers_runs_the_scheduler(trial: Trial, worker: str) -> None:
+    """The settings are the manual's. In the journal, each job has the worker's process ID and the token."""
+    [(_, code)] = documents.examples("python", "gunicorn")
+    (trial.folder / "gunicorn.conf.py").write_text(code)
+    command = f"gunicorn --bind=unix:socket --workers=3 --worker-class={worker} myapp".split()
+
+    def leader() -> int:
+        return int(trial.journal()[-1][0])
+
+    @contextlib.contextmanager
+    def handing_over(within: float) -> Iterator[None]:
+        token = trial.journal()[-1][1]
+        began = time.monotonic()
+        yield
+        until(lambda: trial.journal()[-1][1] > token)
+        assert time.monotonic() - began < within
+
+    with trial.running(command) as master:
+        until(trial.journal)
+        with handing_over(HANDOVER_TIME):
+            os.kill(leader(), signal.SIGTERM)
+        with handing_over(HANDOVER_TIME):
+            master.send_signal(signal.SIGHUP)
+        with handing_over(PATIENCE):
+            os.kill(leader(), signal.SIGSEGV)
+    assert ticketlock.inspect("scheduler").holders == 0
+    with contextlib.ExitStack() as restarted, handing_over(HANDOVER_TIME):
+        restarted.enter_context(trial.running(command))
+    assert ticketlock.inspect("scheduler").holders == 0
+
+    tokens = [token for _, token in trial.journal()]
+    assert tokens == sorted(tokens), "two schedulers have run at once"
 
 
 def serving_fastapi(trial, *edits):

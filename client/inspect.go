@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
@@ -65,6 +66,6 @@ func inspectionOf(key []byte, found *proto.Inspection) (*Inspection, error) {
 //
 // The errors are ErrUnavailable, ErrAuth, ErrProtocol, ErrClosed and that of ctx.
 func (c *Client) Ping(ctx context.Context) error {
-	_, err := c.main.ask(ctx, &request{op: proto.OpRelease, keys: []string{"ticketlock/ping"}, id: noToken, purpose: asking})
+	_, err := c.main.ask(ctx, &request{op: proto.OpRelease, keys: []string{"ticketlock/ping"}, id: noToken, purpose: asking, turn: caller.TurnOf(ctx)})
 	return err
 }

@@ -9,8 +9,9 @@ import (
 
 // This file is for `ticket run --pool`, whose job asks for its pool again and again. It sends each new request before
 // it gives up the old one, and all have the same stamp. So the job keeps its position, and the keys that it has reserved.
+// A job that has nothing to ask for yet gets its stamp with a ping.
 
-// tryInTurn is try for an acquire that has a caller.Turn.
+// tryInTurn is try for an acquire or a ping that has a caller.Turn.
 func (p *pool) tryInTurn(ctx context.Context, cn *conn, r *request) (_ answer, err error) {
 	r.readAt = 0 // the steps below take time
 	if r.stamp, err = p.stampFor(ctx, cn, r); err != nil {

@@ -103,7 +103,30 @@ func TestAJobHasNoStampWithoutAnArrivalOrWithAnOlderServer(t *testing.T) {
 	}
 }
 
-func TestOnlyAnAcquireWithATakeHeedsItsTurn(t *testing.T) {
+func TestAPingTellsAJobItsArrivalIfTheServerHasStamps(t *testing.T) {
+	for _, logTime := range []uint64{50, 0} {
+		with := withStampsEnv
+		if logTime == 0 {
+			with = withJobsEnv
+		}
+		with(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", func(s *session) {
+				if logTime != 0 {
+					s.send(proto.AppendTime(nil, s.want(proto.OpAskTime).Owner, logTime))
+				}
+				s.send(notHeld(s.wantByToken(proto.OpRelease, noToken, "ticketlock/ping")))
+				s.swallow()
+			})
+			arrival := new(caller.Arrival)
+			wantErrors(t, env.client.Ping(caller.InTurn(t.Context(), &caller.Turn{Arrival: arrival})))
+			if arrival.Stamp() != logTime {
+				t.Errorf("the stamp is %d, want %d", arrival.Stamp(), logTime)
+			}
+		})
+	}
+}
+
+func TestAnAcquireWithoutATakeIgnoresItsTurn(t *testing.T) {
 	withStampsEnv(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			s.send(granted(s.want(opX), 7))

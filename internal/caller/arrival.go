@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// Arrival is when a job came, by the server's log time. All requests of the job share it, and rules 6 order the
-// queues of a pool by it. So the job can ask again without losing its position.
+// Arrival is when a job came, by the server's log time. Rules 6 order the queues of a pool by it, so a job
+// whose requests share it can ask again without losing its position.
 type Arrival struct {
 	mu    sync.Mutex
 	stamp uint64
@@ -41,7 +41,7 @@ type Turn struct {
 
 type turnKey struct{}
 
-// InTurn returns a context for an acquire with a take.
+// InTurn returns a context for an acquire with a take, or for a Ping, which only tells the Arrival the time.
 func InTurn(ctx context.Context, t *Turn) context.Context {
 	return context.WithValue(ctx, turnKey{}, t)
 }

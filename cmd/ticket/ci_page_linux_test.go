@@ -176,10 +176,26 @@ func TestTheCIPageShowsRealOutput(t *testing.T) {
 	r.awaitStarts(2)
 }
 
+func TestTheCheckOfBoardsWaitsForABootButNotForever(t *testing.T) {
+	const check = pageConfig + "check-board"
+	// With -n, the job itself checks no board twice.
+	job := localPaths("ticket run --pool " + pageConfig + "boards -n --check " + check + " -- printenv TICKET_KEYS")
+	r := newRepository(t)
+	r.save("ping-board", "#!/bin/sh\n! mkdir booting 2>/dev/null\n")
+	if got, _ := wantCode(t, r.command(job), 0); got != "board/rig1/a\n" {
+		t.Errorf("the first board was booting, and the job got %q", got)
+	}
+	r.save("ping-board", "#!/bin/sh\n[ $TICKET_KEYS = board/rig1/b ]\n")
+	r.save(check, pagefiles.Edited(t, r.files, pagefiles.Edit{File: check, Old: "-lt 50", New: "-lt 1"})[check])
+	if got, said := wantCode(t, r.command(job), 0); got != "board/rig1/b\n" || !strings.Contains(said, "exit status 1") {
+		t.Errorf("the first board was dead, and the job got %q and said %q", got, said)
+	}
+}
+
 func TestTheCIScriptPassesShellCheck(t *testing.T) {
 	r := newRepository(t)
 	// SC2016 objects to the variables in single quotes, which are for the inner shell.
-	wantCode(t, r.command(need.Program(t, "shellcheck")+" --exclude=SC2016 ci/staging"), 0)
+	wantCode(t, r.command(need.Program(t, "shellcheck")+" --exclude=SC2016 ci/staging "+ownConfig+"check-board"), 0)
 }
 
 func TestTheCIScriptRefusesBadCalls(t *testing.T) {

@@ -99,11 +99,13 @@ func startServer(t *testing.T) (dir string) {
 	return dir
 }
 
-// newRepository returns a git repository with the page's files, in which only the paths below /etc/ticket differ.
+// newRepository returns a git repository with the page's files, in which only the paths below /etc/ticket differ,
+// and the wait for a dead board.
 func newRepository(t *testing.T, secrets string) (dir string) {
 	dir = t.TempDir()
 	paths := strings.NewReplacer("/etc/ticket/secrets", secrets, "/etc/ticket", dir+"/etc/ticket")
 	files := require.Value(pagefiles.Read(page, "ci-file"))
+	files = pagefiles.Edited(t, files, pagefiles.Edit{File: "/etc/ticket/check-board", Old: "-lt 50", New: "-lt 1"})
 	for name, text := range files {
 		files[name] = paths.Replace(text)
 	}

@@ -76,7 +76,7 @@ func TestCommandLinesWithAPool(t *testing.T) {
 		"lost in a check":     {run + `--no-keep --check 'if mkdir once; then ticket release a $TICKET_TOKEN; fi'` + show, 0, "a=1\n", "during --check"},
 		"no such check":       {run + "--check ./missing" + show, 127, "", "could not be run for any device"},
 		"check is no program": {run + "--take 2 --check ./p" + show, 126, "", "could not be run for any device"},
-		"rebooting":           {"env DEV=1 " + run + "--check '! mkdir once'" + show, 0, "a=1\n", "too few are good"},
+		"rebooting":           {"env DEV=1 " + run + "--check '! mkdir once'" + show, 0, "a=1\n", "a failed its check"},
 		"all dead":            {run + "-n -q -E 0 --at-least 1h --check false" + show, 75, "", "a failed.*b failed.*c failed"},
 		"wait ends":           {run + "-w 300ms --json -E 0 --check false" + show, 75, "", `^{.*a failed.*"reason":"no_devices"}\n$`},
 		"conflict":            {"ticket run 'b c' -- " + run + "-n -E 9 --check false" + show, 9, "", "held by.*a failed"},
@@ -156,6 +156,26 @@ func TestAJobThatAsksAgainLastIsStillFirst(t *testing.T) {
 	s.must(first.Process.Signal(syscall.SIGCONT))
 	awaitWaiters("b", 2)
 	awaitWaiters("a", 2)
+	s.must(a.Release(t.Context()))
+	s.wantEnd(second, "exit status 0")
+	s.wantEnd(first, "exit status 0")
+	if order := s.read("order"); !strings.HasPrefix(order, "first") {
+		t.Errorf("the order was %q", order)
+	}
+}
+
+func TestAJobThatArrivesWhileItsDeviceIsOutHasItsPositionAndCountsItsWait(t *testing.T) {
+	s := newPoolScene(t, "a out")
+	a := s.holdKey("a")
+	first := s.start("ticket run --pool p -- sh -c 'echo first >>order' 2>said")
+	s.awaitText("said", "waiting outside the queue")
+	second := s.start("ticket run a -w 5m -- sh -c 'echo second >>order'")
+	s.awaitQueued()
+	s.savePool("a")
+	s.awaitText("said", "2 jobs are waiting")
+	if said := s.read("said"); strings.Contains(said, "still waiting after 3s") {
+		t.Errorf("the job has left out the time before its request: %q", said)
+	}
 	s.must(a.Release(t.Context()))
 	s.wantEnd(second, "exit status 0")
 	s.wantEnd(first, "exit status 0")

@@ -170,7 +170,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *remote.Globals, ou
 	if a.ownsWait {
 		acquiring = ctx
 	} else if rest > 0 {
-		stopShowing = f.showQueueing(out, c, keys)
+		stopShowing = f.showQueueing(out, c, keys, time.Now())
 	}
 	err = a.acquire(acquiring, c, rest)
 	stopShowing()

@@ -23,8 +23,9 @@ var errLostInCheck = exit.Error{Code: exit.NotAcquired, Err: fmt.Errorf("%w duri
 // checkFailure is how a check has failed.
 type checkFailure struct {
 	text     string
-	exitCode int  // 0 or less unless the check has exited by itself
-	isStuck  bool // SIGKILL has not ended it, so each further check would leave another process behind
+	exitCode int       // 0 or less unless the check has exited by itself
+	isStuck  bool      // SIGKILL has not ended it, so each further check would leave another process behind
+	at       time.Time // when the check ended
 }
 
 func (f *checkFailure) couldNotRun() bool {
@@ -49,6 +50,9 @@ func (c deviceCheck) runAll(ctx context.Context, devices pool.Devices) (map[stri
 		failure, err := c.run(ctx, d)
 		if err != nil {
 			return failures, err
+		}
+		if failure != nil {
+			failure.at = time.Now()
 		}
 		failures[d.Key] = failure
 	}

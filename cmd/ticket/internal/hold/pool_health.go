@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/exit"
+	"ticketing/internal/caller"
 )
 
 const (
@@ -19,21 +20,36 @@ const (
 	recheckPauseMax = 30 * time.Second
 )
 
-// health is what a job's checks have found out about one device.
+// health is what a job's checks have found out about one device. For that job, a device is in one of these states:
+//
+//	unchecked  The job asks for it with the stamp of its arrival.
+//	good       It has passed its latest check, and the job asks for it in the same way.
+//	in doubt   It has failed, but only within rebootTime. The job keeps it or asks for it as before, and checks it again.
+//	given up   It has failed after that. Each recheck waits for checkAt, and then joins the back of the queue.
+//
+// A check that passes makes the device good. One that is taken out and put back is unchecked again.
 type health struct {
-	failure   *checkFailure // of the latest check; nil if it has passed
-	since     time.Time     // the first of its failures in a row
-	checkAt   time.Time     // when it is due again
-	keepUntil time.Time     // the end of the latest rebootTime
+	failure   *checkFailure   // of the latest check; nil if it has passed
+	since     time.Time       // the first of its failures in a row
+	checkAt   time.Time       // when it is due again
+	keepUntil time.Time       // the end of the latest rebootTime
+	position  *caller.Arrival // of the next recheck; nil until the job has given up on the device
+}
+
+// isInDoubt goes by the time of the failure, and not by the clock. A job checks one device at a time, so the checks of
+// the others can use up rebootTime. A large job would then go to the back of the queue for a board that has booted since.
+func (h *health) isInDoubt() bool { return h.failure.at.Before(h.keepUntil) }
+
+// healthOf returns the zero value for an unchecked device.
+func (l *deviceList) healthOf(key string) health {
+	if h := l.health[key]; h != nil {
+		return *h
+	}
+	return health{}
 }
 
 // failureOf returns nil unless the device has failed its latest check.
-func (l *deviceList) failureOf(key string) *checkFailure {
-	if h := l.health[key]; h != nil {
-		return h.failure
-	}
-	return nil
-}
+func (l *deviceList) failureOf(key string) *checkFailure { return l.healthOf(key).failure }
 
 // record takes the result of a check. failure is nil if it has passed.
 func (l *deviceList) record(key string, failure *checkFailure) {
@@ -56,6 +72,17 @@ func (l *deviceList) allowReboot(key string, began time.Time, contended bool) {
 	}
 	if h.keepUntil.IsZero() || contended && began.Sub(h.keepUntil) > max(h.keepUntil.Sub(h.since), rebootPauseMin) {
 		h.keepUntil = began.Add(rebootTime)
+	}
+}
+
+// giveUpUnlessInDoubt follows allowReboot. If rechecks had the job's own stamp, they would pass all later jobs, again
+// and again. With a slow check one of them is always running, and a later job for all devices would never start.
+//
+// The new position gets its stamp with the first request, and lasts until the device has been checked. The job withdraws
+// that request during each of its other checks. If that cost the position, it would never reach a busy device.
+func (l *deviceList) giveUpUnlessInDoubt(key string) {
+	if h := l.health[key]; h.failure != nil && !h.isInDoubt() {
+		h.position = new(caller.Arrival)
 	}
 }
 
@@ -85,17 +112,21 @@ func (l *deviceList) unchecked() []string {
 }
 
 // dueForCheck returns the keys of the devices that the job should check although it cannot run on them yet.
+// The longest overdue comes first, or the slow checks of two dead devices would leave no time for a repaired one.
 func (l *deviceList) dueForCheck() []string {
 	in := l.in()
-	// Only the devices that no main request will bring can still show that the check is missing.
+	// A user who has mistyped the check should get its exit code at once, and not after an hour's wait. That takes a
+	// try on every device, but a job with too few good ones has no main request that would bring it the rest.
 	wantsUnchecked := !l.hasEnoughGood() && slices.ContainsFunc(in, l.couldNotCheck)
-	return slices.DeleteFunc(in, func(key string) bool {
+	due := slices.DeleteFunc(in, func(key string) bool {
 		h := l.health[key]
 		if h == nil {
 			return !wantsUnchecked
 		}
-		return h.failure == nil || h.failure.isStuck || time.Now().Before(h.checkAt) && !l.mayBeRebooting([]string{key})
+		return h.failure == nil || h.failure.isStuck || time.Now().Before(h.checkAt) && !h.isInDoubt()
 	})
+	slices.SortStableFunc(due, func(a, b string) int { return l.healthOf(a).checkAt.Compare(l.healthOf(b).checkAt) })
+	return due
 }
 
 func (l *deviceList) couldNotCheck(key string) bool {

@@ -31,11 +31,24 @@ type lab struct {
 	mu        sync.Mutex
 	table     *lock.Table
 	began     time.Time
-	requests  []chan lock.Outcome // by number
+	asked     uint64        // the number of the latest request
+	waiting   []*labRequest // by number
 	devices   map[string]*labDevice
 	reboot    time.Duration // how long a device is down after each job
 	releasing time.Duration // how long the server takes to answer a release
+	pings     int
+	lostPings int // so many of the first ones fail
+	arrived   []*labJob
 	started   []*labJob
+	referee   *referee // may be nil
+}
+
+type labRequest struct {
+	deviceAsk
+	job    *labJob
+	number uint64
+	stamp  lock.Time
+	answer chan lock.Outcome
 }
 
 type labDevice struct {
@@ -49,6 +62,7 @@ type labJob struct {
 	take         int
 	length, wait time.Duration
 	checkTime    time.Duration                  // 0 means labCheckTime
+	checkWaits   time.Duration                  // how long its check waits for a device that is down
 	check        func(key string) *checkFailure // nil judges by the device
 
 	ended     chan struct{}
@@ -56,6 +70,7 @@ type labJob struct {
 	keys      []string
 	checks    int
 	warnings  []string
+	onReport  func(text string) // may be nil
 	err       error
 }
 
@@ -94,6 +109,7 @@ func (l *lab) takeOut(keys ...string) {
 		lines = append(lines, key)
 	}
 	l.save(strings.Join(lines, "\n"))
+	l.referee.devicesChanged()
 }
 
 func (l *lab) save(content string) {
@@ -106,17 +122,26 @@ func (l *lab) setDead(key string, isDead bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.devices[key].isDead = isDead
+	l.referee.devicesChanged()
 }
 
 // apply needs l.mu.
 func (l *lab) apply(batch []byte) {
+	l.referee.countDelays()
 	l.table.Apply(lock.Time(time.Since(l.began)+time.Second), batch, l)
 }
 
 func (l *lab) Outcome(o *lock.Outcome) {
-	if o.Result == lock.Granted || o.Result == lock.TimedOut || o.Result == lock.Busy {
-		l.requests[o.Owner] <- *o
+	if o.Result != lock.Granted && o.Result != lock.TimedOut && o.Result != lock.Busy {
+		return
 	}
+	i := slices.IndexFunc(l.waiting, func(r *labRequest) bool { return r.number == o.Owner })
+	r := l.waiting[i]
+	l.waiting = slices.Delete(l.waiting, i, i+1)
+	if o.Result == lock.Granted {
+		l.referee.granted(r.job, o.Receipt.Keys)
+	}
+	r.answer <- *o
 }
 
 // acquire does what the Go client does for a job.
@@ -128,14 +153,14 @@ func (l *lab) acquire(ctx context.Context, job *labJob, ask deviceAsk) (deviceGr
 		r.Keys = append(r.Keys, []byte(key))
 	}
 	l.mu.Lock()
-	if l.apply(nil); turn.Arrival != nil && l.table.Version() >= lock.StampsVersion {
-		turn.Arrival.Observe(uint64(l.table.Stamp()))
+	if l.tellTime(turn.Arrival) {
 		if r.Stamp = lock.Time(turn.Arrival.Stamp()); turn.Ahead {
 			r.Stamp--
 		}
 	}
-	l.requests = append(l.requests, answer, answer)
-	r.Number = uint64(len(l.requests) - 1)
+	l.asked++
+	r.Number = l.asked
+	l.waiting = append(l.waiting, &labRequest{deviceAsk: ask, job: job, number: r.Number, stamp: r.Stamp, answer: answer})
 	l.apply(lock.AppendRequest(nil, 1, &r))
 	l.mu.Unlock()
 	turn.Sent()
@@ -156,6 +181,26 @@ func (l *lab) acquire(ctx context.Context, job *labJob, ask deviceAsk) (deviceGr
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// tellTime reports whether there is a stamp. It needs l.mu.
+func (l *lab) tellTime(arrival *caller.Arrival) bool {
+	l.apply(nil)
+	if arrival == nil || l.table.Version() < lock.StampsVersion {
+		return false
+	}
+	arrival.Observe(uint64(l.table.Stamp()))
+	return true
+}
+
+func (l *lab) ping(ctx context.Context) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pings++; l.pings <= l.lostPings {
+		return client.ErrUnavailable
+	}
+	l.tellTime(caller.TurnOf(ctx).Arrival)
+	return nil
 }
 
 func (l *lab) inspect(_ context.Context, keys []string) (found []*client.Inspection, _ error) {
@@ -192,7 +237,7 @@ func (g *labGrant) check(ctx context.Context, devices pool.Devices) (map[string]
 	failures := map[string]*checkFailure{}
 	for _, key := range devices.Keys() {
 		g.job.checks++
-		if !g.use(ctx, []string{key}, cmp.Or(g.job.checkTime, labCheckTime)) {
+		if !g.use(ctx, []string{key}, g.checkTimeAt(key)) {
 			return nil, context.Cause(ctx)
 		}
 		g.mu.Lock()
@@ -201,9 +246,22 @@ func (g *labGrant) check(ctx context.Context, devices pool.Devices) (map[string]
 		} else if d.isDead || time.Now().Before(d.upAt) {
 			failures[key] = &checkFailure{text: "no answer", exitCode: 1}
 		}
+		if failure := failures[key]; failure != nil {
+			failure.at = time.Now()
+		}
 		g.mu.Unlock()
 	}
 	return failures, nil
+}
+
+func (g *labGrant) checkTimeAt(key string) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	waits := g.job.checkWaits
+	if d := g.devices[key]; !d.isDead {
+		waits = min(waits, time.Until(d.upAt))
+	}
+	return max(cmp.Or(g.job.checkTime, labCheckTime), waits)
 }
 
 // use reports false if ctx has cut it short.
@@ -229,11 +287,17 @@ func (l *lab) start(job labJob) *labJob {
 	job.ended, job.came, job.take = make(chan struct{}), time.Now(), max(job.take, 1)
 	flags := RunFlags{Pool: l.path, Check: new(""), lockFlags: lockFlags{Take: &job.take}}
 	warn := func(text string) { job.warnings = append(job.warnings, text) }
-	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, inspect: l.inspect, report: func(string) {}}
+	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, inspect: l.inspect, ping: l.ping, report: func(string) {}}
+	if job.onReport != nil {
+		s.report = job.onReport
+	}
 	if s.wait == 0 {
 		s.wait = poolWait
 	}
 	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return l.acquire(ctx, &job, ask) }
+	l.mu.Lock()
+	l.arrived = append(l.arrived, &job)
+	l.mu.Unlock()
 	l.jobs.Go(func() {
 		defer close(job.ended)
 		var grant deviceGrant
@@ -251,6 +315,7 @@ func (g *labGrant) runCommand() {
 	if len(g.keys) != g.job.take || slices.ContainsFunc(g.keys, func(key string) bool { return g.devices[key].isOut }) {
 		g.Errorf("job %s wants %d devices that are in, and has started on %v", g.job.name, g.job.take, g.keys)
 	}
+	g.referee.started(g.job)
 	g.mu.Unlock()
 	g.use(g.ctx, g.keys, g.job.length)
 	g.mu.Lock()
@@ -294,12 +359,13 @@ func (l *lab) wantToRunInOrder(jobs []*labJob) {
 	}
 }
 
-// keepQueueFull lets small jobs arrive until the test ends, so that this many of them are there at any time.
-func (l *lab) keepQueueFull(count int, length time.Duration) {
+// keepQueueFull lets copies of job arrive until the test ends, so that this many of them are there at any time.
+func (l *lab) keepQueueFull(count int, job labJob) {
+	job.name = "small"
 	for range count {
 		l.jobs.Go(func() {
 			for l.ctx.Err() == nil {
-				<-l.start(labJob{name: "small", length: length}).ended
+				<-l.start(job).ended
 			}
 		})
 	}

@@ -24,6 +24,7 @@ type deviceAsk struct {
 	keys    []string
 	take    int
 	wait    time.Duration // 0 tries once
+	since   time.Time     // when the job began to wait
 	what    string        // what the job says that it waits for
 }
 
@@ -63,16 +64,21 @@ func sendRequest(
 	}()
 	select {
 	case <-sent:
-	case <-r.done():
+	case <-ended.Done():
 	}
 	return r
 }
 
-func (r *deviceRequest) done() <-chan struct{} {
-	if r == nil {
-		return nil
+// awaitAny returns when one of the requests has ended, the pause is over, or ctx is done.
+func awaitAny(ctx context.Context, pause time.Duration, requests []*deviceRequest) {
+	ctx, cancel := context.WithTimeout(ctx, pause)
+	defer cancel()
+	for _, r := range requests {
+		if r != nil {
+			defer context.AfterFunc(r.ended, cancel)()
+		}
 	}
-	return r.ended.Done()
+	<-ctx.Done()
 }
 
 func (r *deviceRequest) hasEnded() bool { return r != nil && r.ended.Err() != nil }
@@ -91,7 +97,16 @@ func (r *deviceRequest) withdraw() {
 		return
 	}
 	r.cancel()
-	if <-r.done(); r.err == nil {
+	if <-r.ended.Done(); r.err == nil {
 		r.grant.giveBack()
 	}
+}
+
+// withdrawAll withdraws all at once, because giving back a grant waits for seconds if no server answers.
+func withdrawAll(requests []*deviceRequest) {
+	var withdrawals sync.WaitGroup
+	for _, r := range requests {
+		withdrawals.Go(r.withdraw)
+	}
+	withdrawals.Wait()
 }

@@ -61,7 +61,7 @@ func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Cl
 }
 
 func (j poolJob) search(ctx context.Context, c *client.Client, wait time.Duration) (*client.Set, error) {
-	s := deviceSearch{devices: j.devices, wait: wait, report: j.report}
+	s := deviceSearch{devices: j.devices, wait: wait, ping: c.Ping, report: j.report}
 	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return j.acquire(ctx, c, ask) }
 	s.inspect = func(ctx context.Context, keys []string) ([]*client.Inspection, error) {
 		return look.InspectAll(ctx, c, keys)
@@ -83,7 +83,7 @@ func (j poolJob) acquire(ctx context.Context, c *client.Client, ask deviceAsk) (
 	flags.Wait = input.WaitTime(ask.wait)
 	flags.wantedOfPool = ask.what
 	if ask.purpose == toRun && ask.wait > 0 {
-		defer flags.showQueueing(j.globals.Out, c, keys)()
+		defer flags.showQueueing(j.globals.Out, c, keys, ask.since)()
 	}
 	set, err := flags.acquireSet(ctx, c, keys, ask.wait)
 	if err != nil {

@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -28,25 +29,29 @@ var errMainEnded = errors.New("the request for good devices has ended")
 
 // deviceSearch is ticket run --pool until it holds good devices.
 //
-// Each of its requests carries the stamp of the job's arrival, so asking again costs no position. The job therefore
+// Its requests for good devices carry the stamp of the job's arrival, so asking again costs no position. The job therefore
 // always asks for exactly the devices that it takes to be good. It sends a new request before it gives up anything,
 // or a later job would get what it had reserved. Before rules 6 there are no stamps, and it asks again only if it must.
+//
+// That stamp buys one chance at each device. See health for what happens to a device that fails its check.
 type deviceSearch struct {
 	devices *deviceList
 	wait    time.Duration // 0 tries each free device once
 	acquire func(ctx context.Context, a deviceAsk) (deviceGrant, error)
 	inspect func(ctx context.Context, keys []string) ([]*client.Inspection, error)
+	ping    func(ctx context.Context) error
 	report  func(text string)
 
-	began   time.Time
-	arrival caller.Arrival
-	main    *deviceRequest // for the good devices; nil while there are too few
-	side    *deviceRequest // for one device that is due for a check; nil if none is
-	kept    []*candidate   // grants that the job cannot start on yet
+	began    time.Time
+	arrival  caller.Arrival
+	main     *deviceRequest   // for the good devices; nil while there are too few
+	rechecks []*deviceRequest // for the devices that are due for a check; one each, because their positions differ
+	kept     []*candidate     // grants that the job cannot start on yet
 
+	hasPinged   bool      // a server has answered fetchStamp, if only without a stamp
 	wasAdmitted bool      // a server has let one of its requests in
 	wasBusy     bool      // the latest main request has met a quota or a cap
-	sideAt      time.Time // the end of the pause after a side request that has failed
+	recheckAt   time.Time // the end of the pause after the request for a recheck has failed
 	idleCheckAt time.Time
 	reportAt    time.Time // when it next says that it waits outside the queue
 }
@@ -121,18 +126,38 @@ func (s *deviceSearch) ask(ctx context.Context) error {
 		spent = append(spent, c)
 		return true
 	})
-	s.main = s.update(ctx, s.main, toRun, s.notKept(s.devices.good()))
-	if !time.Now().Before(s.sideAt) {
-		s.side = s.update(ctx, s.side, toRecheck, s.notKept(s.devices.dueForCheck()))
+	s.updateMain(ctx)
+	if !time.Now().Before(s.recheckAt) {
+		s.updateRechecks(ctx)
 	}
 	giveBack(spent)
-	if s.devices.hasEnoughGood() {
+	if s.main == nil {
+		s.fetchStamp(ctx)
+	}
+	s.reportIfOutside()
+	return nil
+}
+
+// fetchStamp is for a job that arrives while too few devices are in. It sends no request that would fetch its stamp,
+// so it would rank behind all who come before the repair. After an error, the next call tries again.
+func (s *deviceSearch) fetchStamp(ctx context.Context) {
+	if s.hasPinged || s.hasStamp() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.waitLeft())
+	defer cancel()
+	s.hasPinged = s.ping(caller.InTurn(ctx, &caller.Turn{Arrival: &s.arrival})) == nil
+}
+
+// reportIfOutside is silent while the job keeps a grant, or its log would deny that it is in the way of others.
+func (s *deviceSearch) reportIfOutside() {
+	switch now := time.Now(); {
+	case s.devices.hasEnoughGood():
 		s.reportAt = time.Time{}
-	} else if now := time.Now(); !now.Before(s.reportAt) {
+	case len(s.kept) == 0 && !now.Before(s.reportAt):
 		s.reportAt = now.Add(waitReportEvery)
 		s.report(s.devices.withFaults("waiting outside the queue for " + s.devices.wanted() + ", because too few are good"))
 	}
-	return nil
 }
 
 // askOnce is ask after the end of the wait. A single try cannot queue for what the job still has, so that goes first.
@@ -162,27 +187,59 @@ func (s *deviceSearch) keeps(c *candidate) bool {
 	return false
 }
 
-// notKept leaves out the devices of kept grants, for which a request would wait behind the job itself.
-func (s *deviceSearch) notKept(keys []string) []string {
-	return slices.DeleteFunc(keys, func(key string) bool {
-		return slices.ContainsFunc(s.kept, func(c *candidate) bool { return slices.Contains(c.Keys(), key) })
-	})
+func (s *deviceSearch) isKept(key string) bool {
+	return slices.ContainsFunc(s.kept, func(c *candidate) bool { return slices.Contains(c.Keys(), key) })
 }
 
-// update returns the request for these keys that takes the place of old, or old if that will do. Either may be nil.
-func (s *deviceSearch) update(ctx context.Context, old *deviceRequest, p purpose, keys []string) *deviceRequest {
-	var next *deviceRequest
+// notKept leaves out the devices of kept grants, for which a request would wait behind the job itself.
+func (s *deviceSearch) notKept(keys []string) []string { return slices.DeleteFunc(keys, s.isKept) }
+
+// keysToRunOn returns the keys for the main request. If an idle check has met a board that may be rebooting, and too few
+// others are good, that board stays in the request. Otherwise a large job would have to withdraw, and later jobs would
+// take the devices that it has spent hours reserving.
+func (s *deviceSearch) keysToRunOn() []string {
+	keys := s.notKept(s.devices.good())
+	if s.main == nil || s.devices.hasEnoughGood() {
+		return keys
+	}
+	for _, key := range s.main.keys {
+		if s.isKept(key) && s.devices.mayBeRebooting([]string{key}) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// updateMain replaces the main request, unless that will do.
+func (s *deviceSearch) updateMain(ctx context.Context) {
+	old, keys := s.main, s.keysToRunOn()
 	switch {
-	case len(keys) < s.takeFor(p):
+	case len(keys) < s.devices.take:
+		s.main = nil
 	case old != nil && sameKeys(old.keys, keys):
-		return old
-	case old != nil && p == toRun && !s.hasStamp() && !s.isWorthItsPosition(ctx, old.keys, keys):
-		return old
+		return
+	case old != nil && !s.hasStamp() && !s.isWorthItsPosition(ctx, old.keys, keys):
+		return
 	default:
-		next = s.send(ctx, p, keys, s.waitLeft())
+		s.main = s.send(ctx, toRun, keys, s.waitLeft())
 	}
 	old.withdraw()
-	return next
+}
+
+// updateRechecks asks for the devices that are due for a check. It asks for no more once it has got one, because it can
+// check only one at a time, and would take the others from their users for nothing.
+func (s *deviceSearch) updateRechecks(ctx context.Context) {
+	old := s.rechecks
+	s.rechecks = nil
+	for _, key := range s.notKept(s.devices.dueForCheck()) {
+		if i := slices.IndexFunc(old, func(r *deviceRequest) bool { return r.keys[0] == key }); i >= 0 {
+			s.rechecks = append(s.rechecks, old[i])
+			old = slices.Delete(old, i, i+1)
+		} else if !slices.ContainsFunc(s.rechecks, (*deviceRequest).hasEnded) {
+			s.rechecks = append(s.rechecks, s.send(ctx, toRecheck, []string{key}, s.waitLeft()))
+		}
+	}
+	withdrawAll(old)
 }
 
 // isWorthItsPosition reports whether a job without a stamp should go to the back of the queue to ask for the wanted keys.
@@ -201,20 +258,25 @@ func (s *deviceSearch) isWorthItsPosition(ctx context.Context, asked, wanted []s
 	return err == nil && len(unheld) >= s.devices.take
 }
 
-func (s *deviceSearch) takeFor(p purpose) int {
+func (s *deviceSearch) send(ctx context.Context, p purpose, keys []string, wait time.Duration) *deviceRequest {
+	ask := deviceAsk{purpose: p, keys: keys, take: 1, wait: wait, since: s.began, what: s.devices.withFaults(s.devices.wanted())}
 	if p == toRun {
-		return s.devices.take
+		ask.take = s.devices.take
 	}
-	return 1
+	return sendRequest(ctx, s.turnFor(ask), ask, s.acquire)
 }
 
-func (s *deviceSearch) send(ctx context.Context, p purpose, keys []string, wait time.Duration) *deviceRequest {
-	turn := &caller.Turn{Ahead: p != toRun} // a check must get a device that the main request has reserved
-	if s.wait > 0 {
+// turnFor says where a request belongs in the queues.
+func (s *deviceSearch) turnFor(ask deviceAsk) *caller.Turn {
+	turn := &caller.Turn{Ahead: ask.purpose != toRun} // a check must get a device that the main request has reserved
+	switch {
+	case s.wait == 0:
+	case ask.purpose == toRecheck:
+		turn.Arrival = cmp.Or(s.devices.healthOf(ask.keys[0]).position, &s.arrival)
+	default:
 		turn.Arrival = &s.arrival
 	}
-	ask := deviceAsk{purpose: p, keys: keys, take: s.takeFor(p), wait: wait, what: s.devices.withFaults(s.devices.wanted())}
-	return sendRequest(ctx, turn, ask, s.acquire)
+	return turn
 }
 
 // nextCandidate returns nil if it is time to read the file again.
@@ -227,21 +289,17 @@ func (s *deviceSearch) nextCandidate(ctx context.Context) (*candidate, error) {
 		pause = min(pause, time.Until(c.dueAt))
 	}
 	if !s.isIdleCheckDue() {
-		select {
-		case <-ctx.Done():
-		case <-s.main.done():
-		case <-s.side.done():
-		case <-time.After(pause):
-		}
+		awaitAny(ctx, pause, append([]*deviceRequest{s.main}, s.rechecks...))
 	}
+	ended := slices.IndexFunc(s.rechecks, (*deviceRequest).hasEnded)
 	due := slices.IndexFunc(s.kept, func(c *candidate) bool { return c.outcome == failed && !time.Now().Before(c.dueAt) })
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case s.main.hasEnded():
 		return s.endMain(ctx)
-	case s.side.hasEnded():
-		return s.endSide(), nil
+	case ended >= 0:
+		return s.endRecheck(ended), nil
 	case due >= 0:
 		c := s.kept[due]
 		s.kept, c.purpose = slices.Delete(s.kept, due, due+1), toRecheck
@@ -269,27 +327,29 @@ func (s *deviceSearch) endMain(ctx context.Context) (*candidate, error) {
 	return nil, nil
 }
 
-// endSide takes the result of the side request. Its errors end no search, because the job may not need that device.
-func (s *deviceSearch) endSide() *candidate {
-	r := s.side
-	if s.side = nil; r.err != nil {
-		s.sideAt = time.Now().Add(rereadEvery)
+// endRecheck takes the result of a recheck's request. An error ends no search, because the job may not need that device.
+func (s *deviceSearch) endRecheck(i int) *candidate {
+	r := s.rechecks[i]
+	s.rechecks = slices.Delete(s.rechecks, i, i+1)
+	if r.err != nil {
+		s.recheckAt = time.Now().Add(rereadEvery)
 	}
 	return r.candidate()
 }
 
 // isIdleCheckDue is for a job that needs several devices. A dead device is idle, so it is the first that the job
 // reserves. Unless the job finds that out, it keeps others from good devices for a grant that it cannot use.
-// The check must end well within the wait, or the main request could time out behind it.
+// The check must end well within the wait, or the main request could time out behind it. Nor may it use up the
+// rebootTime of a board on which that request depends.
 func (s *deviceSearch) isIdleCheckDue() bool {
 	return s.devices.take > 1 && s.main != nil && s.hasStamp() && s.waitLeft() > 2*checkTimeLimit &&
-		!time.Now().Before(s.idleCheckAt) && len(s.devices.unchecked()) > 0
+		!time.Now().Before(s.idleCheckAt) && len(s.devices.unchecked()) > 0 && s.devices.hasEnoughGood()
 }
 
 // tryIdleDevice returns nil if no unchecked device is free for this job.
 func (s *deviceSearch) tryIdleDevice(ctx context.Context) *candidate {
 	r := s.send(ctx, toCheckIdle, s.devices.unchecked(), 0)
-	if <-r.done(); r.err != nil {
+	if <-r.ended.Done(); r.err != nil {
 		s.idleCheckAt = time.Now().Add(idleCheckEvery)
 	}
 	return r.candidate()
@@ -315,6 +375,7 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 			s.devices.record(key, failure)
 			if s.hasStamp() {
 				s.devices.allowReboot(key, began, c.contended)
+				s.devices.giveUpUnlessInDoubt(key)
 			}
 		}
 	}
@@ -349,10 +410,10 @@ func (c *candidate) outcomeWithoutCheck() outcome {
 	return unwanted
 }
 
-// check withdraws the side request first. Checks run one at a time, so a device that it got would lie idle.
+// check withdraws the requests for rechecks first. Checks run one at a time, so a device that they got would lie idle.
 func (s *deviceSearch) check(ctx context.Context, c *candidate) (map[string]*checkFailure, error) {
-	s.side.withdraw()
-	s.side = nil
+	withdrawAll(s.rechecks)
+	s.rechecks = nil
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	if c.purpose == toRecheck && s.main != nil {
@@ -371,9 +432,9 @@ func (s *deviceSearch) reject(c *candidate, o outcome, faults ...string) outcome
 
 func (s *deviceSearch) giveUpAll() {
 	s.main.withdraw()
-	s.side.withdraw()
+	withdrawAll(s.rechecks)
 	giveBack(s.kept)
-	s.main, s.side = nil, nil
+	s.main, s.rechecks = nil, nil
 	s.kept = nil
 }
 

@@ -3,7 +3,6 @@ package hold
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -12,58 +11,12 @@ import (
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/lock"
-	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
 )
 
 func beforeStamps(s *lock.Settings) { s.Version = lock.JobsVersion }
 
 func alwaysFails(string) *checkFailure { return &checkFailure{text: "a typo", exitCode: 1} }
-
-func seconds(random *rand.Rand, most int) time.Duration {
-	return time.Duration(random.Int64N(int64(most) * int64(time.Second)))
-}
-
-// The lab itself fails if two jobs share a device, or one starts on a device that is out.
-func TestEachJobThatCanRunDoesSoWhateverHappensToTheDevices(t *testing.T) {
-	t.Parallel()
-	seed := need.Seed(t)
-	for run := range need.Size(uint64(20), 1000) {
-		random := rand.New(rand.NewPCG(seed, run))
-		devices := 2 + random.IntN(5)
-		t.Run(fmt.Sprint(run), func(t *testing.T) {
-			inLab(t, devices, nil, func(l *lab) { troubleTheDevices(l, random, devices) })
-		})
-	}
-}
-
-func troubleTheDevices(l *lab, random *rand.Rand, devices int) {
-	anyDevice := func() string { return fmt.Sprint(random.IntN(devices)) }
-	l.reboot = seconds(random, 15) * time.Duration(random.IntN(2))
-	deadForGood := random.IntN(2)
-	l.keepQueueFull(devices+2, 5*time.Second+seconds(random, 30))
-	var jobs []*labJob
-	for i := range 30 {
-		time.Sleep(seconds(random, 15))
-		switch random.IntN(6) {
-		case 0:
-			l.takeOut([]string{anyDevice(), anyDevice(), anyDevice()}[random.IntN(4):]...)
-		case 1, 2:
-			l.setDead(anyDevice(), random.IntN(2) == 0)
-		default:
-			take := 1 + random.IntN(devices-deadForGood)
-			jobs = append(jobs, l.start(labJob{name: fmt.Sprint(i), take: take, length: seconds(random, 20)}))
-		}
-	}
-	l.takeOut()
-	for i := range devices {
-		l.setDead(fmt.Sprint(i), i < deadForGood)
-	}
-	if deadForGood > 0 {
-		l.start(labJob{name: "hopeless", take: devices})
-	}
-	l.wantToRun(jobs...)
-}
 
 func TestEditsOfTheFileLeaveTheOrderAlone(t *testing.T) {
 	t.Parallel()
@@ -122,9 +75,111 @@ func TestAJobGetsABusyBoardThatWasDeadAtItsFirstTurn(t *testing.T) {
 		l.setDead("0", true)
 		job := l.start(labJob{name: "first", wait: 15 * time.Minute})
 		time.Sleep(5 * time.Minute)
-		l.keepQueueFull(3, 30*time.Second)
+		l.keepQueueFull(3, labJob{length: 30 * time.Second})
 		l.setDead("0", false)
 		l.wantToRun(job)
+	})
+}
+
+func TestAJobReachesABusyRepairedDeviceBesideADeadOne(t *testing.T) {
+	t.Parallel()
+	inLab(t, 2, nil, func(l *lab) {
+		l.setDead("0", true)
+		l.setDead("1", true)
+		job := l.start(labJob{name: "first", wait: 20 * time.Minute})
+		time.Sleep(2 * time.Minute)
+		l.keepQueueFull(4, labJob{length: 2 * time.Minute}) // the queue is longer than the pause between two rechecks
+		time.Sleep(time.Minute)
+		l.setDead("1", false)
+		l.wantToRun(job)
+	})
+}
+
+func TestSlowChecksOfDeadDevicesLeaveTimeForARepairedOne(t *testing.T) {
+	t.Parallel()
+	inLab(t, 3, nil, func(l *lab) {
+		for key := range l.devices {
+			l.setDead(key, true)
+		}
+		job := l.start(labJob{wait: 15 * time.Minute, checkTime: checkTimeLimit})
+		time.Sleep(10 * time.Minute)
+		l.setDead("2", false)
+		l.wantToRun(job)
+	})
+}
+
+func TestJobsThatArriveWhileTheDeviceIsOutRunInOrder(t *testing.T) {
+	t.Parallel()
+	for lostPings := range 2 {
+		inLab(t, 1, nil, func(l *lab) {
+			l.lostPings = lostPings
+			l.takeOut("0")
+			var jobs []*labJob
+			for i := range 8 {
+				jobs = append(jobs, l.start(labJob{name: fmt.Sprint(i), length: time.Second}))
+				time.Sleep(2700 * time.Millisecond)
+			}
+			l.takeOut()
+			l.wantToRunInOrder(jobs)
+		})
+	}
+}
+
+func TestAServerWithoutStampsIsPingedOnce(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, beforeStamps, func(l *lab) {
+		l.takeOut("0")
+		job := l.start(labJob{})
+		time.Sleep(time.Minute)
+		l.takeOut()
+		if l.wantToRun(job); l.pings != 1 {
+			l.Errorf("the job has sent %d pings", l.pings)
+		}
+	})
+}
+
+func TestALargeJobKeepsWhatItHasReservedWhileAnIdleBoardReboots(t *testing.T) {
+	t.Parallel()
+	for _, checkTime := range []time.Duration{labCheckTime, 11 * time.Second} {
+		inLab(t, 3, nil, func(l *lab) {
+			l.devices["0"].upAt = time.Now().Add(15 * time.Second)
+			held := l.occupy("2")
+			large := l.start(labJob{name: "large", take: 3, checkTime: checkTime})
+			small := l.start(labJob{name: "small", length: 10 * time.Minute})
+			time.Sleep(time.Minute)
+			held.giveBack()
+			l.wantToRunInOrder([]*labJob{large, small})
+		})
+	}
+}
+
+func TestChecksOfOtherBoardsDoNotCostALargeJobItsChanceAtARebootingOne(t *testing.T) {
+	t.Parallel()
+	inLab(t, 3, nil, func(l *lab) {
+		l.devices["0"].upAt = time.Now().Add(15 * time.Second)
+		large := l.start(labJob{name: "large", take: 3, checkTime: 10 * time.Second})
+		later := l.start(labJob{name: "later", take: 3, length: 10 * time.Minute})
+		l.wantToRunInOrder([]*labJob{large, later})
+	})
+}
+
+func TestAJobSaysThatItIsOutsideTheQueueOnlyOnceItHoldsNothing(t *testing.T) {
+	t.Parallel()
+	inLab(t, 2, nil, func(l *lab) {
+		l.setDead("0", true)
+		reports := 0
+		job := l.start(labJob{take: 2, wait: time.Minute, onReport: func(text string) {
+			if !strings.Contains(text, "outside the queue") {
+				return
+			}
+			reports++
+			if found, _ := l.inspect(l.ctx, []string{"1"}); found[0].Holders > 0 {
+				l.Errorf("the job holds a good device, and says %q", text)
+			}
+		}})
+		if job.wantToFail(l); reports != 1 {
+			l.Errorf("the job has said it %d times", reports)
+		}
 	})
 }
 
@@ -171,7 +226,7 @@ func TestAJobWhoseCheckAlwaysFailsCostsOthersLittle(t *testing.T) {
 	t.Parallel()
 	inLab(t, 1, nil, func(l *lab) {
 		l.start(labJob{name: "mistyped", check: alwaysFails})
-		l.keepQueueFull(2, 10*time.Second)
+		l.keepQueueFull(2, labJob{length: 10 * time.Second})
 		time.Sleep(poolWait)
 		l.mu.Lock()
 		defer l.mu.Unlock()

@@ -29,7 +29,8 @@ const (
 const notableLease = time.Minute
 
 // showQueueing says what the job waits for, and who is in its way, until stop is called. stop never waits.
-func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys keyList) (stop func()) {
+// since is when the job began to wait, which for a pool can be many requests ago.
+func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys keyList, since time.Time) (stop func()) {
 	what := "the lock " + output.Printable(string(keys))
 	if f.Take != nil {
 		what = cmp.Or(f.wantedOfPool, fmt.Sprintf("%d of %s", *f.Take, output.Printable(string(keys))))
@@ -37,7 +38,7 @@ func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys key
 	stopShowing := showWaiting(out, what, f.wait())
 	ctx, cancel := context.WithCancel(context.Background())
 	hasLog := f.wantedOfPool != "" || os.Getenv("CI") != ""
-	go reportWait(ctx, out, what, hasLog, func() ([]*client.Inspection, error) { return look.InspectAll(ctx, c, keys.sorted()) })
+	go reportWait(ctx, out, what, since, hasLog, func() ([]*client.Inspection, error) { return look.InspectAll(ctx, c, keys.sorted()) })
 	return func() {
 		stopShowing()
 		cancel()
@@ -46,8 +47,7 @@ func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys key
 
 // reportWait prints what inspect finds, until ctx is done. Unless the job has a log, it does so only
 // on a terminal, because cron would send it as mail.
-func reportWait(ctx context.Context, o *output.Streams, what string, hasLog bool, inspect func() ([]*client.Inspection, error)) {
-	began := time.Now()
+func reportWait(ctx context.Context, o *output.Streams, what string, since time.Time, hasLog bool, inspect func() ([]*client.Inspection, error)) {
 	for pause := firstWaitReport; sleep.For(ctx, pause); pause = waitReportEvery {
 		if o.Quiet || o.JSON || !hasLog && !output.IsWatched(o.Stderr) {
 			continue
@@ -60,7 +60,7 @@ func reportWait(ctx context.Context, o *output.Streams, what string, hasLog bool
 		if err != nil {
 			lines = []string{"cannot tell who is in the way: " + err.Error()}
 		}
-		o.Warnf("still waiting after %v for %s\n  %s", time.Since(began).Round(time.Second), what, strings.Join(lines, "\n  "))
+		o.Warnf("still waiting after %v for %s\n  %s", time.Since(since).Round(time.Second), what, strings.Join(lines, "\n  "))
 	}
 }
 
@@ -79,7 +79,7 @@ func describeObstacles(found []*client.Inspection) (lines []string) {
 		}
 	}
 	if waiters == 1 {
-		return append(lines, "no other job is waiting")
+		return append(lines, "no other job is in the queue")
 	}
 	return append(lines, fmt.Sprintf("%d jobs are waiting, including this one", waiters))
 }
@@ -98,8 +98,9 @@ func describeState(found *client.Inspection) string {
 	case look.StateFree:
 		return "free"
 	case look.StateReserved:
+		// After a change of leader, a large job keeps its keys until it has reconnected, but is not counted as a waiter.
 		if found.Waiters == 1 {
-			return "reserved for this job"
+			return "reserved for this job, or for an earlier one that is reconnecting"
 		}
 		return "reserved for the first waiter, which needs more keys"
 	}

@@ -13,13 +13,13 @@ import (
 )
 
 func TestAWaitIsReportedSoonAndThenRarely(t *testing.T) {
-	const report = `ticket: still waiting after 3s for it
+	const report = `ticket: still waiting after 1m33s for it
   cannot tell who is in the way: no leader
-ticket: still waiting after 3m3s for it
+ticket: still waiting after 4m33s for it
   a c: held by alice for 5.0s so far
   b: held by bob for 5.0s so far, with 2m30s of its lease left
   d: reserved for the first waiter, which needs more keys
-  e: reserved for this job
+  e: reserved for this job, or for an earlier one that is reconnecting
   3 jobs are waiting, including this one
 `
 	found := []*client.Inspection{
@@ -44,7 +44,7 @@ ticket: still waiting after 3m3s for it
 			defer cancel()
 			var printed strings.Builder
 			c.out.Stderr = &printed
-			reportWait(ctx, &c.out, "it", c.hasLog, func() ([]*client.Inspection, error) {
+			reportWait(ctx, &c.out, "it", time.Now().Add(-90*time.Second), c.hasLog, func() ([]*client.Inspection, error) {
 				if printed.Len() == 0 {
 					return nil, errors.New("no leader")
 				}

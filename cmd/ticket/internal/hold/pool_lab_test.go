@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -102,7 +103,8 @@ func (l *lab) takeOut(keys ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var lines []string
-	for key, d := range l.devices {
+	for _, key := range slices.Sorted(maps.Keys(l.devices)) {
+		d := l.devices[key]
 		if d.isOut = slices.Contains(keys, key); d.isOut {
 			key += " out"
 		}

@@ -108,6 +108,16 @@ func TestSlowChecksOfDeadDevicesLeaveTimeForARepairedOne(t *testing.T) {
 	})
 }
 
+func TestAJobDoesNotTakeEveryFailedDeviceForEachRecheck(t *testing.T) {
+	t.Parallel()
+	inLab(t, 16, nil, func(l *lab) {
+		job := l.start(labJob{wait: 10 * time.Minute, checkTime: 5 * time.Second, check: alwaysFails})
+		if job.wantToFail(l); l.asked > 3*uint64(job.checks) {
+			l.Errorf("the job has sent %d requests for %d checks", l.asked, job.checks)
+		}
+	})
+}
+
 func TestJobsThatArriveWhileTheDeviceIsOutRunInOrder(t *testing.T) {
 	t.Parallel()
 	for lostPings := range 2 {
@@ -142,7 +152,7 @@ func TestALargeJobKeepsWhatItHasReservedWhileAnIdleBoardReboots(t *testing.T) {
 	t.Parallel()
 	for _, checkTime := range []time.Duration{labCheckTime, 11 * time.Second} {
 		inLab(t, 3, nil, func(l *lab) {
-			l.devices["0"].upAt = time.Now().Add(15 * time.Second)
+			l.devices["0"].upAt = time.Now().Add(16 * time.Second)
 			held := l.occupy("2")
 			large := l.start(labJob{name: "large", take: 3, checkTime: checkTime})
 			small := l.start(labJob{name: "small", length: 10 * time.Minute})

@@ -37,8 +37,8 @@ type health struct {
 }
 
 // isInDoubt goes by the time of the failure, and not by the clock. A job checks one device at a time, so the checks of
-// the others can use up rebootTime. A large job would then go to the back of the queue for a board that has booted since.
-func (h *health) isInDoubt() bool { return h.failure.at.Before(h.keepUntil) }
+// the others can use up rebootTime. A large job would then give up on a board that has booted since.
+func (h health) isInDoubt() bool { return h.failure != nil && h.failure.at.Before(h.keepUntil) }
 
 // healthOf returns the zero value for an unchecked device.
 func (l *deviceList) healthOf(key string) health {
@@ -86,17 +86,32 @@ func (l *deviceList) giveUpUnlessInDoubt(key string) {
 	}
 }
 
-// mayBeRebooting reports whether it is worth waiting for the failed ones among these devices.
+// mayBeRebooting reports whether it is worth keeping the failed ones among these devices.
+//
+// A job that depends on devices in doubt keeps them even after rebootTime, until it has checked them again. On a busy
+// host each grant has a board that is rebooting, so a large job whose checks take 20 s together would never start.
 func (l *deviceList) mayBeRebooting(keys []string) (isWorth bool) {
+	dependsOnDoubt := l.dependsOnDoubt()
 	for _, key := range keys {
-		if failure := l.failureOf(key); failure != nil {
-			if !failure.mayPass() {
+		if h := l.healthOf(key); h.failure != nil {
+			if !h.failure.mayPass() {
 				return false
 			}
-			isWorth = isWorth || time.Now().Before(l.health[key].keepUntil)
+			isWorth = isWorth || time.Now().Before(h.keepUntil) || dependsOnDoubt && h.isInDoubt()
 		}
 	}
 	return isWorth
+}
+
+// dependsOnDoubt reports whether too few devices are good, but those in doubt would make up for it.
+func (l *deviceList) dependsOnDoubt() bool {
+	inDoubt := slices.DeleteFunc(l.in(), func(key string) bool { return !l.healthOf(key).isInDoubt() })
+	good := len(l.good())
+	return good < l.take && good+len(inDoubt) >= l.take
+}
+
+func (l *deviceList) hasPassed(key string) bool {
+	return l.health[key] != nil && l.failureOf(key) == nil
 }
 
 // good returns the keys of the devices that are in, and have not failed their latest check.

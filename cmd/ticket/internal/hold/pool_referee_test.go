@@ -79,15 +79,10 @@ func (r *referee) started(job *labJob) {
 	}
 	for _, large := range r.arrived {
 		isWaiting := large.ran.IsZero() && !large.isHopeless() && r.ctx.Err() == nil
-		if isWaiting && large.take == len(r.devices) && large.came.After(r.soundSince) && large.cameBefore(job) && r.outlastsReboot(large) {
+		if isWaiting && large.take == len(r.devices) && large.came.After(r.soundSince) && large.cameBefore(job) {
 			r.Errorf("job %s has passed job %s, which needs all devices, although none is broken", job.name, large.name)
 		}
 	}
-}
-
-// outlastsReboot reports whether job's check passes on a rebooting device, or can be repeated within the 20 s.
-func (r *referee) outlastsReboot(job *labJob) bool {
-	return max(job.checkTime, job.checkWaits) >= r.reboot || time.Duration(job.take)*job.checkTime < 20*time.Second
 }
 
 // countDelays charges the time since its last call to the hopeless jobs that are in the way of sound ones.
@@ -125,7 +120,8 @@ func (r *referee) blockerOf(key string) *labJob {
 }
 
 func (r *referee) charge(d delay, passed time.Duration) {
-	allowed := d.by.mostDelay(len(r.devices))
+	// Any job holds a device that has just come back in for 2.5 s, until the others have read the file.
+	allowed := d.by.mostDelay(len(r.devices)) + time.Duration(len(r.devices))*2500*time.Millisecond
 	if d.by.take > 1 { // it may reserve each device for 30 s before it notices that this is idle
 		allowed += time.Duration(len(r.devices)) * 30 * time.Second
 	}

@@ -62,7 +62,8 @@ type candidate struct {
 	purpose   purpose
 	contended bool // its request had to wait, so another job has just had the devices
 	outcome   outcome
-	dueAt     time.Time // if it is kept: when it is checked again, or is no longer too new
+	variables map[string]string // with which its checks began
+	dueAt     time.Time         // if it is kept: when it is checked again, or is no longer too new
 }
 
 // outcome is what the examination of a candidate has found.
@@ -298,12 +299,12 @@ func (s *deviceSearch) nextCandidate(ctx context.Context) (*candidate, error) {
 		return nil, ctx.Err()
 	case s.main.hasEnded():
 		return s.endMain(ctx)
-	case ended >= 0:
-		return s.endRecheck(ended), nil
-	case due >= 0:
+	case due >= 0: // before other rechecks, which may never cease, while later jobs wait for the kept devices
 		c := s.kept[due]
 		s.kept, c.purpose = slices.Delete(s.kept, due, due+1), toRecheck
 		return c, nil
+	case ended >= 0:
+		return s.endRecheck(ended), nil
 	case s.isIdleCheckDue():
 		return s.tryIdleDevice(ctx), nil
 	}
@@ -367,10 +368,16 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 	if rest := time.Until(c.dueAt); s.hasStamp() && rest > 0 && rest+rereadEvery < s.waitLeft() {
 		return tooNew, nil
 	}
+	toCheck := slices.Clone(keys)
+	if c.outcome == failed { // checking the good ones again would only keep other jobs waiting for longer
+		toCheck = slices.DeleteFunc(toCheck, s.devices.hasPassed)
+	} else {
+		c.variables = granted.Variables()
+	}
 	began := time.Now()
-	failures, err := s.check(ctx, c)
+	failures, err := s.check(ctx, c, toCheck)
 	c.dueAt = time.Now().Add(rereadEvery)
-	for _, key := range keys {
+	for _, key := range toCheck {
 		if failure := failures[key]; err == nil || failure != nil && failure.isStuck {
 			s.devices.record(key, failure)
 			if s.hasStamp() {
@@ -394,7 +401,7 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 	switch faults := s.devices.faults(keys); {
 	case len(faults) > 0:
 		return s.reject(c, failed, faults...), nil
-	case !maps.Equal(granted.Variables(), s.devices.find(keys).Variables()):
+	case !maps.Equal(c.variables, s.devices.find(keys).Variables()):
 		return s.reject(c, unwanted, "a variable has changed in the file during the check"), nil
 	case len(keys) < s.devices.take:
 		return unwanted, nil
@@ -411,7 +418,7 @@ func (c *candidate) outcomeWithoutCheck() outcome {
 }
 
 // check withdraws the requests for rechecks first. Checks run one at a time, so a device that they got would lie idle.
-func (s *deviceSearch) check(ctx context.Context, c *candidate) (map[string]*checkFailure, error) {
+func (s *deviceSearch) check(ctx context.Context, c *candidate, keys []string) (map[string]*checkFailure, error) {
 	withdrawAll(s.rechecks)
 	s.rechecks = nil
 	ctx, stop := context.WithCancelCause(ctx)
@@ -419,7 +426,7 @@ func (s *deviceSearch) check(ctx context.Context, c *candidate) (map[string]*che
 	if c.purpose == toRecheck && s.main != nil {
 		defer context.AfterFunc(s.main.ended, func() { stop(errMainEnded) })()
 	}
-	return c.check(ctx, s.devices.find(c.Keys()))
+	return c.check(ctx, s.devices.find(keys))
 }
 
 // reject says why the job does not start on a grant, unless it has said so before, and returns o.

@@ -163,13 +163,56 @@ func TestALargeJobKeepsWhatItHasReservedWhileAnIdleBoardReboots(t *testing.T) {
 	}
 }
 
-func TestChecksOfOtherBoardsDoNotCostALargeJobItsChanceAtARebootingOne(t *testing.T) {
+func TestChecksOfOtherBoardsDoNotCostALargeJobItsGrant(t *testing.T) {
 	t.Parallel()
 	inLab(t, 3, nil, func(l *lab) {
 		l.devices["0"].upAt = time.Now().Add(15 * time.Second)
 		large := l.start(labJob{name: "large", take: 3, checkTime: 10 * time.Second})
-		later := l.start(labJob{name: "later", take: 3, length: 10 * time.Minute})
-		l.wantToRunInOrder([]*labJob{large, later})
+		small := l.start(labJob{name: "small", length: 10 * time.Minute})
+		if l.wantToRunInOrder([]*labJob{large, small}); large.checks != 4 {
+			l.Errorf("one of three boards has failed once, and the job has run %d checks", large.checks)
+		}
+	})
+}
+
+func TestRechecksOfDeadDevicesDoNotProlongAKeptGrant(t *testing.T) {
+	t.Parallel()
+	inLab(t, 6, nil, func(l *lab) {
+		for _, key := range []string{"2", "3", "4", "5"} { // so many that one is always due
+			l.setDead(key, true)
+		}
+		held := l.occupy("0", "1")
+		job := l.start(labJob{take: 2, wait: 10 * time.Minute, checkTime: 11 * time.Second})
+		time.Sleep(5 * time.Minute)
+		l.mu.Lock()
+		l.devices["0"].upAt = time.Now().Add(15 * time.Second)
+		l.mu.Unlock()
+		held.giveBack()
+		l.wantToRun(job)
+	})
+}
+
+func TestAKeptDeviceIsCheckedAgainIfItsVariableChanges(t *testing.T) {
+	t.Parallel()
+	inLab(t, 2, nil, func(l *lab) {
+		l.save("0 N=a\n1 N=b")
+		l.setDead("0", true)
+		checksOfGood := 0
+		job := l.start(labJob{take: 2, check: func(key string) *checkFailure {
+			if key == "1" {
+				checksOfGood++
+			} else if l.devices[key].isDead {
+				return alwaysFails(key)
+			}
+			return nil
+		}})
+		time.Sleep(5 * time.Second)
+		l.save("0 N=a\n1 N=c")
+		time.Sleep(5 * time.Second)
+		l.setDead("0", false)
+		if l.wantToRun(job); checksOfGood != 2 {
+			l.Errorf("the device has had two values, and %d checks", checksOfGood)
+		}
 	})
 }
 

@@ -66,6 +66,9 @@ type Conn struct {
 	// nobody, and one too many would release a lock that the client is using.
 	undelivered grants
 	traffic     connTraffic
+
+	hasNumberedAcquire bool                    // its client has sent an acquire that a retry can replace
+	awayUntil          consensus.MonotonicTime // 0 unless it is away; see away.go
 }
 
 // ID returns the connection's number in the log.

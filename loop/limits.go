@@ -191,6 +191,9 @@ const (
 	// RelayGrace is how long a relay stays when another member leads, for the last answers of the former leader.
 	RelayGrace = 250 * time.Millisecond
 
+	// RelayFarewell is how long a client gets to close its side after its relay has ended.
+	RelayFarewell = 15 * time.Second
+
 	// relayedHostLife is how long a host is reported after its last relay, so that one with short commands is seen too.
 	relayedHostLife = time.Minute
 

@@ -174,9 +174,10 @@ func (f *frontend) handOff(c *conn, t *tunnel) bool {
 	host := hostOf(c.client.Address)
 	f.relays.opened(host)
 	f.relays.running.Go(func() {
-		f.relays.copy(client, unread, t)
-		f.relays.ended(host)
-		f.relays.release()
+		f.relays.copy(client, unread, t, func() {
+			f.relays.ended(host)
+			f.relays.release()
+		})
 		f.gate.release(c)
 	})
 	return true

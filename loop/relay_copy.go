@@ -5,67 +5,105 @@ import (
 	"context"
 	"io"
 	"net"
-	"sync"
 	"syscall"
 	"time"
 
 	"ticketing/loop/internal/socket"
 )
 
-// copy passes the bytes of a relay on in both directions, beginning with those that were unread, and then closes both
-// connections. It passes on half-closes and resets too, because clients and the leader tell them apart.
-func (r *relays) copy(client net.Conn, unread []byte, t *tunnel) {
-	reset := func() {
-		socket.Reset(client)
-		t.reset()
-	}
-	defer context.AfterFunc(r.server.life.ctx, reset)()
+// copy passes the bytes of a relay on in both directions, beginning with those that were unread. It calls ended when the
+// tunnel is closed, and returns when the client's connection is too.
+//
+// It passes on half-closes, and a client's reset. But it does not reset the client, because `kubectl port-forward` exits
+// when a pod resets one of its connections, and would take the client's locks with it.
+func (r *relays) copy(client net.Conn, unread []byte, t *tunnel, ended func()) {
+	defer socket.Close(client)
+	defer context.AfterFunc(r.server.life.ctx, func() { socket.Close(client) })()
 
-	oneEnded := make(chan struct{}, 2)
-	var pipes sync.WaitGroup
-	pipes.Go(func() {
-		pipe(t.conn, unlessReset{io.MultiReader(bytes.NewReader(unread), client), client})
-		oneEnded <- struct{}{}
-	})
-	pipes.Go(func() {
-		pipe(client, t.in)
-		oneEnded <- struct{}{}
-	})
+	requestsEnded, answersEnded := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(requestsEnded)
+		passRequests(t.conn, unlessReset{io.MultiReader(bytes.NewReader(unread), client), client})
+	}()
+	go func() {
+		defer close(answersEnded)
+		passAnswers(client, t.in)
+	}()
 
 	linger := r.server.cfg.Limits.Linger
 	select {
-	case <-oneEnded:
+	case <-requestsEnded:
+	case <-answersEnded:
 	case <-t.term.ctx.Done():
 		linger = RelayGrace
 	}
-	overdue := time.AfterFunc(linger, reset)
-	pipes.Wait()
-	overdue.Stop()
-	t.forget()
-	socket.Close(client)
-	socket.Close(t.conn)
+	if closeWithin(linger, requestsEnded, answersEnded) {
+		t.forget()
+		socket.Close(t.conn)
+	} else {
+		t.reset()
+	}
+	ended()
+
+	socket.Shut(client)
+	_ = client.SetReadDeadline(time.Now().Add(RelayFarewell)) // it fails only if the socket is closed already
+	<-requestsEnded
+	<-answersEnded
 }
 
-// pipe copies one direction until that ends.
-func pipe(to net.Conn, from io.Reader) {
+// closeWithin reports whether all the channels are closed within d.
+func closeWithin(d time.Duration, channels ...<-chan struct{}) bool {
+	overdue := time.After(d)
+	for _, c := range channels {
+		select {
+		case <-c:
+		case <-overdue:
+			return false
+		}
+	}
+	return true
+}
+
+// passRequests returns when the client has ended its side. Once the tunnel fails, it discards what the client sends,
+// because closing a socket with unread bytes resets it.
+func passRequests(tunnel net.Conn, client io.Reader) {
+	if pipe(neverFails{tunnel}, client) == io.EOF {
+		closeWrite(tunnel)
+	} else {
+		socket.Reset(tunnel)
+	}
+}
+
+type neverFails struct{ io.Writer }
+
+func (w neverFails) Write(b []byte) (int, error) {
+	_, _ = w.Writer.Write(b) // the other direction notices a failure too, after it has passed on the leader's last frames
+	return len(b), nil
+}
+
+func passAnswers(client net.Conn, tunnel io.Reader) {
+	_ = pipe(client, tunnel) // the client repeats its open requests, however the tunnel has ended
+	closeWrite(client)
+}
+
+// pipe copies one direction, and returns the error that has ended it.
+func pipe(to io.Writer, from io.Reader) error {
 	buf := make([]byte, readBytes)
 	for {
 		n, readErr := from.Read(buf)
 		if n > 0 {
 			if _, err := to.Write(buf[:n]); err != nil {
-				return // the other direction may still have that side's last frames to pass on
+				return err
 			}
 		}
-		switch {
-		case readErr == io.EOF:
-			_ = to.(interface{ CloseWrite() error }).CloseWrite() // if that fails, so does the other direction
-			return
-		case readErr != nil:
-			socket.Reset(to)
-			return
+		if readErr != nil {
+			return readErr
 		}
 	}
 }
+
+// closeWrite ends the stream, with TLS by its last alert. If that fails, so does the other direction.
+func closeWrite(nc net.Conn) { _ = nc.(interface{ CloseWrite() error }).CloseWrite() }
 
 // unlessReset discards what a client has sent before it reset its connection, which the kernel would still deliver.
 // The client has repeated those requests elsewhere. If this follower was frozen meanwhile, an old try of an acquire

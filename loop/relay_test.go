@@ -356,16 +356,36 @@ func TestAFollowerOpensFewTunnelsAtATime(t *testing.T) {
 	}
 }
 
-func TestARelayEndsWhenAnotherMemberLeadsAlthoughTheFormerLeaderIsSilent(t *testing.T) {
-	c := startRelayCluster(t, nil)
-	cl := c.relayed()
-	for i := range c.links {
-		c.links[i][c.leading].There.Cut(true)
-		c.links[i][c.leading].Back.Cut(true)
-		c.links[c.leading][i].Refuse(true)
-	}
-	if _, err := io.ReadAll(cl.In); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("the relay ends with %v", err)
+// A reset would end `kubectl port-forward`, and with it all the client's connections.
+func TestARelayEndsWithoutAResetAlthoughItsClientGoesOnSending(t *testing.T) {
+	for name, end := range map[string]func(*relayCluster){
+		"another member leads, and the former leader is silent": func(c *relayCluster) {
+			for i := range c.links {
+				c.links[i][c.leading].There.Cut(true)
+				c.links[i][c.leading].Back.Cut(true)
+				c.links[c.leading][i].Refuse(true)
+			}
+		},
+		"the leader ends": func(c *relayCluster) { c.end(c.leading) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := startRelayCluster(t, nil)
+			cl, follower := c.relayed(), c.follower()
+			end(c)
+			if _, err := io.ReadAll(cl.In); err != nil {
+				t.Errorf("the relay ends with %v", err)
+			}
+			require.Eventually(t, "the relay no longer counts", func() bool {
+				cl.write(proto.AppendKeepAlive(nil))
+				return follower.relays.count.Load() == 0
+			})
+			cl.write(make([]byte, 16<<20)) // more than the kernels hold, so the follower has read some
+			if used := follower.ConnsUsed(); used != 1 {
+				t.Errorf("%d connections count while the client's is open", used)
+			}
+			cl.Close()
+			require.Eventually(t, "the follower frees the slot", func() bool { return follower.ConnsUsed() == 0 })
+		})
 	}
 }
 
@@ -373,7 +393,7 @@ func TestAFollowerThatStopsEndsItsRelays(t *testing.T) {
 	c := startRelayCluster(t, nil)
 	cl := c.relayed()
 	c.end(c.following)
-	if _, err := io.ReadAll(cl.In); !errors.Is(err, syscall.ECONNRESET) {
+	if _, err := io.ReadAll(cl.In); err != nil {
 		t.Errorf("the relay ends with %v", err)
 	}
 	require.Eventually(t, "the leader frees the slot", func() bool { return c.leaderProcess().ConnsUsed() == 0 })
@@ -447,7 +467,7 @@ func TestWhatAClientHasSentBeforeItsResetIsNotPassedOn(t *testing.T) {
 	client.Write(acquire(1, "stale"))
 	socket.Reset(client)
 	require.Eventually(t, "the reset has arrived", func() bool { return !socket.IsConnected(fromClient) })
-	pipe(toLeader, unlessReset{fromClient, fromClient})
+	passRequests(toLeader, unlessReset{fromClient, fromClient})
 	if got, err := io.ReadAll(leader); len(got) > 0 || !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the leader gets %q, %v", got, err)
 	}

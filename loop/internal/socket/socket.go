@@ -132,6 +132,9 @@ func tcpOf(nc net.Conn) *net.TCPConn {
 // Close closes the socket of nc without the last alert of TLS, which could block.
 func Close(nc net.Conn) { _ = tcpOf(nc).Close() }
 
+// Shut closes the sending side of the socket of nc, without the last alert of TLS. A write that is blocked then fails.
+func Shut(nc net.Conn) { _ = tcpOf(nc).CloseWrite() }
+
 // Reset is Close that discards what the socket has not sent.
 func Reset(nc net.Conn) {
 	_ = tcpOf(nc).SetLinger(0) // it fails only if the socket is closed already

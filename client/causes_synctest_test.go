@@ -49,6 +49,7 @@ func answersWith(frame []byte) greeting {
 		if s.handshake() {
 			s.next()
 			s.send(frame)
+			s.swallow() // if it closed first, the client might fail in a write before it has read the frame
 		}
 		return false
 	}

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/internal/sleep"
 	"ticketing/proto"
 )
 
@@ -62,7 +61,7 @@ type conn struct {
 
 	// The pool's mu guards these three. See spare_probe.go.
 	wasCurrent   bool     // so it is no spare
-	probe        *attempt // nil unless it is a spare whose probe is open
+	probe        *attempt // nil unless a probe of startProbe is open
 	refusedProbe bool     // its member was not the leader when a probe asked
 
 	// See relay.go.
@@ -100,10 +99,10 @@ type conn struct {
 	// reads it without mu.
 	answered     atomic.Bool
 	lastAnswerAt time.Duration
-	provenAt     time.Duration // of the latest answer that showsProgress
+	provenAt     atomic.Int64  // the time of the latest answer that showsProgress, or 0; the search reads it too
+	checkedUpTo  uint64        // the calls up to this number have arrived, or a probe follows them
 	doubt        *doubt        // nil unless an answer is late
 	behindUntil  time.Duration // see isBehind
-	delayedReset delayedReset
 	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
 	// when it has last found the silence almost too long.
 	missedAt, lastChanceAt time.Duration
@@ -211,16 +210,6 @@ func (c *conn) end(cause error) {
 	if c.records != nil && (c.writing || c.hasUnsent) {
 		closing = c.records // TLS would wait five seconds to get its last alert past a write that is stuck
 	}
-	closeSocket := sync.OnceFunc(func() {
-		if c.features.extended && open > 0 {
-			reset(c.nc)
-		}
-		_ = closing.Close()
-	})
-	delaysReset := cause == errSilent && c.mayDelayReset()
-	if delaysReset {
-		c.delayedReset = closeSocket
-	}
 	c.cause = cause
 	c.calls = callTable{}
 	c.out = nil
@@ -228,14 +217,10 @@ func (c *conn) end(cause error) {
 
 	c.pool.client.alarms.cancel(&c.alarm)
 	signal(c.wake)
-	if client := c.pool.client; delaysReset {
-		client.workers.Go(func() {
-			sleep.For(client.online, resetDelay)
-			closeSocket()
-		})
-	} else {
-		closeSocket()
+	if c.features.extended && open > 0 {
+		reset(c.nc)
 	}
+	_ = closing.Close()
 	close(c.ended)
 	// checkLocks and the failed renewals below both queue locks. The renewer must have them all to send the most urgent first.
 	c.pool.renewer.pause()
@@ -308,6 +293,7 @@ func (c *conn) deliver(f *serverFrame) error {
 	}
 	c.count(cl, -1)
 	cl.removed = true
+	c.checkedUpTo = max(c.checkedUpTo, cl.number)
 	if f.rejected != nil {
 		c.retire(f.rejected) // first, or the caller's next try would come back to this server
 		cl.err = abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true}
@@ -320,7 +306,7 @@ func (c *conn) deliver(f *serverFrame) error {
 			c.pool.forgetFailure()
 		}
 		if c.lastAnswerAt = time.Duration(c.lastReadAt.Load()); cl.showsProgress(c.lastAnswerAt) {
-			if c.provenAt = c.lastAnswerAt; c.doubt != nil {
+			if c.provenAt.Store(int64(c.lastAnswerAt)); c.doubt != nil {
 				c.endDoubt()
 			}
 		}

@@ -91,6 +91,7 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 	e.dials = slices.DeleteFunc(e.dials, func(other *attempt) bool { return other == a })
 	a.err = err
 	e.failure = err
+	e.handshakeHung = err != nil && a.isConnected() && p.client.now()-a.beganAt >= handshakeStallMin
 	e.trouble = err
 	if err != nil {
 		p.search.hint.fail(e)

@@ -122,7 +122,7 @@ func TestAtLeastCountsFromTheArrivalOfTheGrant(t *testing.T) {
 	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			r := s.want(opX)
-			pass(2 * time.Second)
+			s.keepWaiting(2 * time.Second)
 			s.send(granted(r, 5))
 			if r = s.want(proto.OpReleaseLater); r.DelayMillis != 9020 { // with 0.2% for drift
 				t.Errorf("got %+v", r)

@@ -19,7 +19,7 @@ type doubt struct {
 	verdict context.Context
 	decide  context.CancelCauseFunc
 	deposed chan struct{} // has a value once a member has announced another leader
-	// graceFrom is when the late answer has had its full answerTime. The renewal of a short lease is late
+	// graceFrom is when the first late answer has had its full answerTime. The renewal of a short lease is late
 	// much sooner, which is no reason to cost waiters their positions.
 	graceFrom time.Duration
 	comparing bool // compare runs; the connection's mu guards it
@@ -42,14 +42,14 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 	if cl.removed || c.cause != nil { // it is about to complete
 		return false, now + patience
 	}
-	if c.provenAt != 0 && now < c.provenAt+patience {
-		return false, c.provenAt + patience
+	if provenAt := time.Duration(c.provenAt.Load()); provenAt != 0 && now < provenAt+patience {
+		return false, provenAt + patience
 	}
 	if c.doubt == nil && c.isBehind(now) { // a new connection would slow this process further
 		return false, c.behindUntil
 	}
 	first := c.doubt == nil
-	c.beginDoubt(now, cl.sentAt+answerTime)
+	c.beginDoubt(now)
 	if cl.request.purpose == challenging {
 		signal(c.doubt.deposed)
 	} else if first {
@@ -68,10 +68,10 @@ func (c *conn) isBehind(now time.Duration) bool {
 }
 
 // beginDoubt is called with mu held, before the connection has ended.
-func (c *conn) beginDoubt(now, graceFrom time.Duration) {
+func (c *conn) beginDoubt(now time.Duration) {
 	p := c.pool
 	if c.doubt == nil {
-		c.doubt = &doubt{since: now, graceFrom: graceFrom, deposed: make(chan struct{}, 1)}
+		c.doubt = &doubt{since: now, graceFrom: c.firstDueAt(now) + answerTime, deposed: make(chan struct{}, 1)}
 		c.doubt.verdict, c.doubt.decide = context.WithCancelCause(context.Background())
 		p.setAside(c, errSilent, c.answered.Load())
 	}
@@ -81,6 +81,19 @@ func (c *conn) beginDoubt(now, graceFrom time.Duration) {
 		keys := c.lastKeys
 		p.client.workers.Go(func() { c.compare(d, keys) })
 	}
+}
+
+// firstDueAt returns when the first of the open answers fell due. That need not be the one that was late first. Without
+// one, the connection has been silent for longer than any answer may take. The caller holds mu.
+func (c *conn) firstDueAt(now time.Duration) time.Duration {
+	first := now
+	for cl := range c.calls.all() {
+		first = min(first, cl.sentAt+cl.request.wait)
+	}
+	if first == now {
+		return now - answerTime
+	}
+	return first
 }
 
 // hasWaiting reports whether requests would have to be repeated if the connection is dead. Renewals
@@ -182,6 +195,16 @@ func (c *conn) followUp() {
 	c.probeSoon(probing)
 }
 
+// askAfterWaiter gives the acquire cl an answer that can be late. Its own silence may mean that the key is held, or that
+// it has never arrived. One probe serves all the acquires before it.
+func (c *conn) askAfterWaiter(cl *call) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.checkedUpTo < cl.number {
+		c.probeSoon(probing)
+	}
+}
+
 // checkWaiters asks whether the server still answers, if requests wait here and nothing has raised that question yet.
 func (c *conn) checkWaiters() {
 	c.mu.Lock()
@@ -199,6 +222,7 @@ func (c *conn) probeSoon(why purpose) {
 	}
 	client, r := c.pool.client, probe(c.lastKeys)
 	r.purpose = why
+	c.checkedUpTo = c.lastNumber
 	client.workers.Go(func() {
 		cl := c.send(r)
 		lateAt := cl.sentAt + answerTimeOf(&r)
@@ -217,7 +241,7 @@ func (c *conn) isSilent(now time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.cause == nil {
-		c.beginDoubt(now, now)
+		c.beginDoubt(now)
 		c.probeSoon(probing)
 	}
 	return true

@@ -12,14 +12,9 @@ import (
 
 // This file tests what counts as a sign of life, and what the client does without one.
 
-// waitInBackground has a caller wait for the key "held" until the test ends. Its error goes to the channel.
-func (env *testEnv) waitInBackground() <-chan error {
-	ended := make(chan error, 1)
-	go func() {
-		_, err := env.client.Acquire(context.Background(), "held", WithLease(time.Hour))
-		ended <- err
-	}()
-	return ended
+// waitInBackground has a caller wait for the key "held" until the Client is closed.
+func (env *testEnv) waitInBackground() {
+	go env.client.Acquire(context.Background(), "held", WithLease(time.Hour))
 }
 
 // answerUntil is a leader that keeps acquires of "held" waiting, and answers all else. From the given time on, whatever
@@ -97,21 +92,102 @@ func TestAnOverloadedServerIsNotTakenForADeadOne(t *testing.T) {
 	}
 }
 
-// The first connection stays open after its late answer, and is as dead as the second when the next cut comes.
+// The first connection stays open after its late answer, and is as dead as the second when the next cut comes. If only
+// the client's packets are lost, a keep-alive still arrives on it.
 func TestAConnectionThatOnceWorkedCostsNoLockInASecondCut(t *testing.T) {
 	const lease, secondCutAt = 5 * time.Second, 7 * time.Second
+	for _, keepAliveAt := range []time.Duration{secondCutAt - time.Second, secondCutAt + 2*time.Second} {
+		withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", func(s *session) {
+				grantAndLeave(s)
+				late := s.want(proto.OpRenew)
+				pass(2 * time.Second)
+				s.send(kept(late))
+				time.AfterFunc(keepAliveAt-env.elapsed(), func() { s.send(proto.AppendKeepAlive(nil)) })
+				s.swallow()
+			}, env.answerUntil(secondCutAt, nil), answerAfter(0))
+			lock, err := env.acquire(t.Context(), "k", 0, lease)
+			wantErrors(t, err)
+			wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(time.Minute); return nil }))
+		})
+	}
+}
+
+// The renewal of the short lease is late first, although the single try has waited for longer.
+func TestAShortLeaseDoesNotProlongTheGraceOfASilentConnection(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", env.answerUntil(time.Millisecond, nil), answerAfter(0))
+		_, err := env.client.TryAcquire(t.Context(), "short", WithLease(4200*time.Millisecond), AutoRenew())
+		wantErrors(t, err)
+		pass(time.Millisecond)
+		_, err = env.client.TryAcquire(t.Context(), "free")
+		wantErrors(t, err)
+		wantAt(t, "acquired", env.elapsed(), time.Millisecond+answerTime+answerTimeAfterStall)
+	})
+}
+
+func TestACallThatMayWaitNoticesACutASecondAfterASingleTryWould(t *testing.T) {
+	for _, options := range [][]AcquireOption{nil, {WithWait(time.Minute)}, {WithWait(askAfter + time.Millisecond)}, {WithWait(askAfter)}} {
+		withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", env.answerUntil(0, nil), answerAfter(0))
+			_, err := env.client.Acquire(t.Context(), "free", options...)
+			wantErrors(t, err)
+			wantAt(t, "acquired", env.elapsed(), askAfter+answerTime+answerTimeAfterStall)
+		})
+	}
+}
+
+// An answer to an earlier request may have been under way when the cut began.
+func TestOnlyALaterRequestShowsThatAnAcquireHasArrived(t *testing.T) {
 	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
-			grantAndLeave(s)
-			late := s.want(proto.OpRenew)
-			pass(2 * time.Second)
-			s.send(kept(late))
+			earlier := s.want(proto.OpRelease)
+			s.want(opQ)
+			s.send(notHeld(earlier))
 			s.swallow()
-		}, env.answerUntil(secondCutAt, nil), answerAfter(0))
-		lock, err := env.acquire(t.Context(), "k", 0, lease)
-		wantErrors(t, err)
-		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(time.Minute); return nil }))
+		}, answerAfter(0))
+		go env.client.Ping(t.Context())
+		pass(time.Millisecond)
+		env.mustAcquire()
+		wantAt(t, "acquired", env.elapsed(), time.Millisecond+askAfter+answerTime+answerTimeAfterStall)
 	})
+}
+
+func TestWaitersShareOneProbeAndABusyConnectionNeedsNone(t *testing.T) {
+	for name, trial := range map[string]struct {
+		isBusy bool
+		want   int32
+	}{"waiters alone": {false, 1}, "beside a caller": {true, 0}} {
+		t.Run(name, func(t *testing.T) {
+			withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+				var probes atomic.Int32
+				env.serveInTurn("a:1", func(s *session) {
+					s.sendKeepAlives()
+					for r, ok := s.next(); ok; r, ok = s.next() {
+						switch {
+						case r.Token == noToken:
+							probes.Add(1)
+							s.send(notHeld(r))
+						case r.Op == proto.OpWithdraw:
+							s.send(withdrawn(r))
+						case string(r.Key) == "k":
+							s.send(granted(r, 5))
+						}
+					}
+				})
+				for range 1000 {
+					env.waitInBackground()
+					pass(askAfter / 2000)
+				}
+				if trial.isBusy {
+					env.mustAcquire()
+				}
+				if pass(5 * time.Minute); probes.Load() != trial.want {
+					t.Errorf("%d probes", probes.Load())
+				}
+			})
+		})
+	}
 }
 
 // timeOfRenewal returns how long after it has fallen due the next renewal of a new lock is confirmed. trouble begins just before.

@@ -92,7 +92,7 @@ func TestCancelledAcquiresAreWithdrawnOnTheirConnection(t *testing.T) {
 			s.send(granted(s.want(opQ), 6))
 			s.wantEnd()
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), askAfter/2)
 		defer cancel()
 		var all sync.WaitGroup
 		for range n {
@@ -103,7 +103,7 @@ func TestCancelledAcquiresAreWithdrawnOnTheirConnection(t *testing.T) {
 		}
 		all.Wait()
 		env.mustAcquire()
-		wantAt(t, "done", env.elapsed(), time.Second)
+		wantAt(t, "done", env.elapsed(), askAfter/2)
 	})
 }
 
@@ -155,7 +155,7 @@ func TestCloseWithdrawsOverANewConnection(t *testing.T) {
 			undone.Store(true)
 			s.send(withdrawn(r))
 		})
-		time.AfterFunc(time.Second, env.client.Close)
+		time.AfterFunc(askAfter/2, env.client.Close)
 		_, err := env.client.Acquire(t.Context(), "k")
 		wantErrors(t, err, ErrClosed)
 		if pass(lingerTime); !undone.Load() {

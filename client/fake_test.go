@@ -195,6 +195,16 @@ func (s *session) want(op proto.Op) proto.Request {
 	return r
 }
 
+// keepWaiting lets d pass while an acquire waits, and answers the probe that follows it.
+func (s *session) keepWaiting(d time.Duration) {
+	s.t.Helper()
+	until := time.After(d)
+	if d >= askAfter {
+		s.send(notHeld(s.want(proto.OpRelease)))
+	}
+	<-until
+}
+
 // wantEnd checks that the client closes the connection without another request.
 func (s *session) wantEnd() {
 	s.t.Helper()

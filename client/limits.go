@@ -36,6 +36,9 @@ const (
 	// answerTimeAfterStall is how far an old connection may lag behind a new one. A server that
 	// has stalled serves both at about the same time when it comes back.
 	answerTimeAfterStall = 500 * time.Millisecond
+	// askAfter is how long an acquire waits in silence before a probe follows it. It is no less than briefWait, so that
+	// an acquire which is answered sooner needs no alarm for it.
+	askAfter = time.Second
 	// denialWaitMin is the shortest wait whose early end is taken for a missing right.
 	denialWaitMin = 500 * time.Millisecond
 
@@ -114,8 +117,6 @@ const (
 	// frequent probes for those of a stranded client.
 	relayCheckMin = 15 * time.Second
 	relayCheckMax = 45 * time.Second
-	// resetDelay is how long the retries of waiters get to arrive before their silent connection is reset.
-	resetDelay = 2 * time.Second
 	// upgradeCheckEvery is how often a server that lacks features is redialled.
 	upgradeCheckEvery = time.Minute
 	// probesPerLease is the rate of freshnessInterval. A wait costs one such part of the lease.

@@ -85,11 +85,11 @@ func (p *pool) use(cn *conn) {
 	p.tendSoon()
 }
 
-// usableConn returns the best connection to e that may take new requests, or nil. Something must have arrived
-// on it at or after heardSince. The caller holds mu.
+// usableConn returns the best connection to e that may take new requests, or nil. Unless it has had an
+// answer, something must have arrived on it at or after heardSince. The caller holds mu.
 func (p *pool) usableConn(e *endpoint, heardSince time.Duration) (best *conn) {
 	for cn, usable := range p.conns {
-		alive := time.Duration(cn.lastReadAt.Load()) >= heardSince
+		alive := cn.answered.Load() || time.Duration(cn.lastReadAt.Load()) >= heardSince
 		if usable && alive && cn.probe == nil && cn.endpoint == e && (best == nil || cn.features.exceeds(best.features)) {
 			best = cn
 		}

@@ -128,7 +128,7 @@ func TestAfterALongWaitAReceiptIsRenewedByItsToken(t *testing.T) {
 		withJobsEnv(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", func(s *session) {
 				r := s.want(opS)
-				pass(tc.wait)
+				s.keepWaiting(tc.wait)
 				s.send(receiptFor(r, 7, "b c", tc.remaining))
 				if tc.isRenewed {
 					s.send(kept(s.wantByToken(proto.OpRenew, 7, "b")))
@@ -146,7 +146,7 @@ func TestAfterALongWaitAReceiptIsRenewedByItsToken(t *testing.T) {
 func TestAnAcquireWithAHolderIDIsUndoneOnlyByAWithdrawal(t *testing.T) {
 	const lease = 10 * time.Second
 	grantLate := func(s *session, r proto.Request) proto.Request {
-		pass(2 * time.Second)
+		s.keepWaiting(2 * time.Second)
 		s.send(receiptFor(r, 7, "a", lease))
 		return s.want(proto.OpRenew)
 	}
@@ -168,8 +168,8 @@ func TestAnAcquireWithAHolderIDIsUndoneOnlyByAWithdrawal(t *testing.T) {
 			s.send(notHeld(grantLate(s, r)))
 		}},
 		"no time is left": {want: ErrLost, script: func(s *session, r proto.Request, _ func()) {
-			pass(time.Second)
-			s.send(receiptFor(r, 7, "a", time.Second))
+			pass(askAfter / 2)
+			s.send(receiptFor(r, 7, "a", askAfter/2))
 		}},
 		"the observer uses up the lease": {want: ErrLost, observer: func() { pass(lease) }, script: func(s *session, r proto.Request, _ func()) {
 			s.send(receiptFor(r, 7, "a", lease))
@@ -205,7 +205,7 @@ func TestARetryKeepsItsHolderIDAndCountsFromItsOwnSending(t *testing.T) {
 		first := make(chan proto.Request, 1)
 		env.serveInTurn("a:1", func(s *session) {
 			first <- s.want(opS)
-			pass(8 * time.Second)
+			s.keepWaiting(8 * time.Second)
 		}, func(s *session) {
 			r := s.want(opS)
 			if r.Owner != (<-first).Owner || r.Try != 1 || string(r.HolderID) != "job" || r.Take != 2 {

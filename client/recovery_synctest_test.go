@@ -77,7 +77,7 @@ func TestSlowAnswersCostNoLockAndFewConnections(t *testing.T) {
 			})
 			wantErrors(t, env.client.Do(t.Context(), "k", workFor(10*time.Minute)))
 			if dials := len(env.dialled("a:1")); dials > 2+int(delay/answerTime) {
-				t.Errorf("%d dials with answers that take %v", dials, delay)
+				t.Errorf("dials at %v with answers that take %v", env.dialled("a:1"), delay)
 			}
 		})
 	}
@@ -191,7 +191,7 @@ func TestSendingDoesNotKeepASilentConnectionAlive(t *testing.T) {
 		for i := range 10 {
 			time.AfterFunc(time.Duration(i)*2*time.Second, func() { env.client.Acquire(ctx, "k") })
 		}
-		wantAt(t, "the connection ended", <-ended, silenceLimit+resetDelay) // it has waiters
+		wantAt(t, "the connection ended", <-ended, silenceLimit)
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 // only slow or full, because a relay would add to its load. The caller holds mu.
 func (p *pool) asksForRelay(cn *conn) bool {
 	s := &p.search
-	if p.current.Load() != nil || !cn.codec.relays() || cn.isRelayed() {
+	if p.current.Load() != nil || !cn.codec.relays() || cn.wasCurrent || cn.isRelayed() {
 		return false
 	}
 	if !s.begun || s.hint.name == "" || p.client.now()-s.beganAt < relayAfter && !s.replacesRelay {
@@ -39,10 +39,12 @@ func (p *pool) replaceRelay(silent *conn) {
 	p.search.replacesRelay = true
 }
 
-// isReached reports whether e has turned the client away, or a dial to it waits only for the handshakes or a processor.
-// The caller holds the pool's mu.
+// isReached reports whether e has turned the client away, or its latest dial waits only for the handshakes or a processor.
+// An earlier dial may have connected just before a cut. And once a handshake has run out of time, the next may hang
+// for the same reason, such as a port that drops large packets. The caller holds the pool's mu.
 func (e *endpoint) isReached() bool {
-	return errors.Is(e.trouble, errTurnedAway) || slices.ContainsFunc(e.dials, (*attempt).isUnderWay)
+	latest := e.youngestDial()
+	return errors.Is(e.trouble, errTurnedAway) || latest != nil && latest.isUnderWay() && !e.handshakeHung
 }
 
 // handleRelayReply treats a refusal as a redirect. Otherwise the connection leads to the leader from now on.
@@ -114,43 +116,4 @@ func (p *pool) retireNeedlessRelays() {
 			cn.mu.Unlock()
 		}
 	}
-}
-
-// mayDelayReset reports whether the connection has waiters, and nothing else that could do harm by arriving late.
-//
-// If only the leader's answers are lost, a reset still reaches it, and would take the waiters out of their queues before
-// their retries arrive through a relay. The caller holds mu.
-func (c *conn) mayDelayReset() (hasWaiters bool) {
-	resetAt := c.pool.client.now() + resetDelay
-	for cl := range c.calls.all() {
-		switch op := cl.request.op; {
-		case c.repeatable(&cl.request) && !cl.abandoned && cl.sentAt+cl.request.wait > resetAt: // a server forgets an acquire when its wait ends
-			hasWaiters = true
-		case op != proto.OpKeep && op != proto.OpRelease && op != proto.OpInspect && op != proto.OpAskTime:
-			return false
-		}
-	}
-	return hasWaiters
-}
-
-// delayedReset resets a connection that has ended, unless that has happened already. It is nil if there is no such reset.
-//
-// An acquire must carry it out before it returns. Its try may not have left this machine, and would take the key for
-// nobody if it arrived afterwards. Until then, the server ignores that try or lets the retry replace it.
-type delayedReset func()
-
-func (reset delayedReset) carryOut() {
-	if reset != nil {
-		reset()
-	}
-}
-
-// resetOwedBy returns the delayed reset that r must carry out, after a try of r has failed here. c is nil if r found no connection.
-func (c *conn) resetOwedBy(r *request) delayedReset {
-	if c == nil || !c.repeatable(r) {
-		return nil
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.delayedReset
 }

@@ -330,6 +330,32 @@ func TestALeaderThatIsFullOrSlowGetsNoRelayedClients(t *testing.T) {
 	}
 }
 
+// The leader's port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial had connected.
+func TestALeaderWhoseHandshakesHangIsReachedThroughARelay(t *testing.T) {
+	for name, trial := range map[string]struct {
+		cutsAfterDial bool
+		within        time.Duration
+	}{"every handshake": {false, dialLimit + 2*backoffMax}, "the first, and then every dial": {true, secondDialTime + 2*backoffMax}} {
+		t.Run(name, func(t *testing.T) {
+			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
+				greet := c.env.greet
+				c.env.greet = func(s *session, addr string) bool {
+					if addr != memberAddrs[0] {
+						return greet(s, addr)
+					}
+					c.setCut(0, trial.cutsAfterDial)
+					s.swallow()
+					return false
+				}
+				_, err := c.env.client.Acquire(t.Context(), "free", WithWait(time.Minute), WithLease(time.Hour))
+				if wantErrors(t, err); c.env.elapsed() > trial.within {
+					t.Errorf("a free key has taken %v", c.env.elapsed())
+				}
+			})
+		})
+	}
+}
+
 func TestTheErrorSaysWhyARelayWasRefused(t *testing.T) {
 	for _, given := range [][]string{memberAddrs, memberAddrs[1:], memberAddrs[1:2]} {
 		withRelayingCluster(t, given, func(t *testing.T, c *relayingCluster) {
@@ -412,55 +438,4 @@ func TestAWaiterKeepsItsRelayWhenTheClientFindsTheLeader(t *testing.T) {
 		pass(idleCheckEvery + lingerTime)
 		c.wantRelays(0)
 	})
-}
-
-// A reset still reaches a leader whose answers are lost, and would cost the waiter its position. But it must discard
-// a try that is stuck, before that could arrive after the end of its acquire.
-func TestASilentConnectionIsResetAfterTheRetryOfAWaiterAndBeforeItsEnd(t *testing.T) {
-	for name, trial := range map[string]struct {
-		idle      time.Duration // before the waiter comes
-		afterCut  func(ctx context.Context, c *Client)
-		isDelayed bool
-	}{
-		"a lone waiter":                   {0, func(context.Context, *Client) {}, true},
-		"just before a keep-alive is due": {9 * time.Second, func(context.Context, *Client) {}, true},
-		"another waiter comes":            {0, func(ctx context.Context, c *Client) { _, _ = c.Acquire(ctx, "held") }, true},
-		"a retry is granted":              {0, func(ctx context.Context, c *Client) { _, _ = c.Acquire(ctx, "free") }, false},
-		"a wait is over":                  {0, func(ctx context.Context, c *Client) { _, _ = c.TryAcquire(ctx, "held") }, false},
-		"an acquire has given up": {0, func(ctx context.Context, c *Client) {
-			ctx, cancel := context.WithCancel(ctx)
-			time.AfterFunc(time.Second, cancel)
-			_, _ = c.Acquire(ctx, "held")
-		}, false},
-		"a retry is given up": {0, func(ctx context.Context, c *Client) {
-			ctx, cancel := context.WithCancel(ctx)
-			go func(silent *conn) {
-				<-silent.ended
-				time.AfterFunc(resetDelay/4, cancel)
-			}(c.main.current.Load())
-			_, _ = c.Acquire(ctx, "held")
-		}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
-				c.tryFreeKey(time.Second)
-				pass(trial.idle)
-				ctx, cancel := context.WithCancel(t.Context())
-				defer cancel()
-				go c.env.client.Acquire(ctx, "held")
-				pass(time.Millisecond)
-				first := c.env.client.main.current.Load()
-				c.setCut(0, true)
-				go trial.afterCut(ctx, c.env.client)
-				<-first.ended
-				pass(resetDelay / 2)
-				if wasReset := first.nc.(resettable).wasReset.Load(); wasReset == trial.isDelayed {
-					t.Errorf("soon after the retry, reset: %v", wasReset)
-				}
-				if pass(resetDelay); !first.nc.(resettable).wasReset.Load() {
-					t.Error("it is never reset")
-				}
-			})
-		})
-	}
 }

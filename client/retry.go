@@ -31,8 +31,6 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 		r.caller = caller.From(ctx)
 	}
 	p.startDeadline(r)
-	var owed delayedReset
-	defer func() { owed.carryOut() }()
 	// This is retry written out. Each frame on the way to a wait costs a busy client time.
 	for failed := (failures{}); ; {
 		cn, err := p.connectionFor(ctx, r)
@@ -45,10 +43,6 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 		}
 		if late, ok := err.(lateRenewal); ok {
 			return p.renewAgain(ctx, late.call, r)
-		}
-		if reset := cn.resetOwedBy(r); reset != nil {
-			owed.carryOut()
-			owed = reset
 		}
 		if err := p.giveUpAfter(ctx, r, &failed, err); err != nil {
 			return answer{}, err
@@ -219,14 +213,17 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 	c := p.client
 	lateAt := cl.sentAt + r.wait + answerTimeOf(r)
 	probeAt := cl.sentAt + freshnessInterval(cn, r)
-	checkAt := firstSelfCheck(r)
+	checkAt, askAt := firstSelfCheck(r), cl.sentAt+2*forever
+	if r.wait > askAfter && cn.features.extended {
+		askAt = cl.sentAt + askAfter
+	}
 	if cl.readsAnswer {
 		cn.readAnswer(ctx)
 	}
 	if min(lateAt, probeAt, r.deadline)-cl.sentAt > briefWait {
 		c.awaitBriefly(ctx, cn, cl)
 	}
-	for doubted := false; !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, checkAt, r.deadline), !r.background); {
+	for doubted := false; !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, checkAt, askAt, r.deadline), !r.background); {
 		if stop := p.mustStop(ctx, r); stop != nil {
 			p.cancel(cn, cl, r)
 			if doubted && (stop == errOutOfTime || p.current.Load() == nil) { // a withdrawal may not arrive either
@@ -238,6 +235,11 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && r.hasEffect()}
 		}
 		now := c.now()
+		if now >= askAt {
+			askAt = cl.sentAt + 2*forever
+			cn.askAfterWaiter(cl)
+			continue
+		}
 		if now >= checkAt {
 			checkAt = c.checkSelfWait(r, now)
 			continue

@@ -188,7 +188,7 @@ func (p *pool) step(now time.Duration, pace pace) (retryAt time.Duration) {
 	}
 	s.tried, s.last = append(s.tried, e), e
 	switch running := p.youngestAttempt(e); {
-	case cn != nil && !s.hint.hasJustNamed(e) && cn.takesProbe(s.keys):
+	case cn != nil && s.needsProbe(cn):
 		s.dial, s.dialAt = p.startProbe(cn, s.keys), now
 	case cn != nil:
 		p.use(cn)
@@ -199,6 +199,16 @@ func (p *pool) step(now time.Duration, pace pace) (retryAt time.Duration) {
 	}
 	s.hint.used = true
 	return now
+}
+
+// needsProbe reports whether the open connection cn must answer a probe before it gets the requests. A probe keeps a spare
+// open if its member does not lead. And after a late answer any connection may be dead that has shown no progress since,
+// even if keep-alives arrive on it. The search gives a probe only a head start, while a request would have to be late too.
+func (s *search) needsProbe(cn *conn) bool {
+	if time.Duration(cn.provenAt.Load()) < s.silentSince {
+		return cn.features.extended && len(s.keys) > 0
+	}
+	return !s.hint.hasJustNamed(cn.endpoint) && cn.takesProbe(s.keys)
 }
 
 // headStart returns how long the search waits for its latest dial or probe. A dial that is in its handshakes gets
@@ -264,8 +274,9 @@ func (p *pool) nextEndpoint(pace pace) *endpoint {
 	return left[max(slices.IndexFunc(left, func(e *endpoint) bool { return p.usableConn(e, s.silentSince) != nil }), 0)]
 }
 
-// passOverSilent keeps the search from the connections on which nothing has arrived since a late request was sent.
-// A firewall that has forgotten one connection has often forgotten all.
+// passOverSilent keeps the search from connections that have never had an answer, such as the spare,
+// unless something has arrived there since a late request was sent. A firewall that has forgotten one
+// connection has often forgotten all. The others get a probe, or each late answer of a slow leader would cost a handshake.
 func (p *pool) passOverSilent(sentAt time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,7 +11,7 @@ func (c *conn) takesProbe(keys []string) bool {
 	return !c.wasCurrent && c.features.extended && len(keys) > 0
 }
 
-// startProbe sends a probe on the spare cn, which takes no requests while the probe is open. The caller holds mu.
+// startProbe sends a probe on cn, usually a spare, which takes no requests while the probe is open. The caller holds mu.
 func (p *pool) startProbe(cn *conn, keys []string) *attempt {
 	r := probe(keys)
 	r.purpose = probingSpare

@@ -27,7 +27,7 @@ func TestTheLockOfAPoolIsThatOfTheKeysGranted(t *testing.T) {
 			if r.Take != 2 || r.HolderID != nil {
 				t.Errorf("server: got %+v", r)
 			}
-			pass(2 * time.Second)
+			s.keepWaiting(2 * time.Second)
 			s.send(receiptFor(r, 7, "gpu/07 "+board, 9*time.Second))
 			s.send(kept(s.wantByToken(proto.OpRenew, 7, "gpu/07"))) // after the wait
 			s.send(kept(s.wantByToken(proto.OpRenew, 7, "gpu/07"))) // during the work

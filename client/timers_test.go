@@ -24,6 +24,7 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"ANSWER_TIME":             answerTime,
 		"ANSWER_TIME_MIN":         answerTimeMin,
 		"ANSWER_TIME_AFTER_STALL": answerTimeAfterStall,
+		"ASK_AFTER":               askAfter,
 		"FIXED_LEASE_WAIT_MAX":    fixedLeaseWaitMax,
 
 		"BACKOFF_MIN":             backoffMin,
@@ -56,7 +57,6 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"RELAY_AFTER":     relayAfter,
 		"RELAY_CHECK_MIN": relayCheckMin,
 		"RELAY_CHECK_MAX": relayCheckMax,
-		"RESET_DELAY":     resetDelay,
 	}
 	if !maps.Equal(own, shared) {
 		t.Errorf("the client has the timers\n%v\nbut testdata/timers.txt has\n%v", own, shared)

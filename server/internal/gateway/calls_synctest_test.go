@@ -153,7 +153,7 @@ func TestAShortWaitIsTakenFromTheLeaseAndCostsNoRenewal(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := r.start(post("/acquire", "key=k&wait=10s&lease=30s"))
 		q := r.next(edge.AcquireExtended)
-		time.Sleep(2 * time.Second)
+		r.keepWaiting(2 * time.Second)
 		q.grant()
 		want(200, `"lease_s":27.94`)
 		if time.Sleep(20 * time.Second); len(r.requests) > 0 {
@@ -166,7 +166,7 @@ func TestAGrantIsRenewedAfterALongWait(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := r.start(post("/acquire", "key=k&wait=10s&lease=30s"))
 		q := r.next(edge.AcquireExtended)
-		time.Sleep(4 * time.Second)
+		r.keepWaiting(4 * time.Second)
 		q.grant()
 		r.next(edge.Renew).answer(proto.AppendKept(nil, 7, key))
 		want(200, `"lease_s":29.94`)
@@ -217,7 +217,7 @@ func TestOnlyALongOutageFailsCalls(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := r.start(post("/acquire", "key=k&wait=1h"))
 		q := r.next(edge.AcquireExtended)
-		time.Sleep(2 * leaderTimeout)
+		r.keepWaiting(2 * leaderTimeout)
 		r.state.Store(&State{Extended: true})
 		began := time.Now()
 		want(503, "no leader")

@@ -138,6 +138,15 @@ func (r *rig) next(op edge.Op) (q request) {
 	return q
 }
 
+// keepWaiting lets d pass while an acquire waits, and answers the probe that follows it after a second.
+func (r *rig) keepWaiting(d time.Duration) {
+	r.t.Helper()
+	over := time.After(d)
+	time.Sleep(time.Second)
+	r.answerProbe()
+	<-over
+}
+
 // answerProbe answers the request with which the gateway's client looks for the leader.
 func (r *rig) answerProbe() {
 	r.t.Helper()

@@ -14,7 +14,7 @@ func TestAWaitingCallFollowsARedirectToAMemberThatHasJoinedMeanwhile(t *testing.
 		want := r.start(post("/acquire", "key=k&wait=30s"))
 		first := r.next(edge.AcquireExtended)
 		r.state.Store(&State{Extended: true, Detailed: true, Ready: true, Members: map[string]consensus.NodeID{"node:1": 1, "a:1": 2, "new:1": 7}})
-		time.Sleep(2 * leaderCheckInterval)
+		r.keepWaiting(2 * leaderCheckInterval)
 		first.answer(proto.AppendMoved(nil, "new:1"))
 		second := r.next(edge.AcquireExtended)
 		if second.member != 7 || second.ID != first.ID {

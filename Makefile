@@ -71,6 +71,8 @@ FUZZTIME    ?= 5s
 FUZZ_RUNS   ?= 10000
 DURATION    ?= 2m
 SEEDS       ?= 1000
+# How many runs `make client-sim` makes. A thousand take about 40 s of processor time.
+CLIENT_RUNS ?= $(if $(filter 1,$(NIGHTLY)),10000,1500)
 SCHEDULES   ?= 50
 MUTANTS     ?= 300
 # How many programs `make jpa` runs on each database. If it is empty, 30, or 500 with NIGHTLY=1.
@@ -161,7 +163,7 @@ nightly-programs: test-programs
 
 # The verdicts of these targets do not depend on the clock, so they may run beside others, at the lowest priority.
 # lint-other, actionlint and release-check download too much for that: see FIRST_STAGE.
-COMPUTED    := lint sim explore walks fuzz-go fuzz-clients sim-canary random-mutants
+COMPUTED    := lint sim client-sim explore walks fuzz-go fuzz-clients sim-canary client-sim-canary random-mutants
 # Sorts targets into two lanes. Those that use the clock run one after the other, and no other lane can starve them.
 lanes        = "$(filter-out $(COMPUTED),$1)" "$(filter $(COMPUTED),$1)"
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
@@ -174,12 +176,12 @@ $(filter-out ci,$(GROUPS)): nightly-programs
 
 ci: test-programs ## what CI runs for each change
 	@.ci/parts --only "$(PARTS)" $(FIRST_STAGE) SEEDS=100 \
-	  $(call lanes,test-full conformance interop-python python typescript java handover demo jepsen compat race lint sim explore)
+	  $(call lanes,test-full conformance interop-python python typescript java handover demo jepsen compat race lint sim client-sim explore)
 
 # Go's fuzz targets get a time each, and would search less of it beside another lane.
 nightly: ## search for bugs with a new seed: simulations, walks, races, fuzzing, conformance, compatibility and faults
 	@echo 'Repeat this search with: make nightly SEED=$(SEED)'
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,jepsen jepsen-members jepsen-memory schedules walks sim) \
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,jepsen jepsen-members jepsen-memory schedules walks sim client-sim) \
 	  --then $(call lanes,compat race test-unprivileged) --then $(call lanes,fuzz-go fuzz-clients)
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
@@ -200,7 +202,7 @@ check-integrations: ## before a release: the installed packages, frameworks, dat
 	  python-frameworks redis-py opentelemetry recipes demo-fencing fencing-all)
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
-	@$(LONG_RUN) $(call lanes,conformance-canary jepsen-canary sim-canary random-mutants)
+	@$(LONG_RUN) $(call lanes,conformance-canary jepsen-canary sim-canary client-sim-canary random-mutants)
 
 check-speed: ## before a release, on an idle machine: the guard, and the benchmark's parts
 	@$(LONG_RUN) NIGHTLY= $(call lanes,bench-guard bench-parts)
@@ -431,6 +433,10 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED, and a
 	bin/ticketsim --seed $(SEED) --seeds $(SEEDS)
 	bin/ticketsim --load --seed $(SEED) --seeds $$((($(SEEDS) + 3) / 4))
 
+.PHONY: client-sim
+client-sim: need-go ## run real Go clients against real replicas in virtual time, with CLIENT_RUNS (1500) seeds, starting at SEED
+	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -runs $(CLIENT_RUNS)
+
 .PHONY: walks
 walks: need-go ## long random walks through the log, the lock table, the store and the founding of clusters
 	NIGHTLY=1 $(ON_DISK) $(TEST) -count=1 $(WALKED)
@@ -447,6 +453,10 @@ mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs 
 sim-canary: build mutants ## check that the simulator catches every mutation; RECORD=1 replaces seeds that miss
 	$(MUTATE) test $(TIME_LIMIT) -count=1 -tags canary -run TestMutant ./internal/bootstrap ./internal/memorycluster ./lock/lockmodel ./loop ./test/model/sim ./test/model/explore ./test/model/mutation ./jepsen/checker
 	test/model/mutation/sim
+
+.PHONY: client-sim-canary
+client-sim-canary: need-go ## check that the client simulator catches its mutations of the Go client
+	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -planted
 
 .PHONY: conformance-canary
 conformance-canary: build ## check that the conformance suite catches every mutation of the clients

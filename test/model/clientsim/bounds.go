@@ -6,6 +6,7 @@ import "time"
 const (
 	answerTime           = 3 * second
 	answerTimeAfterStall = 500 * millisecond
+	askAfter             = second
 	dialHeadStart        = 250 * millisecond
 	patientHeadStartMax  = 3 * second
 	patientPauseMax      = 2 * second
@@ -27,17 +28,21 @@ func (p *Plan) searchTime() time.Duration {
 // connection has done better, and the old one has had its grace.
 func (p *Plan) answerBound() time.Duration { return answerTime + p.searchTime() + answerTimeAfterStall }
 
+// callBound is the same for a new call. One that may wait is first followed by a probe.
+func (p *Plan) callBound(m manner) time.Duration {
+	if m == once {
+		return p.answerBound()
+	}
+	return askAfter + p.answerBound()
+}
+
 // waiterBound is the same for a call that has long been waiting. No answer is due to it, so it must first miss a keep-alive.
 func (p *Plan) waiterBound() time.Duration { return keepAliveMissed + p.answerBound() }
 
 // renewalBound is how long a lock's ways must have been steady before its deadline. A renewal is repeated as soon as
-// its answer is late. If two ways have broken in a row, it may be stuck on the first, and then be repeated on the second.
-func (p *Plan) renewalBound(lease time.Duration, w *ways) time.Duration {
-	late := min(lease/3, answerTime)
-	if w.lostAt[1] != 0 && w.lostAt[0] < w.lostAt[1]+late {
-		return 2*late + p.searchTime()
-	}
-	return late + p.searchTime()
+// its answer is late.
+func (p *Plan) renewalBound(lease time.Duration) time.Duration {
+	return min(lease/3, answerTime) + p.searchTime()
 }
 
 // releaseBound is how long a key may stay taken for nobody. The backlog searches patiently.

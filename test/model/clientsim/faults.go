@@ -32,7 +32,7 @@ type strike struct {
 }
 
 var (
-	cuts      = []faultKind{cutRequests, cutAnswers, cutBoth}
+	cuts      = []faultKind{cutRequests, cutAnswers, cutBoth, flap}
 	allFaults = slices.Concat(cuts, cuts, []faultKind{
 		clogRequests, clogAnswers, blackOut, blockConnections, resetConnections, ambushRetry, killClient,
 		freezeMember, killMember, vanishMember, restartMember, handOver, isolateMember, cutMembers,
@@ -80,6 +80,33 @@ func cutAnswers(w *world, f *strike) func() {
 func cutBoth(w *world, f *strike) func() {
 	w.noteFault("%v is cut from %v", f.client, f.target.machine)
 	return w.separate(f.client, f.target.machine)
+}
+
+// flap is a link that fails again and again. Each time the client has the connections that the last time has left.
+func flap(w *world, f *strike) func() {
+	var heal func()
+	isOver := false
+	var toggle func()
+	toggle = func() {
+		switch {
+		case isOver:
+			return
+		case heal == nil:
+			heal = pick(w.random, cutRequests, cutAnswers, cutBoth)(w, f)
+		default:
+			w.noteFault("that cut is over")
+			heal()
+			heal = nil
+		}
+		w.judge.surveyWays()
+		w.after(between(w.random, 2*second, 5*second), toggle)
+	}
+	toggle()
+	return func() {
+		if isOver = true; heal != nil {
+			heal()
+		}
+	}
 }
 
 func clogRequests(w *world, f *strike) func() {

@@ -36,10 +36,6 @@ const (
 	lateReturn Excuse = "late-return"
 	// unheardGrant: a grant's lease ended before its waiter could have found a way around a fault.
 	unheardGrant Excuse = "unheard-grant"
-	// brokenConnection: a fault broke a waiter's connection, and its position ends with that.
-	brokenConnection Excuse = "broken-connection"
-	// cutWhileWaiting: a call that may wait met a cut. No answer is due to it, so it must miss a keep-alive.
-	cutWhileWaiting Excuse = "cut-while-waiting"
 )
 
 // Finding is something that a user has suffered. It is a violation unless it has an excuse.
@@ -74,7 +70,7 @@ func (j *judge) excuseByWays(client machine, needed time.Duration) Excuse {
 	switch ways, since := j.waysOf(client), j.w.now()-needed; {
 	case ways.noneUntil > since:
 		return noWay
-	case ways.changedAt > since:
+	case ways.steadySince() > since:
 		return faultsInARow
 	}
 	return noExcuse

@@ -37,6 +37,7 @@ type session struct {
 	lastSent time.Duration
 	client   *socket // the client's own end, which for a tunnel is connected to the follower
 	relay    relay
+	seen     *connection // by the judge
 }
 
 // listen reports whether a server takes the new connection.
@@ -109,7 +110,7 @@ func (c *session) admit(firstLine string) {
 	c.phase = open
 	c.edge = s.edge.Open(s.codec(), edge.Client{Address: c.client.name + ":1"})
 	c.edge.Context = c
-	s.w.judge.opened(c)
+	c.seen = s.w.judge.opened(c.client)
 	s.after(limits.KeepAlive, c.review)
 }
 
@@ -145,9 +146,9 @@ func (c *session) write(b []byte) bool {
 
 func (c *session) detach() {
 	if c.edge != nil {
-		c.server.edge.Close(c.edge)
+		c.server.edge.Leave(c.edge, c.server.clock())
 		c.edge = nil
-		c.server.w.judge.ended(c)
+		c.seen.endedAt = c.server.w.now()
 	}
 }
 
@@ -187,6 +188,7 @@ func (s *server) respond() {
 			}
 		}
 	})
+	s.wakeBy(s.edge.CloseAway(s.clock()))
 }
 
 // drain begins a graceful stop.

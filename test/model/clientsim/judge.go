@@ -83,7 +83,7 @@ func (j *judge) name(c *call) {
 	case c.user.role != job:
 	case last != nil && last.process.isKilled:
 		c.holderID = last.holderID
-		c.position.inherited = cmp.Or(last.position.inherited, last.position.arrivedAt)
+		c.position.inherited = cmp.Or(last.position.inherited, last.arrivedAt())
 	default:
 		c.holderID = c.name
 	}
@@ -134,18 +134,10 @@ func (j *judge) fails(c *call, err error) {
 	case errors.Is(err, client.ErrLost) && c.position.lost:
 		j.find(noLongPause, c.position.excuse, c, "%v fails: %v", c, err)
 	case errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrLost):
-		j.find(noLongPause, j.excuseForFailure(c), c, "%v fails: %v", c, err)
+		j.find(noLongPause, j.excuseByWays(c.user.client, j.w.plan.callBound(c.manner)), c, "%v fails: %v", c, err)
 	default:
 		j.violate(noLongPause, c, "%v fails: %v", c, err)
 	}
-}
-
-func (j *judge) excuseForFailure(c *call) Excuse {
-	excuse := j.excuseByWays(c.user.client, j.w.plan.answerBound())
-	if excuse == noExcuse && c.manner != once && j.mayBeReturning(c) {
-		return cutWhileWaiting
-	}
-	return excuse
 }
 
 // letsGo is called before c releases its lock. lost is why the lock has ended already, or nil.
@@ -157,8 +149,7 @@ func (j *judge) letsGo(c *call, lost error) {
 	case errors.Is(lost, client.ErrNotHeld):
 		j.violate(lockIsKept, c, "%v: %v", c, lost)
 	default:
-		needed := j.w.plan.renewalBound(c.lease, j.waysOf(c.user.client))
-		j.find(lockIsKept, j.excuseByWays(c.user.client, needed), c, "%v: %v", c, lost)
+		j.find(lockIsKept, j.excuseByWays(c.user.client, j.w.plan.renewalBound(c.lease)), c, "%v: %v", c, lost)
 	}
 }
 
@@ -191,18 +182,15 @@ func (j *judge) sample() {
 	}
 }
 
+// judgePause gives a call that was already waiting when its ways changed the time to miss a keep-alive.
 func (j *judge) judgePause(c *call) {
-	p, now := j.w.plan, j.w.now()
-	changedAt := j.waysOf(c.user.client).changedAt
-	pause := now - max(c.freeSince, changedAt)
-	if c.freeSince == 0 || c.paused || pause < p.answerBound() {
+	p := j.w.plan
+	changedAt := j.waysOf(c.user.client).steadySince()
+	pause := j.w.now() - max(c.freeSince, changedAt)
+	wasWaiting := c.manner != once && c.arrivedAt() != 0 && c.beganAt < changedAt
+	if c.freeSince == 0 || c.paused || pause < p.callBound(c.manner) || wasWaiting && pause < p.waiterBound() && j.mayBeReturning(c) {
 		return
 	}
-	switch {
-	case c.manner == once || pause >= p.waiterBound() || c.beganAt < changedAt && !j.mayBeReturning(c):
-		c.paused = true
-		j.violate(noLongPause, c, "%v has paused for %v", c, pause.Round(millisecond))
-	case c.beganAt > changedAt && pause < p.answerBound()+sampleInterval:
-		j.find(noLongPause, cutWhileWaiting, c, "%v has paused for %v", c, pause.Round(millisecond))
-	}
+	c.paused = true
+	j.violate(noLongPause, c, "%v has paused for %v", c, pause.Round(millisecond))
 }

@@ -10,12 +10,19 @@ const orderMargin = second
 
 // position is the history of a call's place in the queues.
 type position struct {
-	arrivedAt time.Duration // when the call first showed up in the table; 0 until then
-	inherited time.Duration // the same for a killed process of its job, whose position it may have taken over
+	inherited time.Duration // when a killed process of its job has arrived, whose position it may have taken over
 	// lost is set if the call has since left the table, although it still wanted its keys.
 	lost       bool
 	excuse     Excuse        // for that
 	rejoinedAt time.Duration // when it came back after the latest loss; 0 until then
+}
+
+// arrivedAt returns when c first showed up in the table, or 0.
+func (c *call) arrivedAt() time.Duration {
+	if len(c.tries) == 0 {
+		return 0
+	}
+	return c.tries[0].arrivedAt
 }
 
 // stillWants reports whether the wait of c lasts. A server ends it a little later than the client.
@@ -36,7 +43,6 @@ func (j *judge) followPosition(c *call, before *table) {
 		p.lose(j.excuseForLeaving(c, wasWaiter))
 	}
 	if isWaiter != nil || isGranted != nil {
-		p.arrivedAt = cmp.Or(p.arrivedAt, now)
 		p.rejoinedAt = cmp.Or(p.rejoinedAt, now)
 	}
 }
@@ -51,20 +57,20 @@ func (p *position) lose(excuse Excuse) {
 
 // judgeOrder looks for waiters that a new grant to winner has passed.
 func (j *judge) judgeOrder(winner *call, before *table) {
-	arrivedAt := cmp.Or(winner.position.inherited, winner.position.arrivedAt, j.w.now())
+	arrivedAt := cmp.Or(winner.position.inherited, winner.arrivedAt())
 	for _, c := range j.open {
 		p := &c.position
-		if p.arrivedAt == 0 || p.arrivedAt+orderMargin > arrivedAt || !c.sharesKeyWith(winner) || !j.stillWants(c) {
+		if c.arrivedAt() == 0 || c.arrivedAt()+orderMargin > arrivedAt || !c.sharesKeyWith(winner) || !j.stillWants(c) {
 			continue
 		}
 		excuse := noExcuse
-		switch q := cmp.Or(before.waiterOf(c), j.table.waiterOf(c)); { // the same entry may have brought its retry
+		switch {
 		case p.lost && (p.rejoinedAt == 0 || p.rejoinedAt+orderMargin > arrivedAt):
 			excuse = p.excuse
-		case q != nil && q.isDetached && j.mayBeReturning(c):
+		case (before.hasDetached(c) || j.table.hasDetached(c)) && j.mayBeReturning(c): // the same entry may have brought its retry
 			excuse = turnBeforeReturn
 		}
-		j.find(inOrder, excuse, c, "%v, which reached the leader at %.2f, passes %v, which did at %.2f", winner, arrivedAt.Seconds(), c, p.arrivedAt.Seconds())
+		j.find(inOrder, excuse, c, "%v, which reached the leader at %.2f, passes %v, which did at %.2f", winner, arrivedAt.Seconds(), c, c.arrivedAt().Seconds())
 	}
 }
 
@@ -84,13 +90,25 @@ func (j *judge) excuseForLostGrant(c *call, g *grant) Excuse {
 }
 
 func (j *judge) excuseForLeaving(c *call, q *queued) Excuse {
+	endedAt := q.connection.endedAt
 	switch {
-	case q.isDetached && q.arrivedAt < j.electedAt:
-		if j.mayBeReturning(c) {
-			return lateReturn
-		}
-	case q.connection.endedAt != 0 && j.excuseByWays(c.user.client, limits.KeepAlive+j.w.plan.waiterBound()) != noExcuse:
-		return brokenConnection
+	case q.isDetached && q.arrivedAt < j.electedAt && j.mayBeReturning(c):
+		return lateReturn
+	case endedAt != 0:
+		return j.excuseAfterBreak(c.user.client, endedAt)
+	}
+	return noExcuse
+}
+
+// excuseAfterBreak excuses a waiter that has not returned in time after its server saw its connection end. The fault
+// that broke the connection is no excuse for that. A further one is, if it has come while the client was looking for a way.
+func (j *judge) excuseAfterBreak(client machine, endedAt time.Duration) Excuse {
+	ways, since := j.waysOf(client), endedAt-j.w.plan.answerBound()
+	switch {
+	case ways.noneUntil > since:
+		return noWay
+	case ways.changedAt > since && ways.lostAt[1] > since-limits.KeepAlive-j.w.plan.waiterBound() && ways.lostAt[1] != 0:
+		return faultsInARow
 	}
 	return noExcuse
 }

@@ -132,7 +132,7 @@ func (s *server) followLeader(leader consensus.NodeID) {
 	}
 }
 
-// copy passes on bytes, half-closes and resets.
+// copy passes on bytes, half-closes and the client's reset.
 func (c *session) copy() {
 	client, tunnel := c.socket, c.relay.tunnel
 	if client.err != nil { // the client has repeated elsewhere what it sent before its reset
@@ -140,7 +140,7 @@ func (c *session) copy() {
 	}
 	c.pipe(client, tunnel)
 	c.pipe(tunnel, client)
-	if client.eof && tunnel.eof {
+	if c.phase == relayed && client.eof && tunnel.eof {
 		tunnel.close()
 		c.close()
 	}
@@ -158,10 +158,14 @@ func (c *session) pipe(from, to *socket) {
 	}
 }
 
+// endRelay resets the tunnel, and gives the client time to close.
 func (c *session) endRelay() {
-	if c.phase == relayed {
-		c.phase = closed
-		c.socket.reset()
-		c.relay.tunnel.reset()
+	if c.phase != relayed {
+		return
 	}
+	c.relay.tunnel.reset()
+	c.phase = closing
+	c.socket.closeWrite()
+	c.server.after(loop.RelayFarewell, c.close)
+	c.read()
 }

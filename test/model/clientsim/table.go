@@ -51,11 +51,11 @@ func (t try) isStale() bool {
 }
 
 // opened is called again for a relayed connection when the leader admits its tunnel.
-func (j *judge) opened(s *session) {
-	j.table.connections[s.client.name] = &connection{client: s.client}
+func (j *judge) opened(client *socket) *connection {
+	c := &connection{client: client}
+	j.table.connections[client.name] = c
+	return c
 }
-
-func (j *judge) ended(s *session) { j.table.connections[s.client.name].endedAt = j.w.now() }
 
 // tryOf returns the call that the table shows with this identity, and its try.
 func (j *judge) tryOf(id lock.Identity) (*call, try) {
@@ -136,6 +136,11 @@ func (t *table) waiterOf(c *call) *queued {
 	return nil
 }
 
+func (t *table) hasDetached(c *call) bool {
+	q := t.waiterOf(c)
+	return q != nil && q.isDetached
+}
+
 func (j *judge) updateFreeSince(c *call) {
 	isInTheWay := func(other *call) bool { return other != c && other.sharesKeyWith(c) }
 	isTaken := slices.ContainsFunc(j.table.grants, func(g *grant) bool { return isInTheWay(g.call) })
@@ -167,12 +172,14 @@ func (j *judge) judgeGrant(g *grant) {
 const decisionTime = 100 * millisecond
 
 func (j *judge) excuseForGrant(g *grant) Excuse {
-	endedAt := g.try.connection.endedAt
+	c, endedAt := g.call, g.try.connection.endedAt
 	switch {
 	case g.try.isStale():
 		return staleTry
-	case g.call.process.isKilled && (endedAt == 0 || g.at < endedAt+decisionTime):
+	case c.process.isKilled && (endedAt == 0 || g.at < endedAt+decisionTime || endedAt < j.electedAt && c.arrivedAt() > endedAt):
 		return killedHolder
+	case j.waysOf(c.user.client).noneUntil+j.w.plan.releaseBound() > c.overAt+c.lease && j.waysOf(c.user.client).noneUntil > c.overAt:
+		return noWay // the client tries for one lease, but the lease stands still while the cluster has no leader
 	}
 	return noExcuse
 }

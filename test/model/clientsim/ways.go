@@ -13,13 +13,23 @@ import (
 // ways are those of one machine.
 type ways struct {
 	through   [memberCount]bool
-	changedAt time.Duration    // also by a new leader, and by a fault that has broken the connections
-	noneUntil time.Duration    // when there last was no way
-	lostAt    [2]time.Duration // the last two changes that have broken a way, the latest first
-	heard     []time.Duration  // when members have greeted the client, or announced a leader to it
+	links     [memberCount][2]bool // which of its links are open, in each direction
+	changedAt time.Duration        // also by a new leader, and by a fault that has broken the connections
+	noneUntil time.Duration        // when there last was no way
+	lostAt    [2]time.Duration     // the last two changes that have broken a way, the latest first
+	heard     []time.Duration      // when members have greeted the client, or announced a leader to it
 }
 
 func (w *ways) isOpen() bool { return w.through != [memberCount]bool{} }
+
+// steadySince returns from when the bounds count. If a way has broken before the client could notice that an earlier one
+// had, it may first move from the one to the other, and must then notice again.
+func (w *ways) steadySince() time.Duration {
+	if w.lostAt[1] != 0 && w.lostAt[0] < w.lostAt[1]+answerTime {
+		return max(w.changedAt, w.lostAt[0]+answerTime)
+	}
+	return w.changedAt
+}
 
 func (j *judge) waysOf(client machine) *ways { return &j.ways[client-memberCount] }
 
@@ -37,11 +47,13 @@ func (j *judge) surveyWays() {
 	}
 	for _, h := range j.w.hosts {
 		var through [memberCount]bool
+		var links [memberCount][2]bool
 		for i, m := range j.w.members {
+			links[i] = [2]bool{j.w.network.links[h.machine][i].isOpen(), j.w.network.links[i][h.machine].isOpen()}
 			through[i] = leader != nil && m.leadsTo(leader) && !m.server.isDraining && j.w.network.connects(h.machine, m.machine)
 		}
 		ways := j.waysOf(h.machine)
-		if through != ways.through {
+		if through != ways.through || links != ways.links {
 			ways.changedAt = j.w.now()
 		}
 		for i := range through {
@@ -50,7 +62,7 @@ func (j *judge) surveyWays() {
 				break
 			}
 		}
-		ways.through = through
+		ways.through, ways.links = through, links
 		if !ways.isOpen() {
 			ways.changedAt, ways.noneUntil = j.w.now(), j.w.now()
 		}
@@ -80,7 +92,7 @@ func (j *judge) waitersDue(client machine) time.Duration {
 	due := ways.changedAt + limits.KeepAlive + p.waiterBound() // if only its own packets are lost, one more keep-alive arrives
 	i, _ := slices.BinarySearch(ways.heard, j.electedAt-electionSpread)
 	if ways.changedAt < j.electedAt+electionSpread && i < len(ways.heard) {
-		return min(due, max(ways.heard[i], ways.changedAt)+p.answerBound())
+		return min(due, max(ways.heard[i], ways.changedAt)+p.callBound(withoutLimit))
 	}
 	return due
 }

@@ -1,0 +1,116 @@
+package clientsim
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// These tests need no overlay, so their plans leave chance no say in the verdict.
+
+// planOf has one user on each of the first machines. All begin after the first election.
+func planOf(faults []fault, roles ...role) *Plan {
+	p := &Plan{Seed: 1, latency: millisecond, faults: faults, usersStop: 60 * second}
+	for i, role := range roles {
+		p.users = append(p.users, user{number: i + 1, client: clientMachine(i % clientCount), role: role, seed: uint64(i), begins: 2 * second})
+	}
+	return p
+}
+
+func kindsOf(r *Run) []string {
+	var kinds []string
+	for _, f := range r.Findings {
+		kinds = append(kinds, f.Kind())
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+func TestWithoutFaultsEveryRoleIsServedAndNothingIsFound(t *testing.T) {
+	p := planOf(nil, holder, visitor, waiter, laggard, job)
+	run := Play(t, p)
+	if kinds := kindsOf(run); len(kinds) > 0 {
+		t.Errorf("found %v:\n%s", kinds, run.Story(run.Findings[0]))
+	}
+	for _, u := range p.users {
+		if !regexp.MustCompile(u.name() + `\.\d+ holds`).MatchString(run.Trace()) {
+			t.Errorf("%s has never held a lock", u.name())
+		}
+	}
+}
+
+func TestAHolderThatIsCutFromTheLeaderIsRelayed(t *testing.T) {
+	for _, kind := range []faultKind{cutRequests, cutAnswers, cutBoth, clogRequests, clogAnswers} {
+		run := Play(t, planOf([]fault{{kind: kind, at: 10 * second, lasts: 40 * second, client: clientMachine(0)}}, holder))
+		if len(run.Findings) > 0 || !strings.Contains(run.Trace(), "c1 gets a relay to") {
+			t.Errorf("found %v:\n%s", kindsOf(run), run.Trace())
+		}
+	}
+}
+
+func TestALossIsShrunkToItsCauseAndTold(t *testing.T) {
+	const kind = "lock-is-kept/no-way"
+	run := Play(t, planOf([]fault{
+		{kind: handOver, at: 5 * second},
+		{kind: blackOut, at: 10 * second, lasts: 40 * second, client: clientMachine(0)},
+	}, holder, visitor, waiter))
+	run = Shrink(t, run, kind)
+	finding, ok := run.First(kind)
+	if !ok || len(run.plan.faults) != 1 || len(run.plan.users) != 1 {
+		t.Fatalf("found %v with %d faults: %v", kindsOf(run), len(run.plan.faults), run.plan)
+	}
+	story := run.Story(finding)
+	for _, want := range []string{"The users are holder1 on c1.", "10.000 ! c1 is cut from all members", "= " + kind + ": holder1.1: lock lost"} {
+		if !strings.Contains(story, want) {
+			t.Errorf("%q is missing in\n%s", want, story)
+		}
+	}
+}
+
+func TestThePlansHaveEveryRoleAndEveryFault(t *testing.T) {
+	seen := map[string]bool{}
+	for seed := range uint64(300) {
+		p := Draw(seed)
+		for _, f := range p.faults {
+			seen[fmt.Sprintf("%p", f.kind)] = true
+		}
+		for _, u := range p.users {
+			seen[string(u.role)] = true
+		}
+	}
+	for i, kind := range allFaults {
+		if !seen[fmt.Sprintf("%p", kind)] {
+			t.Errorf("no plan has fault %d", i)
+		}
+	}
+	for _, role := range allRoles {
+		if !seen[string(role)] {
+			t.Errorf("no plan has a %s", role)
+		}
+	}
+}
+
+func TestTheBoundsFollowFromTheTimersOfTheClients(t *testing.T) {
+	timers, err := os.ReadFile("../../../client/testdata/timers.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range map[string]time.Duration{
+		"ANSWER_TIME":             answerTime,
+		"ANSWER_TIME_AFTER_STALL": answerTimeAfterStall,
+		"ASK_AFTER":               askAfter,
+		"DIAL_HEAD_START":         dialHeadStart,
+		"PATIENT_HEAD_START_MAX":  patientHeadStartMax,
+		"PATIENT_PAUSE_MAX":       patientPauseMax,
+		"KEEP_ALIVE_MISSED":       keepAliveMissed,
+		"RELAY_AFTER":             relayAfter,
+	} {
+		if !regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%d$`, name, value.Milliseconds())).Match(timers) {
+			t.Errorf("%s is not %v in timers.txt", name, value)
+		}
+	}
+}

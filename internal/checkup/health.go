@@ -171,9 +171,13 @@ func UnreachableFromHere(s *api.Status, node int, kind, address string, why erro
 	if s.Memory == nil {
 		remedy += fmt.Sprintf(`, or correct the address with "ticket member set %d"`, node)
 	}
+	effect := "Callers here fail when they are sent there. "
+	if kind == "client" {
+		effect = "While that node leads, our clients here depend on a follower's relay, and other clients fail. "
+	}
 	return finding(FromHere, api.Warning, []int{node},
 		fmt.Sprintf("node %d cannot be reached from this machine at its listed %s address %s (%v)", node, kind, address, why),
-		"Callers here fail when they are sent there. "+remedy+". If this machine is not meant to reach it, run this command on one that is")
+		effect+remedy+". If this machine is not meant to reach it, run this command on one that is")
 }
 
 // redirects can only guess: a host that starts many short-lived clients looks the same, and is served.

@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,6 +40,14 @@ func TestRelayedHostsAreANoteAndAreNotCalledUnserved(t *testing.T) {
 		}
 		if p := Problem(v[1]); p != nil {
 			t.Errorf("%s: the banner says %+v", name, p)
+		}
+	}
+}
+
+func TestAMachineThatDoesNotReachALockPortIsToldOfRelays(t *testing.T) {
+	for kind, want := range map[string]string{"client": "depend on a follower's relay", "HTTP": "Callers here fail"} {
+		if f := UnreachableFromHere(healthy()[0], 2, kind, "b:1", errors.New("no route")); !strings.Contains(f.Advice, want) {
+			t.Errorf("for the %s port: %s", kind, f.Advice)
 		}
 	}
 }

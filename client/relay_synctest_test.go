@@ -420,6 +420,25 @@ func TestARelayEndsWhenABalancerPicksTheLeader(t *testing.T) {
 	})
 }
 
+// The request for a relay makes a spare of the connection that meets a member without a leader.
+func TestABalancerIsDialledAgainAfterItHasPickedAMemberThatKnowsNoLeader(t *testing.T) {
+	withRelayingCluster(t, []string{balancerAddr}, func(t *testing.T, c *relayingCluster) {
+		c.env.serve(balancerAddr, func(s *session) {
+			switch at := c.env.elapsed(); {
+			case at < relayAfter:
+				c.serve(s, 1)
+			case at < 2*time.Second:
+				for r, ok := s.next(); ok && r.Op != 0; r, ok = s.next() {
+					s.send(proto.AppendError(nil, proto.NoLeader))
+				}
+			default:
+				c.serve(s, 0)
+			}
+		})
+		c.tryFreeKey(2*time.Second + backoffMax)
+	})
+}
+
 func TestAWaiterKeepsItsRelayWhenTheClientFindsTheLeader(t *testing.T) {
 	withRelayingCluster(t, memberAddrs, func(t *testing.T, c *relayingCluster) {
 		c.setCut(0, true)

@@ -1,5 +1,7 @@
 package client
 
+import "slices"
+
 // This file asks the member behind a spare whether it leads, without losing the connection.
 //
 // A member that does not lead refuses a request with a redirect or with "no leader". Neither says which request it
@@ -101,5 +103,19 @@ func (p *pool) probeRefused(cn *conn, cause error) (kept bool) {
 	s := &p.search
 	namesStranger := isMoved && !moved.known && moved.addr != s.hint.listed
 	mayBeTied := namesStranger && s.begun && p.client.now()-s.beganAt >= secondDialTime
-	return !mayBeTied
+	return !mayBeTied && !p.hasOnlySpares()
+}
+
+// hasOnlySpares reports whether every member has a spare, so that the search would never dial. Behind a balancer, all
+// of them may lead to a member that knows no leader. The caller holds mu.
+func (p *pool) hasOnlySpares() bool {
+	lacksSpare := func(e *endpoint) bool {
+		for cn, usable := range p.conns {
+			if usable && !cn.wasCurrent && p.isSameMember(e, cn.endpoint) {
+				return false
+			}
+		}
+		return true
+	}
+	return !slices.ContainsFunc(p.endpoints(), lacksSpare)
 }

@@ -48,6 +48,7 @@ class Link:
         self.world, self.fd, self.dialled_at = world, len(world.links), world.time
         self.arrived, self.hung_up, self.closed_at = b"", False, None
         self.silent = False
+        self.deaf = False  # what the client sends is lost, while what the server sends arrives
         self.swallows = ""  # the op of the next request that gets lost
         self.greeted = False
         self.relayed_to = None  # the leader to which its member passes it on
@@ -98,7 +99,7 @@ class Link:
             self.world.frames.append(Frame(self.world.time, self, "probe" if header == PROBE_TOKEN else op, header))
             if op == self.swallows:
                 self.swallows = ""
-            elif not (self.silent or self.member.silent or self.member.refuses_secret or self.hung_up):
+            elif not (self.deaf or self.silent or self.member.silent or self.member.refuses_secret or self.hung_up):
                 self.world.serve(self, op, header, text.split()[0])
         return size
 

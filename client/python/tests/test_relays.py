@@ -1,7 +1,6 @@
 """A client that does not reach the leader is served through a follower, on a simulated cluster."""
 
 import itertools
-from unittest import mock
 
 from simulated import BALANCER, A, B, C, SimulatedCase, copy
 
@@ -266,52 +265,3 @@ class GoingBack(RelayCase):
         waiter.stop()
         self.wait(1.1)
         self.assertEqual(self.relays(), [])
-
-
-class DelayedReset(RelayCase):
-    """A reset still reaches a leader whose answers are lost, and would cost the waiter its position.
-
-    But it must discard a try that is stuck, before that could arrive after the end of its acquire.
-    """
-
-    def cut_a_waiter(self, idle=0, after_cut=lambda: None):
-        """Return the silent link, and the waiter just after its retry."""
-        self.try_free_key(0.2)
-        self.wait(idle)
-        waiter = self.queue_up()
-        self.set_cut(A, True)
-        after_cut()
-        for _ in range(300):
-            self.wait(0.1)
-            if self.world.sent("X")[-1].link.relayed_to:
-                return self.world.links[0], waiter
-        self.fail("the waiter is not repeated")
-
-    def test_a_silent_connection_is_reset_after_the_retry_of_a_waiter_and_before_its_end(self):
-        for name, idle, after_cut, delay in (
-            ("a lone waiter", 0, lambda: None, timers.RESET_DELAY),
-            ("just before a keep-alive is due", 9, lambda: None, timers.RESET_DELAY),
-            ("another waiter comes", 0, lambda: self.ask("taken"), timers.RESET_DELAY),
-            ("a retry is granted", 0, lambda: self.ask("free"), 0),
-            ("a wait is over", 0, lambda: self.ask("taken", wait=0), 0),
-            ("an acquire has given up", 0, lambda: self.ask("taken").stop(), 0),
-        ):
-            with self.subTest(name):
-                self.setUp()
-                silent, _ = self.cut_a_waiter(idle, after_cut)
-                self.wait(3)
-                self.assertAlmostEqual(silent.closed_at, self.world.sent("X")[-1].time + delay, delta=0.01)
-
-    def test_it_is_reset_when_a_retry_is_given_up(self):
-        silent, waiter = self.cut_a_waiter()
-        self.assertTrue(silent.is_open)
-        waiter.stop()
-        self.wait(0.1)
-        self.assertFalse(silent.is_open)
-
-    def test_it_does_not_hold_up_a_client_that_must_disconnect_at_once(self):
-        silent, waiter = self.cut_a_waiter()
-        self.enterContext(mock.patch.object(copy._router, "in_uwsgi_master", lambda: True))
-        waiter.stop()
-        self.wait(0.1)
-        self.assertEqual((silent.is_open, self.keeper.ticking), (False, set()))

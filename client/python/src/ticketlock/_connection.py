@@ -13,11 +13,10 @@ from ._addresses import Endpoint
 from ._greetings import Greetings
 from ._keeper import Keeper
 from ._request import Origin, Request
-from ._resets import DelayedResets
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
-from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, RESET_DELAY, SILENCE_LIMIT
+from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
 
 STALLED_REASON = "the handshake took too long"
 
@@ -32,12 +31,11 @@ class Disconnected(Exception):
     wrong_secret: bool = False
     untrusted: bool = False  # the client has rejected the server's certificate
     broken: bool = False  # nothing speaks against the server
-    silent: bool = False  # the server's answers are missing, but it may still hear the client
     turned_away: bool = False  # the server was reached, and has rejected the connection
     relay_refusal: str = ""  # why the follower that redirects does not relay
 
 
-SILENT = Disconnected("no response (is it the right port, and does it need TLS?)", silent=True)
+SILENT = Disconnected("no response (is it the right port, and does it need TLS?)")
 FULL = Disconnected("too many connections (--max-conns)", turned_away=True)
 
 
@@ -47,7 +45,6 @@ class Owner(Protocol):
     sessions: Sessions
     greetings: Greetings
     connections: list["Connection"]  # each adds and removes itself
-    resets: DelayedResets
 
     def wants_reserve(self) -> bool: ...
     def on_ready(self, connection: "Connection") -> None: ...
@@ -137,8 +134,7 @@ class Connection:
     def expect(self, request: Request, tag: wire.Tag, wait: float) -> None:
         request.connection, request.max_lease = self, self.max_lease
         request.serial = next(self._serials)
-        request.wait_ends_at = request.sent_at + wait
-        request.late_at = request.wait_ends_at + request.answer_time
+        request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
     def has_open_probe(self) -> bool:
@@ -201,7 +197,7 @@ class Connection:
     def close(self, why: Disconnected) -> None:
         if self.ended:
             return
-        self._close_socket(self._waiters_that_delay_reset() if why.silent else None)
+        self._close_socket()  # first, so that a check of the locks finds what --release-on-disconnect has freed
         self._owner.connections.remove(self)
         if self.probe:
             self.probe.over = True
@@ -219,21 +215,11 @@ class Connection:
         oldest = min(self._requests(), key=lambda request: request.serial, default=None)
         return oldest in self.pending.get(wire.PROBE_TAG, [])
 
-    def _waiters_that_delay_reset(self) -> set[Request]:
-        """Return its waiters, or none if it has anything else that could do harm by arriving late."""
-        tries = [(kind, each) for (kind, _), requests in self.pending.items() for each in requests]
-        harmful = {each for kind, each in tries if kind in ("acquire", "withdraw")}
-        reset_at = now() + RESET_DELAY  # a server forgets an acquire when its wait ends
-        return harmful if all(each.is_open and each.wait_ends_at > reset_at for each in harmful) else set()
-
-    def _close_socket(self, after_retries_of: set[Request] | None = None) -> None:
+    def _close_socket(self) -> None:
         self.ended = self.retired = True
         if self._socket:
             Stream(self._socket).discard_on_close()
-            if after_retries_of:
-                self._owner.resets.add(self._socket, after_retries_of)
-            else:
-                self._keeper.close(self._socket)
+            self._keeper.close(self._socket)
             self._socket = None
 
     def _dial(self) -> None:

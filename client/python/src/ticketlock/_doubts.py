@@ -10,7 +10,7 @@ from ._lanes import Lane
 from ._request import Origin, Request, new_probe
 from ._timers import ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN, KEEP_ALIVE_MISSED
 
-_OUTDONE = Disconnected("no response in time", silent=True)
+_OUTDONE = Disconnected("no response in time")
 
 
 class Routing(Protocol):

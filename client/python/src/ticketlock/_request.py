@@ -57,7 +57,6 @@ class Request:
     max_lease: float = math.inf  # that of its server, which is still known after the answer
     serial: int = 0  # higher for each try that its connection sends
     sent_at: float = 0
-    wait_ends_at: float = 0
     late_at: float = math.inf
 
     @property

@@ -23,7 +23,6 @@ from ._max_lease import ShortenedLeaseWarning
 from ._nesting import warn_of_nesting
 from ._relay import WayBack
 from ._request import Carrier, Origin, Request, new_probe
-from ._resets import DelayedResets
 from ._roles import ActiveHold, Renewing, Resumable
 from ._search import Search, refused_secret
 from ._settings import Settings
@@ -63,7 +62,6 @@ class Router:
         self.next_tick = math.inf
         self.broke_at = -math.inf  # when a connection that had worked last ended
         self.connections: list[Connection] = []
-        self.resets = DelayedResets(keeper)
         self._directory = Directory(settings.addresses, keeper, self._on_lookup)
         self._current_since = self._idle_since = self._nesting_due_at = -math.inf
         self._forget_requests()
@@ -130,7 +128,6 @@ class Router:
     def drop(self, request: Request) -> None:
         request.over = True
         self._unsent.pop(request, None)
-        self.resets.on_over(request)
 
     def replace(self, request: Request) -> None:
         request.replaced = True
@@ -193,7 +190,6 @@ class Router:
         self.tick_by(self._way_back.check(self.current, self.connections, time))
         spare_due_at = self._spare.check(self.current, self.connections, time)
         self.tick_by(min(self._alarms.next_due(), self.renewals.next_due(), spare_due_at))
-        self.tick_by(self.resets.check(time))
 
     def start_over(self) -> None:
         """Build everything anew from the holds and the backlog, after an error that may have struck anywhere."""
@@ -203,7 +199,6 @@ class Router:
             if connection.ended or connection.take(self):
                 connection.retire()
         self.lanes.forget_retired()
-        self.resets.check(math.inf)
         for request in self.backlog.requests:
             request.over, request.connection, request.late_at = False, None, math.inf
             self._put_aside(request)
@@ -237,8 +232,6 @@ class Router:
 
     def on_decided(self, connection: Connection, request: Request) -> None:
         self._alarms.changed.discard(request)
-        if request.repeated:
-            self.resets.on_over(request)
         if self._doubts.connections or connection.doubt_at < math.inf or connection.deposed:
             was_in_doubt = connection.in_doubt
             self._doubts.on_decided(connection, request, connection.decided_at)
@@ -496,7 +489,6 @@ class Router:
         self._end_search()  # this remembers the leader
         for connection in self.connections.copy():
             connection.close(_NOT_NEEDED)
-        self.resets.check(math.inf)
         self.backlog = Backlog()
         self._forget_requests()
         self.next_tick = math.inf

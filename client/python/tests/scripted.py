@@ -29,7 +29,7 @@ class ScriptedCase(Case):
             self.patch(f"{module}.now", lambda: _system.now() + self.time)
         for name in (
             *("_connection.DIAL_LIMIT", "_connection.SILENCE_LIMIT", "_router.SILENCE_LIMIT", "_lanes.SILENCE_LIMIT"),
-            *("_doubts.KEEP_ALIVE_MISSED", "_hold.ANSWER_TIME"),
+            *("_doubts.KEEP_ALIVE_MISSED", "_hold.ANSWER_TIME", "_connection.ASK_AFTER"),
         ):
             self.patch(name, 10_000)
         self.patch("_doubts.Doubts.on_late", lambda *_: None)  # simulated.py is for the tests of recovery

@@ -2,8 +2,9 @@
 
 import itertools
 from typing import Any
+from unittest import mock
 
-from simulated import A, Link, SimulatedCase, copy
+from simulated import A, B, C, Link, SimulatedCase, copy
 
 timers = copy._timers
 LONG_LEASE = 10_000  # no renewal gets in the way
@@ -42,3 +43,222 @@ class Resetting(DoubtCase):
         retry, check = self.world.sent("X")[-1], self.world.sent("P")[-1]
         self.assertIsNot(retry.link, first)
         self.assertLessEqual(first.closed_at, min(retry.time, check.time))
+
+
+class SilentAcquires(DoubtCase):
+    def test_a_call_that_may_wait_notices_a_cut_a_second_after_a_single_try_would(self) -> None:
+        waits = None, 60, timers.ASK_AFTER + 0.001, timers.ASK_AFTER
+        for wait, phase in itertools.product(waits, (0, 0.25, 0.5, 0.75)):
+            with self.subTest(wait=wait, phase=phase):
+                self.setUp()
+                self.connect()
+                self.wait(phase)
+                self.lose_requests()
+                self.assertGrantedAfter(self.ask("free", wait), timers.ASK_AFTER + GIVEN_UP_AFTER)
+
+    def test_a_thread_on_a_lane_does_not_find_the_current_connection_dead_afterwards(self) -> None:
+        self.enterContext(mock.patch.object(copy._router, "TICK", 100))  # so the hand-over has to set the alarm
+        current = self.connect(with_lanes=True)
+        self.wait(5)
+        self.lose_requests()
+        hold = self.ask("free", blocking=True)
+        self.assertIsNot(self.world.sent("X")[-1].link, current)
+        self.assertGrantedAfter(hold, timers.ASK_AFTER + GIVEN_UP_AFTER + timers.ANSWER_TIME_MIN)
+
+    def test_the_probes_of_further_acquires_do_not_put_off_the_verdict(self) -> None:
+        self.connect()
+        self.lose_requests()
+        first = self.ask("free")
+        for number in range(10):
+            self.wait(0.5)
+            self.ask(f"k{number}")
+        self.assertGrantedAfter(first, timers.ASK_AFTER + GIVEN_UP_AFTER)
+
+    def test_an_answer_to_an_earlier_request_does_not_show_that_an_acquire_has_arrived(self) -> None:
+        self.connect()
+        self.world.members[A].answer_time = 0.1
+        self.begin(copy._calls.ping_call(self.router))
+        self.world.members[A].answer_time = 0
+        self.lose_requests()
+        self.assertGrantedAfter(self.ask("free"), timers.ASK_AFTER + GIVEN_UP_AFTER)
+
+    def test_waiters_share_one_probe_and_a_busy_connection_needs_none(self) -> None:
+        for is_busy, probes in (False, 1), (True, 0):
+            with self.subTest(is_busy=is_busy):
+                self.setUp()
+                self.world.holders[b"taken"] = b"rival's!", b""
+                for _ in range(20):
+                    self.ask("taken")
+                if is_busy:
+                    self.ask("free", lease=LONG_LEASE)
+                self.wait(300)
+                self.assertEqual((len(self.world.sent("probe")), len(self.world.links)), (probes, 1))
+
+    def test_a_stream_of_waiters_causes_a_probe_a_second(self) -> None:
+        self.queue_up()
+        for _ in range(250):
+            self.ask("taken")
+        times = [frame.time for frame in self.world.sent("probe")]
+        self.assertGreaterEqual(len(times), 9)
+        self.assertGreaterEqual(min(b - a for a, b in itertools.pairwise(times)), timers.ASK_AFTER - SLACK)
+
+    def test_a_lane_serves_the_next_caller_after_its_waiter_and_the_probe(self) -> None:
+        self.connect(with_lanes=True)
+        self.world.holders[b"taken"] = b"rival's!", b""
+        waiter = self.ask("taken", blocking=True, lease=LONG_LEASE)
+        self.wait(2)
+        self.free_the_taken_key()
+        self.assertHeld(waiter)
+        self.hold("free", blocking=True)
+        lane = self.world.links[1]
+        self.assertEqual([frame[1:3] for frame in self.world.frames[-3:]], [(lane, "X"), (lane, "probe"), (lane, "X")])
+
+
+class SignsOfLife(DoubtCase):
+    def test_the_end_of_a_wait_does_not_hide_a_cut_of_the_requests(self) -> None:
+        for is_granted, after in itertools.product((True, False), (1, 2.9, 3.1)):
+            with self.subTest(is_granted=is_granted, after=after):
+                self.setUp()
+                first = self.connect()
+                self.world.holders[b"taken"] = b"rival's!", b""
+                waiter = self.ask("taken", lease=LONG_LEASE)
+                self.wait(2)
+                self.lose_requests()
+                number = self.world.sent("X")[-1].header[8:16]
+                first.say((b"Aa token!" if is_granted else b"T") + number + b"taken\n", after)
+                first.say = lambda *_: None
+                granted_after = max(after, timers.ANSWER_TIME) + timers.ANSWER_TIME_AFTER_STALL
+                self.assertGrantedAfter(self.ask("free", wait=0), granted_after)
+                self.assertEqual(bool(waiter.token), is_granted)
+
+    def test_an_overloaded_server_is_not_taken_for_a_dead_one(self) -> None:
+        """It answers a connection's requests in order, ten a second. A new connection does not queue behind them."""
+        for about, wait, links in ("single tries", 0, 1), ("waits that are over", 0.001, 1), ("long waits", None, 2):
+            with self.subTest(behind=about):
+                self.setUp()
+                first, delays = self.connect(), itertools.count(0.1, 0.1)
+                first.say = lambda data, _=0, say=first.say, delays=delays: say(data, next(delays))
+                for number in range(50):
+                    claim = copy._claim.make_claim((f"k{number}",), wait, note="", lease=LONG_LEASE)
+                    copy._hold.Hold(claim, self.router).start(False)
+                last = self.ask("last", wait=0, lease=LONG_LEASE)
+                self.assertGrantedAfter(last, 5.1)
+                self.assertEqual((len(self.world.links), first.is_open), (links, True))
+
+    def test_a_short_lease_does_not_prolong_the_grace_of_a_silent_connection(self) -> None:
+        """Its renewal is late first, although the single try has waited for longer."""
+        self.ask("short", lease=4.2)
+        self.lose_requests()
+        self.assertGrantedAfter(self.ask("free", wait=0), GIVEN_UP_AFTER)
+
+    def test_an_old_waiter_does_not_shorten_the_grace(self) -> None:
+        self.hold(lease=1)
+        self.queue_up()
+        self.wait(10)
+        self.lose_requests()
+        self.wait(timers.ANSWER_TIME)
+        self.assertTrue(self.world.links[0].is_open)
+        self.wait(1)
+        self.assertFalse(self.world.links[0].is_open)
+
+
+class AfterALateAnswer(DoubtCase):
+    def test_a_connection_that_once_worked_costs_no_lock_in_a_second_cut(self) -> None:
+        for keeps_alive in False, True:
+            with self.subTest(keeps_alive=keeps_alive):
+                self.setUp()
+                hold = self.hold(lease=5)
+                first = self.world.links[0]
+                first.say = lambda data, _=0, say=first.say: say(data, 2)
+                self.wait(7)
+                self.assertEqual(len(self.world.open_links()), 2)
+                self.lose_requests()
+                self.world.members[A].handshake_time = 0.2
+                if keeps_alive:
+                    first.say(b"\n")
+                self.wait(60)
+                self.assertHeld(hold)
+
+    def test_a_slow_leader_costs_no_handshake_for_each_late_renewal(self) -> None:
+        hold = self.hold()
+        self.world.members[A].answer_time = 3.2
+        self.wait(300)
+        self.assertHeld(hold)
+        self.assertLessEqual(len(self.world.links), 2)
+
+    def test_a_spare_that_has_just_been_named_gets_a_probe_first(self) -> None:
+        self.router = self.new_router(f"{A}:1,{B}:1,{C}:1")
+        self.hold(lease=LONG_LEASE)
+        self.wait(61)
+        current, *spares = self.world.links
+        follower, leader = sorted(spares, key=lambda link: link.ip)
+        current.deaf = leader.deaf = True
+        self.world.leader = C
+        began = self.world.time
+        hold = self.ask("free", wait=0)
+        for spare in follower, leader:
+            spare.say(b"\n")
+        self.wait(6)
+        self.assertEqual(
+            [each.op for each in self.world.frames if each.link is leader and each.time > began], ["probe"]
+        )
+        self.assertHeld(hold)
+
+    def test_a_holder_wastes_no_head_start_on_silent_spares(self) -> None:
+        self.router = self.new_router(f"{A}:1,{B}:1,{C}:1")
+        self.hold()
+        self.wait(65)
+        for link in self.world.links:
+            link.silent = True
+        began = self.world.time
+        self.wait(10)
+        late, repeated = (frame for frame in self.world.sent("P") if frame.time > began and frame.link.ip == A)
+        self.assertAlmostEqual(repeated.time - late.time, timers.ANSWER_TIME, delta=SLACK)
+
+
+class MissedElections(DoubtCase):
+    addresses = f"{A}:1,{B}:1"
+
+    def wait_since_long(self, on_lane: bool) -> Link:
+        """Return the waiter's link, just after a keep-alive."""
+        self.connect(with_lanes=on_lane)
+        self.world.holders[b"taken"] = b"rival's!", b""
+        self.ask("taken", blocking=on_lane)
+        link = self.world.sent("X")[-1].link
+        self.assertEqual(link is not self.world.links[0], on_lane)
+        self.wait(link.dialled_at + 30.01 - self.world.time)
+        return link
+
+    def test_a_waiter_leaves_a_leader_whose_machine_has_restarted_and_is_elected_again(self) -> None:
+        for on_lane in False, True:
+            with self.subTest(on_lane=on_lane):
+                self.setUp()
+                first = self.wait_since_long(on_lane)
+                for link in self.world.open_links(A):
+                    link.silent = True
+                self.world.elect(A)
+                self.wait(GIVEN_UP_AFTER + timers.ANSWER_TIME_MIN + SLACK)
+                self.assertIsNot(self.world.sent("X")[-1].link, first)
+
+    def test_a_waiter_leaves_a_vanished_leader_when_a_spare_opens_after_the_election(self) -> None:
+        for on_lane in False, True:
+            with self.subTest(on_lane=on_lane):
+                self.setUp()
+                self.wait_since_long(on_lane)
+                self.world.members[A].silent, self.world.leader = True, B
+                self.world.cut(B)
+                self.wait(timers.SPARE_DELAY_MAX + GIVEN_UP_AFTER + timers.ANSWER_TIME_MIN + SLACK)
+                self.assertEqual(self.world.sent("X")[-1].link.ip, B)
+
+    def test_only_waiters_cause_a_probe_and_none_for_their_own_announcement(self) -> None:
+        for has_waiter, announcer, probes in (True, B, 1), (True, A, 0), (False, B, 0):
+            with self.subTest(has_waiter=has_waiter, announcer=announcer):
+                self.setUp()
+                self.connect()
+                if has_waiter:
+                    self.queue_up()
+                self.wait(2)
+                self.world.frames.clear()
+                self.world.open_links(announcer)[0].say(f"L{A}:1\n".encode())
+                self.wait(5)
+                self.assertEqual(len(self.world.frames), probes)

@@ -90,6 +90,19 @@ class OneName(SimulatedCase):
         self.assertHeld(self.ask())
         self.assertEqual([link.ip for link in self.world.links], [A, B])
 
+    def test_the_lookup_of_an_older_leader_does_not_hold_up_a_newer_one(self):
+        self.world.hosts["older.test"] = [B]
+        self.router = self.new_router(f"{A}:1,{B}:1,{C}:1")
+        self.hold(lease=1000)
+        self.wait(61)
+        self.world.lookup_time = 0.04
+        self.world.elect(B, "older.test:1")
+        self.world.kill(A)
+        self.wait(0.005)
+        self.world.elect(C)
+        self.wait(0.005)
+        self.assertEqual([frame.link.ip for frame in self.world.sent("P")][-1:], [C])
+
     def test_a_leader_is_called_unlisted_only_if_no_address_of_the_name_is_it(self):
         for second_is_silent in True, False:
             self.setUp()

@@ -35,6 +35,17 @@ class RelayCase(SimulatedCase):
         self.wait(0.01)
         return self.world.sent("X")[-1].link
 
+    def delay_of_renewal(self, hold, trouble):
+        """Return how long after it was late the first renewal in the trouble is repeated."""
+        self.wait(ALL_CONNECTED + 4)
+        trouble()
+        self.world.frames.clear()
+        self.wait(15)
+        self.assertHeld(hold)
+        late = self.world.sent("P")[0]
+        relayed = next(frame for frame in self.world.sent("P") if frame.link.relayed_to and frame is not late)
+        return relayed.time - late.time - timers.ANSWER_TIME
+
     def failure(self):
         hold = self.ask(wait=0)
         self.wait(7)
@@ -110,6 +121,55 @@ class Asking(RelayCase):
                 self.failure()
                 self.assertEqual(self.world.sent("Y"), [])
 
+    def test_a_leader_whose_handshakes_hang_is_reached_through_a_relay(self):
+        """Its port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial connected."""
+        for is_cut_later, patience in (False, timers.DIAL_LIMIT), (True, timers.SECOND_DIAL_TIME):
+            with self.subTest(is_cut_later=is_cut_later):
+                self.setUp()
+                self.world.members[A].silent = True
+                caller = self.ask()
+                self.world.members[A].unreachable = is_cut_later
+                self.wait(patience + 2 * timers.BACKOFF_MAX)
+                self.assertHeld(caller)
+
+    def test_a_handshake_that_has_hung_is_forgotten_when_a_dial_ends_otherwise(self):
+        for is_refused in False, True:
+            with self.subTest(is_refused=is_refused):
+                self.setUp()
+                leader = self.world.members[A]
+                leader.silent = True
+                caller = self.ask()
+                self.wait(timers.DIAL_LIMIT + 2 * timers.BACKOFF_MAX)
+                caller.stop()
+                self.wait(timers.IDLE_TIME + 2)
+                leader.silent, leader.down = False, is_refused
+                self.router._directory.last_leader = None
+                self.try_free_key(2)
+                self.wait(timers.IDLE_TIME + 2)
+                leader.silent, leader.down = True, False
+                self.world.frames.clear()
+                self.failure()
+                self.assertEqual(self.world.sent("Y"), [])
+
+    def test_a_holder_gives_a_dial_to_a_leader_that_is_cut_only_a_short_head_start(self):
+        self.assertLess(self.delay_of_renewal(self.hold(), lambda: self.set_cut(A, True)), timers.RELAY_AFTER + 0.02)
+
+    def test_a_connection_that_has_carried_requests_is_not_asked(self):
+        self.setUp(B, A)
+        self.set_cut(A, True)
+        self.world.leader = B
+        hold = self.hold()
+        self.world.members[B].answer_time = 12  # late renewals leave several connections behind
+        self.wait(21)
+        self.world.members[B].answer_time = 0
+        self.wait(15)
+        used = {frame.link for frame in self.world.sent("P") if frame.link.is_open}
+        self.assertGreaterEqual(len(used), 3)
+        self.world.sent("P")[-1].link.silent, self.world.leader = True, A
+        self.wait(30)
+        self.assertHeld(hold)
+        self.assertEqual([frame.link in used for frame in self.world.sent("Y")], [False])
+
     def test_a_server_that_offers_no_relay_is_not_asked(self):
         self.setUp(B)
         self.world.offers_relays = False
@@ -122,6 +182,20 @@ class Asking(RelayCase):
         self.wait(0.01)
         self.assertFalse(self.world.links[0].is_open)
 
+    def test_a_second_reply_to_one_request_ends_the_connection(self):
+        for refusal in b"", b"it is Monday":
+            with self.subTest(refusal=refusal):
+                self.setUp()
+                self.world.relay_refusal = refusal
+                self.set_cut(A, True)
+                self.ask()
+                self.wait(1.5)
+                asked = self.world.sent("Y")[-1].link
+                self.assertTrue(asked.is_open)
+                asked.say(f"Y{C}:1\n".encode())
+                self.wait(0.002)
+                self.assertFalse(asked.is_open)
+
     def test_a_healthy_client_asks_for_no_relay_in_a_change_of_leader(self):
         self.hold()
         for leader in B, C, A:
@@ -129,6 +203,18 @@ class Asking(RelayCase):
             self.world.elect(leader)
             self.try_free_key(0.01)
         self.assertEqual(self.world.sent("Y"), [])
+
+    def test_a_balancer_is_dialled_anew_if_the_member_that_was_asked_knows_no_leader(self):
+        """That member may be cut off for good, and the request for a relay has made its connection the only spare."""
+        self.setUp(BALANCER)
+        self.world.picks = [B]
+        self.world.relay = lambda link, _: link.say(b"Eno_leader\n")
+        caller = self.ask()
+        self.wait(1.9)
+        self.assertTrue(self.world.sent("Y"))
+        self.world.picks = [A]
+        self.wait(2)
+        self.assertHeld(caller)
 
     def test_a_long_election_costs_no_handshake_and_leaves_no_relay(self):
         hold = self.hold()
@@ -204,6 +290,54 @@ class WhileRelayed(RelayCase):
                 self.relays()[0].say(f"L{named}:1\n".encode())
                 self.wait(0.1)
                 self.assertEqual(len(self.world.sent("probe")), probes)
+
+    def test_a_relay_that_falls_silent_is_replaced_at_once(self):
+        for ips in (A, B, C), (A, C, B), (B, A, C), (B, C), (B,):
+            with self.subTest(ips=ips):
+                self.setUp(*ips)
+                self.set_cut(A, True)
+                hold = self.hold_within(2)
+
+                def silence_the_relay(ips=ips):
+                    (relay,) = self.relays()
+                    relay.silent = True
+                    self.set_cut(relay.ip, len(ips) > 1)
+
+                self.assertLess(self.delay_of_renewal(hold, silence_the_relay), 0.02)
+
+    def test_no_pause_follows_the_first_try_to_replace_a_relay(self):
+        self.setUp(B, C)
+        hold = self.hold_within(2)
+
+        def leave_only_a_new_dial_to_the_same_follower():
+            (relay,) = self.relays()
+            relay.silent = True
+            self.world.kill(B if relay.ip == C else C)
+
+        self.assertLess(self.delay_of_renewal(hold, leave_only_a_new_dial_to_the_same_follower), 0.02)
+
+    def test_a_silent_relay_to_a_former_leader_is_not_replaced(self):
+        self.set_cut(A, True)
+        self.queue_up()
+        self.wait(2 * ALL_CONNECTED)
+        (relay,) = self.relays()
+        successor = B if relay.ip == C else C
+        self.set_cut(relay.ip, True)
+        self.world.frames.clear()
+        self.world.leader = successor
+        self.world.open_links(successor)[0].say(f"L{successor}:1\n".encode())
+        self.wait(timers.ANSWER_TIME_MIN + 0.02)
+        self.assertEqual(([frame.link.ip for frame in self.world.sent("X")], self.world.sent("Y")), ([successor], []))
+
+    def test_a_waiter_leaves_a_vanished_relay_when_the_same_leader_is_elected_again(self):
+        self.set_cut(A, True)
+        self.queue_up()
+        self.wait(2 * ALL_CONNECTED)
+        (relay,) = self.relays()
+        self.set_cut(relay.ip, True)
+        self.world.elect(A)
+        self.wait(timers.ANSWER_TIME + timers.ANSWER_TIME_AFTER_STALL + 0.02)
+        self.assertNotIn(self.world.sent("X")[-1].link.ip, (A, relay.ip))
 
     def test_a_relay_whose_probe_is_refused_is_closed(self):
         def lose_the_lead(link, _):

@@ -73,6 +73,9 @@ class Directory:
         self.last_leader: Endpoint | None = None  # it stays, even if its name no longer leads to it
         # The leader that each has last named. It outlasts a search, since a frozen follower cannot name it again.
         self.follows: dict[Endpoint, str] = {}
+        # Those whose last dial to end had connected, and then stalled. The next may hang for the same reason, such as
+        # a port that drops large packets.
+        self.hung: set[Endpoint] = set()
         self._keeper = keeper
         self._on_lookup = on_lookup
         self._names = [Name(address, on_lookup) for address in addresses]
@@ -103,8 +106,10 @@ class Directory:
             if now() >= (name.ended_at + interval if name.began_at is None else name.began_at + LOOKUP_TIME):
                 Lookup.join(self._keeper, name)
 
-    def awaited_until(self) -> float:
-        began = [name.began_at for name in self._names + self._unlisted if name.began_at is not None]
+    def awaited_until(self, leader: str | None) -> float:
+        """Return until when to wait for lookups. That of a former leader's name is of no use any more."""
+        names = self._names + [name for name in self._unlisted if name.address == leader]
+        began = [name.began_at for name in names if name.began_at is not None]
         return max(began, default=-math.inf) + LOOKUP_PATIENCE
 
 

@@ -16,7 +16,7 @@ from ._request import Origin, Request
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
-from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
+from ._timers import ANSWER_TIME_MIN, ASK_AFTER, DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
 
 STALLED_REASON = "the handshake took too long"
 
@@ -62,6 +62,8 @@ class Connection:
         self.endpoint = endpoint
         self.dialled_at = self.heard_at = self._used_at = now()
         self.decided_at = -math.inf  # when the server last answered a request
+        self.progress_at = -math.inf  # when an answer last showed that the server is working through the requests
+        self.checked_up_to = -1  # the tries up to this serial have arrived, or a probe that can be late follows them
         self.has_connected = False  # by TCP
         self.ready = False  # the server has greeted, so requests can be sent
         self.retired = False  # it takes no more requests
@@ -71,15 +73,17 @@ class Connection:
         self.was_current = False
         self.has_refused_probe = False  # as a spare, which shows that it does not lead to the leader
         self.offers_relay = False
-        self.asked_for_relay = False  # its latest probe as a spare has done so
+        self.asked_for_relay = False  # its latest search probe has done so
         self.relayed_to: str | None = None  # the leader's address, once a follower passes the connection on
         self.suspected = False  # it is to get a probe
-        self.deposed = False  # another leader has been announced since the server last answered
+        self.deposed = False  # another leader has been announced since the server last showed progress
         self.in_doubt = False
-        self.doubt_at = math.inf  # when the doubt began, or will begin unless the server answers
-        self.late_sent_at = math.inf  # when the oldest request was sent that has been late since the last answer
+        self.doubt_at = math.inf  # when the doubt began, or will begin unless the server shows progress
+        self.late_sent_at = math.inf  # when the oldest request was sent that has been late since the last progress
+        self.grace_from = math.inf  # in doubt: when the first open answer has had its full ANSWER_TIME
         self.reset_at = math.inf  # known once another connection has done better
-        self.probe: Request | None = None  # the latest probe, which is never repeated on another connection
+        self.probe: Request | None = None  # the latest that checks on the connection, and can be late
+        self.search_probe: Request | None = None  # the latest that asks whether it leads to the leader; never late
         self.rules = 0
         self.max_lease = math.inf  # the server's limit on leases
         self.salt = 0  # sets the request numbers of this connection apart from those of all others
@@ -134,11 +138,20 @@ class Connection:
     def expect(self, request: Request, tag: wire.Tag, wait: float) -> None:
         request.connection, request.max_lease = self, self.max_lease
         request.serial = next(self._serials)
+        request.wait = wait
+        request.ask_at = request.sent_at + ASK_AFTER if wait > ASK_AFTER else math.inf
         request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
     def has_open_probe(self) -> bool:
         return self.probe is not None and self.probe.is_open
+
+    def has_open_search_probe(self) -> bool:
+        return self.search_probe is not None and self.search_probe.is_open
+
+    def first_due_at(self) -> float:
+        """Return when the first of the missing answers falls due."""
+        return min((each.sent_at + each.wait for each in self._requests()), default=math.inf)
 
     def calls(self) -> Iterator[Request]:
         """Return the requests that somebody still needs an answer to."""
@@ -199,8 +212,8 @@ class Connection:
             return
         self._close_socket()  # first, so that a check of the locks finds what --release-on-disconnect has freed
         self._owner.connections.remove(self)
-        if self.probe:
-            self.probe.over = True
+        for request in self.pending.get(wire.PROBE_TAG, []):
+            request.over |= request.origin is Origin.PROBE  # it has asked about this connection, and is not repeated
         # One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
         # connection when it redirects a probe, so it may have become the leader and carried out the others.
         if why.redirect and self._oldest_is_probe():
@@ -301,6 +314,11 @@ class Connection:
             if not requests:
                 del self.pending[response.tag]
             self.decided_at, request.connection = self.heard_at, None
+            if request.serial > self.checked_up_to:
+                self.checked_up_to = request.serial
+            # The end of a wait also comes while all that the client sends is lost. It counts only if it is overdue.
+            if not request.wait or self.heard_at > request.sent_at + request.wait + ANSWER_TIME_MIN:
+                self.progress_at = self.heard_at
             self._owner.on_decided(self, request)
             if not request.over:
                 request.over = True
@@ -321,7 +339,7 @@ class Connection:
             raise self._refusal(text)
 
     def _on_relay_reply(self, text: str) -> None:
-        if not self.asked_for_relay:
+        if self.relayed_to or not (self.asked_for_relay and self.has_open_search_probe()):
             raise ValueError("the server has answered a request for a relay that was not sent")
         leader, _, refusal = text.partition(" ")
         self._owner.on_follower(self, leader)
@@ -334,9 +352,10 @@ class Connection:
         """A refusal names no request. So it ends the connection, unless all that is open is the probe of a spare."""
         if self.relayed_to:  # a relay to a former leader is of no use
             raise why
-        if not (self.is_spare and self.probe and self.probe.is_open and self._owner.keeps_spare(self, why)):
+        probe = self.search_probe
+        if not (self.is_spare and probe and probe.is_open and self._owner.keeps_spare(self, why)):
             raise why
-        self.probe.over, self.pending, self.has_refused_probe = True, {}, True
+        probe.over, self.pending, self.has_refused_probe = True, {}, True
 
     def _refusal(self, reason: str) -> Disconnected:
         if reason != "auth_failed":

@@ -46,12 +46,13 @@ class Doubts:
         connection.late_sent_at = min(connection.late_sent_at, request.sent_at)
         if connection.in_doubt:
             return
-        # A server that is deciding other requests is only busy. The doubt begins when those stop too.
-        connection.doubt_at = min(connection.doubt_at, connection.decided_at + request.answer_time)
+        # A server that is working through other requests is only busy. The doubt begins when those stop too.
+        connection.doubt_at = min(connection.doubt_at, connection.progress_at + request.answer_time)
         if time < connection.doubt_at:
             self._router.tick_by(connection.doubt_at)
             return
-        if request.origin is not Origin.PROBE:
+        # The hasty probe of a suspect accuses no others. After an election, it would hit the busy new leader.
+        if request.origin is not Origin.PROBE or request.answer_time > ANSWER_TIME_MIN:
             # Lanes and the current connection take the same way. Or callers would find them dead one after the other.
             for other in self._router.connections:
                 if other is not connection and (other is self._router.current or isinstance(other, Lane)):
@@ -63,14 +64,26 @@ class Doubts:
         if connection is self._router.current and not connection.has_open_probe():
             self._router.probe(connection, ANSWER_TIME)
 
+    def ask_after(self, connection: Connection, acquire: Request) -> None:
+        """Follow a silent acquire with a probe. Its key may be held, or it may never have arrived."""
+        if connection.checked_up_to < acquire.serial:
+            self._router.probe(connection, ANSWER_TIME)
+
+    def check_waiters(self, connection: Connection) -> None:
+        """There may have been an election. Waiters have no answer that could be late, so give them one."""
+        if not connection.in_doubt and any(call.wait for call in connection.calls()):
+            self._router.probe(connection, ANSWER_TIME)
+
     def on_decided(self, connection: Connection, request: Request, time: float) -> None:
-        connection.doubt_at = connection.late_sent_at = connection.reset_at = math.inf
-        connection.deposed = False
-        self.forget(connection)
+        if connection.progress_at == time:
+            connection.doubt_at = connection.late_sent_at = connection.reset_at = math.inf
+            connection.deposed = False
+            self.forget(connection)
+        elif not connection.deposed:  # an overloaded server may still be granting acquires that came earlier
+            connection.reset_at = max(connection.reset_at, time + ANSWER_TIME_AFTER_STALL)
         for other in self.connections:
-            # A renewal of a short lease is late very soon, which must not cost the waiters their positions.
-            reset_at = time if other.deposed else max(time, other.late_sent_at + ANSWER_TIME) + ANSWER_TIME_AFTER_STALL
-            if request.sent_at >= other.doubt_at and reset_at < other.reset_at:
+            reset_at = time if other.deposed else max(time, other.grace_from) + ANSWER_TIME_AFTER_STALL
+            if other is not connection and request.sent_at >= other.doubt_at and reset_at < other.reset_at:
                 other.reset_at = reset_at
                 self._router.tick_by(reset_at)
 
@@ -111,6 +124,8 @@ class Doubts:
 
     def _begin(self, connection: Connection, time: float) -> None:
         connection.in_doubt, connection.doubt_at = True, time
+        # A renewal of a short lease is late very soon, which must not cost the waiters their positions.
+        connection.grace_from = connection.first_due_at() + ANSWER_TIME
         self.connections.append(connection)
         self._router.on_doubt(connection, time)
         for call in list(connection.calls()):

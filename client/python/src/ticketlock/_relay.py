@@ -31,7 +31,7 @@ class WayBack:
             self._relay, self._next_round = current, time + jitter.uniform(RELAY_CHECK_MIN, RELAY_CHECK_MAX)
             self._probed.clear()  # a member may have been elected since it refused
         for each in connections:
-            if each.is_available and not (each.relayed_to or each.has_open_probe() or each in self._probed):
+            if each.is_available and not (each.relayed_to or each.has_open_search_probe() or each in self._probed):
                 self._probed.add(each)
                 self._probe(each)
         return self._next_round

@@ -29,7 +29,7 @@ from ._settings import Settings
 from ._spare import Spare
 from ._stream import Sessions
 from ._system import now
-from ._timers import ANSWER_TIME, IDLE_TIME, SILENCE_LIMIT
+from ._timers import ANSWER_TIME, HANDSHAKE_STALL_MIN, IDLE_TIME, SILENCE_LIMIT
 from ._typos import TypoWarnings
 
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
@@ -75,8 +75,8 @@ class Router:
         self._alarms = Alarms[Request]()
         self._search = Search(self._directory, self.greetings)
         self._doubts = Doubts(self)
-        self._spare = Spare(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_spare)
-        self._way_back = WayBack(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_spare)
+        self._spare = Spare(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_for_leader)
+        self._way_back = WayBack(self._directory, lambda endpoint: Connection(endpoint, self), self._probe_for_leader)
 
     @property
     def lingers(self) -> bool:
@@ -121,9 +121,9 @@ class Router:
             lane.read()
 
     def watch(self, request: Request) -> None:
-        """Look at the request when it is late, and at its deadline."""
+        """Look at the request when it needs a probe, when it is late, and at its deadline."""
         self._alarms.changed.add(request)
-        self.tick_by(min(request.deadline, request.late_at))
+        self.tick_by(min(request.deadline, request.ask_at, request.late_at))
 
     def drop(self, request: Request) -> None:
         request.over = True
@@ -215,18 +215,20 @@ class Router:
         return not self.current and bool(self.backlog.requests or any(each.is_for_held_lock for each in users))
 
     def on_ready(self, connection: Connection) -> None:
+        self._directory.hung.discard(connection.endpoint)
         if isinstance(connection, Lane):
             return
         for other in self.connections.copy():
             if other.endpoint == connection.endpoint and not other.ready and not isinstance(other, Lane):
                 other.close(_NOT_NEEDED)
+            self._doubts.check_waiters(other)  # a member announces a leader only to the clients that it has just then
         if connection is self._second_opinion:
             self._on_second_opinion(connection)
         elif self._unsent and not self.current:
             spares = [each for each in self.connections if each.is_spare and each.endpoint == connection.endpoint]
             is_only_spare_of_follower = spares == [connection] and self._search.is_said_to_follow(connection.endpoint)
             if is_only_spare_of_follower or self._may_ask_for_relay(connection):
-                self._probe_spare(connection)  # a redirect would close it, and each round would need another handshake
+                self._probe_for_leader(connection)  # a redirect would close it, and each round would dial it anew
             else:
                 self._use(connection)
 
@@ -255,6 +257,8 @@ class Router:
             if in_use and not leads_there(other):
                 other.deposed = True
                 self._doubts.suspect(other)
+            elif other is not connection:  # its relay may have vanished, or the leader's machine may have restarted
+                self._doubts.check_waiters(other)
         self.tick_by(-math.inf)
 
     def on_follower(self, connection: Connection, leader: str) -> None:
@@ -275,6 +279,8 @@ class Router:
     def on_doubt(self, connection: Connection, time: float) -> None:
         if connection is self.current:
             self.current = None
+            if connection.relayed_to and not connection.deposed:
+                self._search.replace_relay(connection.relayed_to, time)
         self._search.on_doubt(connection, time)
         for call in connection.calls():
             self._search.join(call, time)
@@ -282,6 +288,11 @@ class Router:
     def on_end(self, connection: Connection, why: Disconnected, unanswered: list[Request]) -> None:
         time, was_current = now(), connection is self.current
         self._doubts.forget(connection)
+        if not connection.ready and why is not _NOT_NEEDED:
+            if connection.has_connected and time - connection.dialled_at >= HANDSHAKE_STALL_MIN:
+                self._directory.hung.add(connection.endpoint)
+            else:
+                self._directory.hung.discard(connection.endpoint)
         if was_current:
             self._end_search_if_worked(time)
             self.current = None
@@ -311,10 +322,9 @@ class Router:
 
     def probe(self, connection: Connection, answer_time: float) -> Request:
         """Send a probe that belongs to this connection, and is not repeated on another."""
-        if connection.probe:
-            connection.probe.replaced = True
         probe = connection.probe = new_probe(wire.probe(self.probe_key), answer_time)
         connection.send(probe, now())
+        connection.checked_up_to = probe.serial
         self.watch(probe)
         return probe
 
@@ -339,28 +349,28 @@ class Router:
             opened = [each for each in connections if each.endpoint == choice.endpoint and self._search.may_use(each)]
             if not opened:
                 Connection(choice.endpoint, self)
-            elif opened[-1].is_spare and not choice.is_leader:
-                self._probe_spare(opened[-1])
+            elif self._search.needs_probe(opened[-1], choice):
+                self._probe_for_leader(opened[-1])
             else:
                 self._use(opened[-1])
 
-    def _probe_spare(self, spare: Connection) -> None:
-        """Ask whether a spare leads to the leader, or have it relayed there. Like a dial, this probe is never late."""
+    def _probe_for_leader(self, connection: Connection) -> None:
+        """Ask whether a connection leads to the leader, or have it relayed there. Like a dial, this is never late."""
 
         def on_answer(*_: object) -> None:
-            if self._is_better(spare):
-                self._use(spare)
+            if self._is_better(connection):
+                self._use(connection)
                 self._end_search()
 
         key = self.probe_key
-        spare.asked_for_relay = self._may_ask_for_relay(spare)
-        frame = wire.ask_for_relay(key, self.wants_reserve()) if spare.asked_for_relay else wire.probe(key)
-        spare.probe = new_probe(frame, math.inf)
-        spare.probe.on_answer = on_answer
-        spare.send(spare.probe, now())
+        connection.asked_for_relay = self._may_ask_for_relay(connection)
+        frame = wire.ask_for_relay(key, self.wants_reserve()) if connection.asked_for_relay else wire.probe(key)
+        probe = connection.search_probe = new_probe(frame, math.inf)
+        probe.on_answer = on_answer
+        connection.send(probe, now())
 
     def _may_ask_for_relay(self, spare: Connection) -> bool:
-        can_ask = spare.offers_relay and not (spare.relayed_to or spare.pending)
+        can_ask = spare.is_spare and spare.offers_relay and not (spare.relayed_to or spare.pending)
         return can_ask and not self.current and self._search.wants_relay(spare.endpoint, self.connections, now())
 
     def _is_better(self, connection: Connection) -> bool:
@@ -460,6 +470,11 @@ class Router:
             self._fail(request, self._error())
             if isinstance(request.connection, Connection) and time < request.late_at:
                 self._doubts.on_given_up(request.connection)
+        elif time >= request.ask_at:
+            request.ask_at = math.inf
+            self._alarms.changed.add(request)
+            if isinstance(request.connection, Connection):
+                self._doubts.ask_after(request.connection, request)
         elif isinstance(connection := request.connection, Connection):
             request.late_at = time + request.answer_time
             self._alarms.changed.add(request)

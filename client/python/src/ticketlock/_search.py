@@ -83,9 +83,10 @@ class Search:
         self._leader: str | None = None  # the latest hint, also once it has been tried
         self._sought: str | None = None  # the same, also once it has failed; it decides about a relay
         self._relay_refusal = ""  # the latest; it outlasts the failure, since a follower may close after it
+        self._replaces_relay = False
         self._announcer: Endpoint | None = None
         self._left_at: dict[Endpoint, float] = {}  # when each was last tried or given up
-        self._heard_since = -math.inf  # a spare is passed over if nothing has arrived on it since then
+        self._heard_since = -math.inf  # when the latest late request was sent; see may_use and needs_probe
         self._round = -1  # the first try is round 0
         self._began_at = math.inf  # of the first try
         self._round_began = -math.inf
@@ -106,14 +107,14 @@ class Search:
         """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
         self._directory.refresh(LOOKUP_LIFE, self._hint)
         dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
-        connected = {each.endpoint for each in connections if each.has_connected and not each.ready}
+        connected = _in_handshakes(connections)
         opened = {each.endpoint for each in connections if self.may_use(each)}
-        for each in connections:  # the probe of a spare counts as a dial
-            if each.is_spare and each.probe and each.probe.is_open and each.endpoint not in opened:
-                dials[each.endpoint] = max(each.probe.sent_at, dials.get(each.endpoint, -math.inf))
+        for each in connections:  # a probe of the search counts as a dial
+            if (probe := each.search_probe) and probe.is_open and each.is_available and each.endpoint not in opened:
+                dials[each.endpoint] = max(probe.sent_at, dials.get(each.endpoint, -math.inf))
         known, named = self._directory.endpoints(), self._directory.endpoints_called(self._hint)
         while known:
-            self.due_at = self._directory.awaited_until()
+            self.due_at = self._directory.awaited_until(self._hint)
             if self._ahead and self._ahead[0] in dials:
                 ahead, since = self._ahead
                 # A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
@@ -146,9 +147,10 @@ class Search:
     def wants_relay(self, follower: Endpoint, connections: list[Connection], time: float) -> bool:
         """Report whether to ask for a relay there. A leader that is only full or slow must get no more load."""
         sought = self.sought_leader()
-        if not self._sought or follower in sought or time < self._began_at + RELAY_AFTER:
+        is_due = self._replaces_relay or time >= self._began_at + RELAY_AFTER
+        if not self._sought or follower in sought or not is_due:
             return False
-        reached = {each.endpoint for each in connections if each.has_connected and not each.ready}
+        reached = _in_handshakes(connections) - self._directory.hung
         reached |= {endpoint for endpoint, why in self._failures.items() if why.turned_away}
         # One that has named this leader is a follower, and must not stand in the way if it freezes.
         may_lead = [each for each in self._directory.endpoints() if self._directory.follows.get(each) != self._sought]
@@ -166,20 +168,39 @@ class Search:
         return [each for each in named if each.is_only_machine(named)]
 
     def on_announcement(self, address: str, announcer: Endpoint) -> None:
-        self._hint = self._leader = self._sought = address
-        self._announcer = announcer
+        self._begin_anew(address)
+        self._hint, self._announcer = address, announcer
+
+    def replace_relay(self, leader: str, time: float) -> None:
+        """Ask for another relay at once. Finding out again that the leader is out of reach would cost a short lease."""
+        self._begin_anew(leader)
+        self._hint, self._replaces_relay = None, True
+        self._left_at |= dict.fromkeys(self._named_leader(), time)
+
+    def _begin_anew(self, leader: str) -> None:
+        self._leader = self._sought = leader
+        self._replaces_relay = False
         self._round, self._caller_rounds, self._ahead, self._began_at = -1, 0, None, math.inf
 
     def may_use(self, connection: Connection) -> bool:
-        if connection.is_spare and connection.has_open_probe():
+        """A silent spare is passed over. If all silent connections were, each late answer would cost a handshake."""
+        if connection.has_open_search_probe():
             return False
         return connection.is_available and (connection.proven or connection.heard_at >= self._heard_since)
+
+    def needs_probe(self, connection: Connection, choice: Choice) -> bool:
+        """Report whether an open connection must answer a probe before it gets the requests.
+
+        A probe keeps a spare open if its member does not lead. And after a late answer, any connection may be dead that
+        has shown no progress since, even if keep-alives arrive on it. A probe then costs only a head start.
+        """
+        return connection.progress_at < self._heard_since or (connection.is_spare and not choice.is_leader)
 
     def needs_new_dial(self, why: Disconnected, connections: list[Connection], time: float) -> bool:
         """Report whether to close a spare after this refusal. Behind a balancer, only a new dial leads elsewhere."""
         spares = [each.endpoint for each in connections if each.is_spare]
         if not any(all(spare.differs(each) for spare in spares) for each in self._directory.endpoints()):
-            return True  # every member has a spare, so the search would never dial
+            return True  # every endpoint has a spare, so the search would never get past a member that knows no leader
         if not why.redirect or time < self._began_at + SECOND_DIAL_TIME:
             return False
         named = self._directory.endpoints_called(why.redirect)
@@ -245,6 +266,9 @@ class Search:
         if self._round < 0:
             self._began_at = time
             self._begin_round(time)
+            if self._replaces_relay:
+                self._begin_round(time)  # there is no first try, and no pause after it
+                return known
             if self._announcer and not (named and named[0].is_only_machine(named)):
                 return [self._announcer]
             last = self._directory.last_leader
@@ -279,6 +303,12 @@ class Search:
 def refused_secret(endpoint: Endpoint, why: Disconnected) -> AuthFailed:
     advice = "check TICKET_SECRETS_DIR, TICKET_AUTH_TOKEN_FILE or Client(secret=...)"
     return AuthFailed(f"{endpoint.address} {why.reason}: {advice}")
+
+
+def _in_handshakes(connections: list[Connection]) -> set[Endpoint]:
+    """Return the endpoints whose latest dial has connected. An earlier one may have done so just before a cut."""
+    latest = {each.endpoint: each for each in connections if not each.ready}
+    return {endpoint for endpoint, dial in latest.items() if dial.has_connected}
 
 
 def _clamp(value: float, least: float, most: float) -> float:

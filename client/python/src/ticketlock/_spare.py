@@ -79,7 +79,7 @@ class Spare:
         spares = [each for each in self.kept if each.is_spare]
         if not spares or any(each.has_refused_probe for each in spares):
             return True
-        if unprobed := [each for each in spares if not each.probe]:
+        if unprobed := [each for each in spares if not each.search_probe]:
             self._probe(unprobed[0])
         return False
 

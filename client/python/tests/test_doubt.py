@@ -145,6 +145,16 @@ class SignsOfLife(DoubtCase):
                 self.assertGrantedAfter(last, 5.1)
                 self.assertEqual((len(self.world.links), first.is_open), (links, True))
 
+    def test_a_server_that_answers_in_turn_gets_no_renewal_twice(self) -> None:
+        holds = [self.ask(key) for key in "abcdef"]
+        first, delays = self.world.links[0], itertools.count(1)
+        self.wait(9.5)
+        first.say = lambda data, _=0, say=first.say: say(data, next(delays))
+        self.wait(9)
+        self.assertEqual((len(self.world.sent("P")), len(self.world.links)), (len(holds), 1))
+        for hold in holds:
+            self.assertGreater(hold.remaining(), 20)
+
     def test_a_short_lease_does_not_prolong_the_grace_of_a_silent_connection(self) -> None:
         """Its renewal is late first, although the single try has waited for longer."""
         self.ask("short", lease=4.2)

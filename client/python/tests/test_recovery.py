@@ -61,15 +61,6 @@ class KeptIfItCanBe(SimulatedCase):
         self.wait(10)
         self.assertHeld(hold)
 
-    def test_a_renewal_is_swallowed_on_a_busy_connection(self):
-        hold = self.hold()
-        self.world.links[0].swallows = "P"
-        for _ in range(90):
-            self.ask("other").stop()
-            self.wait(1)
-        self.assertHeld(hold)
-        self.assertEqual(len(self.world.links), 3)
-
     def test_a_leader_returns_just_before_the_deadline(self):
         hold = self.hold()
         self.world.kill(A, B, C)

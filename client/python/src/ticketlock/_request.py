@@ -45,7 +45,7 @@ class Request:
     rules: int = wire.RULES_EXTENDED  # the least that the server must offer
     origin: Origin = Origin.CALLER
     answer_time: float = ANSWER_TIME
-    on_late: Callable[[], object] | None = None  # replaces it with another; if None, it stays where it is
+    on_late: Callable[[], object] | None = None  # replaces it when a doubt begins; if None, it stays where it is
     repeated: bool = False  # an earlier, unanswered try may have taken effect
     needed_by: float = math.inf  # of a renewal: when the work would be told to stop
     rank: float = -math.inf  # requests that have waited for a connection go out in this order

@@ -479,8 +479,6 @@ class Router:
             request.late_at = time + request.answer_time
             self._alarms.changed.add(request)
             self._doubts.on_late(connection, request, time)
-            if request.on_late and request.is_open:
-                request.on_late()
 
     def _error(self) -> LockError:
         return self._search.error(self.connections)

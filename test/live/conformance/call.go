@@ -138,6 +138,13 @@ func (c *call) awaitWorking() event {
 	return e
 }
 
+// expectWorkWithin checks that the work starts within a time after another, plus the scene's lease for a busy machine. It then finishes the work.
+func (c *call) expectWorkWithin(limit time.Duration, from time.Time) {
+	took := c.awaitWorking().at.Sub(from)
+	c.scene.require(took < limit+c.scene.lease, "the call took %v to get a free key, want about %v", took, limit)
+	c.succeed()
+}
+
 // awaitWorkOrEnd reports whether the work starts.
 func (c *call) awaitWorkOrEnd() bool {
 	c.awaitUntil("the work to start or the call to end", func() bool { return c.has("working") || c.has("ended") })

@@ -23,7 +23,7 @@ const (
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
 	// adapterVersion is the version of the commands in README.md. Those of release 1.2.0 had no number.
-	adapterVersion = 8
+	adapterVersion = 9
 )
 
 // client is a client under test.
@@ -171,6 +171,8 @@ func (c *client) excuse(s scenario) string {
 // release returns the last release whose commands an outdated adapter knows.
 func (c *client) release() string {
 	switch c.version {
+	case 8:
+		return "1.8.0"
 	case 7:
 		return "1.7.0"
 	case 6:

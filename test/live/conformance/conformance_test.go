@@ -137,7 +137,7 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
 		r := worldForTests(t).runJob(job{client: old, scenario: s})
 		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":8.*"cannot"`).MatchString(got) {
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":9.*"cannot"`).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 		if excuse := current.excuse(s); excuse != "" {
@@ -186,7 +186,7 @@ func TestAnAdapterOfRelease150MissesOnlyWhatCameLater(t *testing.T) {
 func TestAnAdapterOfVersion5MissesOnlyWhatCameLater(t *testing.T) {
 	old := &client{version: 5}
 	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); (excuse != "") != (isAboutJobs(s) || s.group == anyMemberServes) {
+		if excuse := old.excuse(s); (excuse != "") != (isAboutJobs(s) || cameAfterRelease170(s)) {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}
@@ -195,7 +195,7 @@ func TestAnAdapterOfVersion5MissesOnlyWhatCameLater(t *testing.T) {
 func TestOnlyNewAdaptersOfTheLockProtocolMustAskForRelays(t *testing.T) {
 	old, example := &client{version: 7}, &client{version: adapterVersion, cannot: map[string]string{string(lockProtocol): "it uses HTTP"}}
 	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.7.0") != (s.group == anyMemberServes) {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.7.0") != cameAfterRelease170(s) {
 			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 		if s.group == anyMemberServes && example.excuse(s) == "" {
@@ -204,8 +204,28 @@ func TestOnlyNewAdaptersOfTheLockProtocolMustAskForRelays(t *testing.T) {
 	}
 }
 
+func TestAnAdapterOfRelease180MissesOnlyWhatCameLater(t *testing.T) {
+	old, example := &client{version: 8}, &client{version: adapterVersion, cannot: map[string]string{string(lockProtocol): "it uses HTTP"}}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.8.0") != cameAfterRelease180(s) {
+			t.Errorf("%v has the excuse %q", s, excuse)
+		}
+		if cameAfterRelease180(s) && example.excuse(s) == "" {
+			t.Errorf("%v is given to a client of the HTTP API", s)
+		}
+	}
+}
+
 func cameAfterRelease150(s scenario) bool {
-	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s) || s.group == anyMemberServes
+	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s) || cameAfterRelease170(s)
+}
+
+func cameAfterRelease170(s scenario) bool {
+	return s.group == anyMemberServes || cameAfterRelease180(s)
+}
+
+func cameAfterRelease180(s scenario) bool {
+	return s.group == keepsItsPosition || s.group == noticesACut || s.since > 8
 }
 
 func isAboutJobs(s scenario) bool {

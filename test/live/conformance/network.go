@@ -136,6 +136,37 @@ func (s *scene) silenceAll() int {
 	return len(s.frames(proxy.Connect))
 }
 
+// makeUnreachable silences the connections to a front, and lets further dials to it hang.
+func (s *scene) makeUnreachable(front int) {
+	s.journal.remark("the client is cut from address %d", front)
+	s.must(s.proxy.DropDials(front))
+	s.proxy.SilenceFront(front)
+}
+
+// direction says which frames of a connection are meant.
+type direction string
+
+const (
+	requests direction = "requests"
+	answers  direction = "answers"
+)
+
+// loseOneDirection swallows one direction of the connections that the client has now. The rule, which may be nil,
+// applies to all other frames. A reset still gets through.
+func (s *scene) loseOneDirection(lost direction, rest proxy.Rule) {
+	s.journal.remark("the %s on all connections are lost", lost)
+	last := len(s.frames(proxy.Connect))
+	s.setRule(func(f proxy.Frame) proxy.Action {
+		switch {
+		case f.Conn <= last && f.FromClient == (lost == requests):
+			return swallow
+		case rest != nil:
+			return rest(f)
+		}
+		return proxy.Action{}
+	})
+}
+
 // resetEverything breaks the client's connections and all that follow, until the rule is replaced.
 func (s *scene) resetEverything() int {
 	s.setRule(proxy.Every(proxy.Connect, cut))
@@ -157,6 +188,11 @@ func (s *scene) sawOn(conn int, kind proxy.Kind) bool {
 	return slices.ContainsFunc(s.frames(kind), func(f frame) bool { return f.Conn == conn })
 }
 
+// isConnectedTo reports whether the client has a connection to a front that is past its handshake, and has not closed it.
+func (s *scene) isConnectedTo(front int) bool {
+	return slices.ContainsFunc(s.frames(proxy.Digest), func(f frame) bool { return f.Front == front && !s.sawOn(f.Conn, proxy.Closed) })
+}
+
 // framesFor returns the frames of these kinds whose first key is key.
 func (s *scene) framesFor(key string, kinds ...proxy.Kind) []frame {
 	return find(s.journal, func(f frame) bool { return f.Text == key && slices.Contains(kinds, f.Kind) })
@@ -172,4 +208,13 @@ func (s *scene) awaitFrameFor(key string, kinds ...proxy.Kind) frame {
 func (s *scene) awaitFrame(kind proxy.Kind) frame {
 	s.await(fmt.Sprintf("a frame %q", kind), func() bool { return len(s.frames(kind)) > 0 })
 	return s.frames(kind)[0]
+}
+
+// awaitDialTo waits for the first connection to a front.
+func (s *scene) awaitDialTo(front int) frame {
+	dials := func() []frame {
+		return find(s.journal, func(f frame) bool { return f.Kind == proxy.Connect && f.Front == front })
+	}
+	s.await(fmt.Sprint("a dial to address ", front), func() bool { return len(dials()) > 0 })
+	return dials()[0]
 }

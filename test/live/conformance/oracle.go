@@ -15,6 +15,7 @@ const (
 	callerPause       = time.Second
 	callerSecondDial  = 2 * time.Second
 	backlogSecondDial = 5 * time.Second
+	askAfter          = time.Second
 	keepAliveMissing  = 12 * time.Second
 	// deadConnectionCost is the time until an answer is late, and the grace after that.
 	deadConnectionCost = lateAnswer + 500*time.Millisecond
@@ -35,7 +36,7 @@ type pace struct {
 var (
 	// A call needs a handshake, a probe, its acquire, and a renewal if the grant was slow.
 	singleTryPace = pace{pause: callerPause, secondDial: callerSecondDial, trips: 4}
-	waiterPace    = pace{pause: callerPause, secondDial: callerSecondDial, unnoticed: keepAliveMissing, trips: 4}
+	waiterPace    = pace{pause: callerPause, secondDial: callerSecondDial, unnoticed: askAfter, trips: 4}
 	backlogPace   = pace{pause: backlogPause, secondDial: backlogSecondDial, trips: 3}
 )
 
@@ -48,9 +49,17 @@ type oracle struct {
 	schedule
 	starts []time.Duration
 	slack  time.Duration // for the machine
+	waiter pace          // of a call that waits without limit
 }
 
-func newOracle(s schedule, slack time.Duration) oracle { return oracle{s, s.starts(), slack} }
+// newOracle judges a client whose adapter has this version.
+func newOracle(s schedule, slack time.Duration, version int) oracle {
+	o := oracle{s, s.starts(), slack, waiterPace}
+	if version < 9 { // no probe follows its acquire
+		o.waiter.unnoticed = keepAliveMissing
+	}
+	return o
+}
 
 func (o oracle) end(i int) time.Duration {
 	if i == len(o.phases)-1 {
@@ -92,7 +101,7 @@ func (o oracle) margin(begin time.Duration, last int, p pace) time.Duration {
 			switch state := phase.members[m]; {
 			case state.condition == silent && since < silenceMax, state.condition == stalled && since < 0:
 				deadConnection = deadConnectionCost
-				unnoticed = max(unnoticed, min(p.unnoticed, o.starts[i]+p.unnoticed-begin))
+				unnoticed = max(unnoticed, min(p.unnoticed, o.starts[i]+keepAliveMissing-begin))
 				if m == leader && phase.length > 0 {
 					hangingDial = max(0, p.secondDial-since)
 				} else {
@@ -130,7 +139,7 @@ func steady(p pace) func(time.Duration) pace { return func(time.Duration) pace {
 // workBy returns when the work of a call for a free key must have started, or never if the call may fail.
 func (o oracle) workBy(called time.Duration, once bool) time.Duration {
 	if !once {
-		return o.servedBy(called, steady(waiterPace))
+		return o.servedBy(called, steady(o.waiter))
 	}
 	return within(o.servedBy(called, steady(singleTryPace)), called+leaderAllowance)
 }

@@ -34,7 +34,7 @@ func ledBy(leader int, p phase) phase {
 
 // oracleOf has a slack of one second.
 func oracleOf(phases ...phase) oracle {
-	return newOracle(schedule{phases: append(phases, ledBy(phases[len(phases)-1].leader, calm(0)))}, time.Second)
+	return newOracle(schedule{phases: append(phases, ledBy(phases[len(phases)-1].leader, calm(0)))}, time.Second, adapterVersion)
 }
 
 func TestARequestIsDueOneMarginIntoTheFirstStretchThatIsLongEnough(t *testing.T) {
@@ -58,7 +58,7 @@ func TestARequestIsDueOneMarginIntoTheFirstStretchThatIsLongEnough(t *testing.T)
 		"slowness that is long over":           {oracleOf(slow(5, 2), calm(9)), backlogPace, 7, 10},
 		"a dead connection":                    {oracleOf(during(0, member{condition: silent}, 1), calm(40)), backlogPace, 20, 26.5},
 		"one that must have been given up":     {oracleOf(during(0, member{condition: silent}, 1), calm(40)), backlogPace, 25, 28},
-		"a waiter on it misses a keep-alive":   {oracleOf(during(0, member{condition: silent}, 1), calm(40)), waiterPace, 2, 17.5},
+		"a waiter on it sends a probe":         {oracleOf(during(0, member{condition: silent}, 1), calm(40)), waiterPace, 2, 8.5},
 		"three of them, and a dial that hangs": {oracleOf(outage(5, silent)), backlogPace, 1, 23.5},
 		"two trips for a renewal":              {oracleOf(slow(30, 4)), holderPace(seconds(10)), 1, 11},
 		"three to a new leader":                {oracleOf(ledBy(1, calm(1)), slow(30, 4)), holderPace(seconds(10)), 1, 15},
@@ -68,6 +68,13 @@ func TestARequestIsDueOneMarginIntoTheFirstStretchThatIsLongEnough(t *testing.T)
 		if got := c.oracle.servedBy(seconds(c.asked), steady(c.pace)); got != seconds(c.want) {
 			t.Errorf("%s: got %v, want %v s", name, got, c.want)
 		}
+	}
+}
+
+func TestAWaiterOfRelease180MayRestOnADeadConnectionUntilAKeepAliveIsMissing(t *testing.T) {
+	o := newOracle(oracleOf(during(0, member{condition: silent}, 1), calm(40)).schedule, time.Second, 8)
+	if got := o.workBy(seconds(2), false); got != seconds(17.5) {
+		t.Errorf("got %v, want 17.5 s", got)
 	}
 }
 
@@ -111,7 +118,7 @@ func TestSchedulesDemandMuchButNotEverything(t *testing.T) {
 	need.Slow(t)
 	var uses, served, kept, released int
 	for seed := range uint64(200) {
-		o := newOracle(drawSchedule(seed), time.Second)
+		o := newOracle(drawSchedule(seed), time.Second, adapterVersion)
 		for _, u := range o.uses {
 			uses++
 			if o.workBy(u.call, u.once) != never {

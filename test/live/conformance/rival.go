@@ -172,6 +172,13 @@ func (s *scene) holder(key string, c *call) api.Lock {
 	return holders[i]
 }
 
+// connections returns how many clients the leader counts.
+func (s *scene) connections() int {
+	var status api.Status
+	s.must(rivalClient.GetJSON(s.ctx, s.leaderURL("/status", nil), &status))
+	return status.Conns
+}
+
 // awaitWaiters waits until exactly so many wait for a key that is held.
 func (s *scene) awaitWaiters(key string, count int) {
 	s.poll(fmt.Sprintf("the queue of %s to have the length %d", key, count), func() bool {

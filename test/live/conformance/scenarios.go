@@ -23,6 +23,8 @@ var rules = []group{
 var recovery = []group{
 	{"Kept if it can be", keptIfItCanBe},
 	{anyMemberServes, servedByAnyMember},
+	{keepsItsPosition, keepingItsPosition},
+	{noticesACut, noticingACut},
 	{"Silence is noticed", silenceIsNoticed},
 	{"Released in the end", releasedInTheEnd},
 	{"No stampede", noStampede},
@@ -88,6 +90,7 @@ type scenario struct {
 	name  string
 	needs []ability
 	only  topology // empty if it fits both
+	since int      // the version of the adapters that brought it, if its rule is older and earlier clients would fail it
 	play  func(*scene)
 }
 
@@ -153,6 +156,10 @@ func (s scenario) isOf(groups []group) bool {
 // version returns the oldest version of the adapters' commands that has all that the scenario needs.
 func (s scenario) version() int {
 	switch {
+	case s.since != 0:
+		return s.since
+	case s.group == keepsItsPosition, s.group == noticesACut:
+		return 9
 	case s.group == anyMemberServes:
 		return 8
 	case s.group == noSilentLeftover, s.group == noSilentTypo:

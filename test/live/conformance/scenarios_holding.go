@@ -342,11 +342,35 @@ var checkAfterABreak = []scenario{
 	{name: "notices a release on disconnect", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.ownServer("--release-on-disconnect")
 		c := s.start().hold(ask{lease: longLease})
+		taken := make(chan struct{})
+		s.setRule(proxy.Every(proxy.Renew, proxy.Action{Until: taken})) // the check could overtake the reset
 		s.cutAll()
 		s.take(s.key)
+		close(taken)
 		s.poll("the client to notice the loss", func() bool { return !c.valid() })
 		s.expectLoss(c.finish(), "not_held")
 	}},
+	{name: "notices a release on disconnect that its own reset has caused", needs: needs(lockProtocol, livesLong), only: standalone, since: 9, play: resetOwnLock},
+}
+
+// resetOwnLock has a client give up a silent connection for the sake of a waiter. That frees a lock, whose check must not come
+// before the reset. A client that has the lock on another connection keeps it.
+func resetOwnLock(s *scene) {
+	s.ownServer("--release-on-disconnect")
+	a, busy := s.start(), s.take(s.key+"-busy")
+	c := a.hold(ask{lease: longLease})
+	r := s.queueRival(s.key)
+	waiter := a.call(ask{keys: []string{busy.key}, lease: longLease})
+	silent := s.awaitFrameFor(busy.key, proxy.Acquire).Conn
+	s.loseOneDirection(answers, proxy.Every(proxy.Renew, proxy.Action{Delay: extraHop}))
+	waiter.awaitAlive("the client to give up its silent connection", func() bool { return s.sawOn(silent, proxy.Closed) })
+	s.letPass(s.lease)
+	if r.answered() {
+		s.forbid(c.valid(), "two holders: the client calls its lock valid after its own reset has passed the key on")
+		s.expectLoss(c.finish(), "not_held")
+	} else {
+		c.handOver(r)
+	}
 }
 
 // passFirstRenewals swallows all but so many renewals on each connection.

@@ -39,8 +39,13 @@ var keptIfItCanBe = []scenario{
 		a := s.start()
 		holder := a.hold(ask{keys: []string{s.key + "-other"}, lease: 5 * s.lease})
 		keepPosition(s, a, func() {
-			over := make(chan struct{})
-			s.setRule(func(proxy.Frame) proxy.Action { return proxy.Action{Until: over} })
+			over, hasBegun := make(chan struct{}), false
+			s.setRule(func(f proxy.Frame) proxy.Action {
+				if hasBegun = hasBegun || f.Kind == proxy.Renew; hasBegun {
+					return proxy.Action{Until: over}
+				}
+				return proxy.Action{}
+			})
 			s.awaitFrame(proxy.Renew)
 			s.letPass(lateAnswer + time.Second)
 			close(over)
@@ -48,6 +53,16 @@ var keptIfItCanBe = []scenario{
 		})
 		holder.succeed()
 	}},
+	{name: "a waiter that has just begun keeps its position through a stall", needs: needs(lockProtocol), play: func(s *scene) {
+		keepPosition(s, s.start(), func() {
+			over := make(chan struct{})
+			s.setRule(func(proxy.Frame) proxy.Action { return proxy.Action{Until: over} })
+			s.letPass(askAfter + lateAnswer + time.Second)
+			close(over)
+			s.letPass(time.Second)
+		})
+	}},
+	{name: "a connection that once worked costs no lock in a second cut", needs: needs(lockProtocol), only: standalone, since: 9, play: cutHolderTwice},
 	{name: "every answer is slow", play: func(s *scene) {
 		c := s.start().hold(ask{lease: 5 * s.lease})
 		r := s.queueRival(s.key)
@@ -106,17 +121,23 @@ var keptIfItCanBe = []scenario{
 
 // keepPosition checks that a waiter is still ahead of a later one after some trouble, and has not had to ask again.
 func keepPosition(s *scene, a *adapter, trouble func()) {
-	before := s.take(s.key)
-	waiter := a.call(ask{lease: longLease})
-	s.awaitWaiters(s.key, 1)
-	behind := s.challenge(s.key, longLease)
-	s.awaitWaiters(s.key, 2)
-	asked := len(s.frames(proxy.Acquire))
+	q := s.queueBetweenRivals(a)
 	trouble()
-	s.require(len(s.frames(proxy.Acquire)) == asked, "the waiter has given up its position, and has queued again")
-	before.release()
-	waiter.awaitWorking()
-	waiter.handOver(behind)
+	s.require(len(s.framesFor(s.key, proxy.Acquire)) == q.tries, "the waiter has given up its position, and has queued again")
+	q.expectFirst()
+}
+
+// cutHolderTwice leaves the client with two connections that have had answers, and then silences both. The lease has
+// time for one late answer, but not for a second.
+func cutHolderTwice(s *scene) {
+	usable := 3 * s.lease
+	c := s.start().hold(ask{lease: time.Duration(float64(usable) / (1 - s.client.stopsEarly))})
+	s.setRule(answerWhenRepeated(proxy.Renew, proxy.Renewed, proxy.Action{}))
+	first := s.awaitFrame(proxy.Renewed).Conn
+	c.awaitRenewal("a renewal on a second connection", func(f frame) bool { return f.Conn != first })
+	last := s.silenceAll()
+	c.awaitRenewal("a renewal after the second cut", func(f frame) bool { return f.Conn > last })
+	c.succeedUndisturbed()
 }
 
 // answerWhenRepeated keeps the next answer back until the client has repeated its request, and

@@ -24,6 +24,11 @@ const (
 	wayBackMax = time.Minute
 	// extraHop is the time by which a relayed retry arrives later than a reset that is sent along with it.
 	extraHop = 200 * time.Millisecond
+	// dialMax is how long a dial may take, with its handshakes.
+	dialMax = 15 * time.Second
+
+	answersLostBeforeRelay = "a waiter keeps its position when the leader's answers are lost"
+	relayEndsInOrder       = "a forwarded port gets no reset when the leader is moved"
 )
 
 var servedByAnyMember = []scenario{
@@ -38,7 +43,29 @@ var servedByAnyMember = []scenario{
 		s.require(took < relayedGrantMax+s.lease, "a free key took %v", took)
 		c.succeed()
 	}},
-	{name: "a waiter keeps its position when the leader's answers are lost", needs: needs(lockProtocol, livesLong), only: threeNodes, play: loseAnswersToWaiter},
+	{name: answersLostBeforeRelay, needs: needs(lockProtocol, livesLong), only: threeNodes, play: loseAnswersToWaiter},
+	{name: relayEndsInOrder, needs: needs(lockProtocol), only: threeNodes, play: moveLeaderBehindForwardedPort},
+	{name: "a holder whose relay falls silent keeps its lock", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
+		s.beginWithoutLeader()
+		c := s.start().hold(ask{lease: 5 * s.lease})
+		vanished := s.awaitFrame(proxy.Granted).Front
+		s.makeUnreachable(vanished)
+		c.awaitRenewal("a renewal through the other follower", func(f frame) bool { return f.Front != vanished })
+		c.succeedUndisturbed()
+	}},
+	{name: "the leader's handshakes hang", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
+		s.hangLeadersHandshakes()
+		c := s.start().call(ask{lease: longLease})
+		c.expectWorkWithin(dialMax+callerPause+relayAfter, s.awaitDialTo(leaderFront).At)
+	}},
+	{name: "the leader is cut off during a handshake", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
+		s.hangLeadersHandshakes()
+		c := s.start().call(ask{lease: longLease})
+		s.awaitDialTo(leaderFront)
+		s.makeUnreachable(leaderFront)
+		c.expectWorkWithin(callerSecondDial+2*callerPause+relayAfter, time.Now())
+	}},
+	{name: "a reply about a relay that nobody asked for", needs: needs(lockProtocol), only: threeNodes, since: 9, play: claimUnwantedRelay},
 	{name: "the error says why a relay is refused", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
 		const flag = "--release-on-disconnect"
 		s.own(startNodes(s.world, cluster.Options{Nodes: 3, Args: []string{flag}}, s.world.calmElectionTimeout()))
@@ -93,6 +120,33 @@ func (s *scene) beginWithoutRelay() {
 	})
 }
 
+// beginWithoutLeader gives the client both followers, at the fronts 0 and 1, and an address of the leader that refuses it.
+func (s *scene) beginWithoutLeader() {
+	s.keepLeader()
+	s.useProxy().CloseFront(memberCount - 1) // see targets
+}
+
+// hangLeadersHandshakes gives the client a follower, and at leaderFront a leader that accepts connections and never greets.
+// So does one whose port drops large packets.
+func (s *scene) hangLeadersHandshakes() {
+	s.keepLeader()
+	follower, leader := s.followerAndLeader()
+	s.startProxy(proxy.Config{}, []string{follower, leader})
+	s.setRule(func(f proxy.Frame) proxy.Action {
+		if f.Front == leaderFront {
+			return silence
+		}
+		return proxy.Action{}
+	})
+}
+
+// lead makes a node of the scene's own cluster the leader.
+func (s *scene) lead(node int) error {
+	ctx, cancel := context.WithTimeout(s.ctx, s.patience)
+	defer cancel()
+	return s.servers.nodes.Lead(ctx, node)
+}
+
 // cutHolderFromLeader rarely needs wayBackMax. With two addresses, the leader is the only spare of a relayed client,
 // which dials that within seconds.
 func cutHolderFromLeader(s *scene) {
@@ -100,9 +154,7 @@ func cutHolderFromLeader(s *scene) {
 	c := s.start().hold(ask{lease: 10 * s.lease})
 	s.setRule(nil)
 
-	s.journal.remark("the client is cut from the leader")
-	s.must(s.proxy.DropDials(leaderFront))
-	s.proxy.SilenceFront(leaderFront)
+	s.makeUnreachable(leaderFront)
 	var relay int
 	c.awaitRenewal("a renewal through the follower", func(f frame) bool {
 		relay = f.Conn
@@ -127,21 +179,16 @@ func holdThroughOneFollower(s *scene) {
 	s.startProxy(proxy.Config{}, targets[:1])
 	c := s.start().hold(ask{lease: 5 * s.lease})
 
-	lead := func(node int) error {
-		ctx, cancel := context.WithTimeout(s.ctx, s.patience)
-		defer cancel()
-		return nodes.Lead(ctx, node)
-	}
 	survive := func(what string, step func(node int) error) {
 		s.journal.remark("member %d %s", victim, what)
 		s.must(step(victim))
 		done := time.Now()
 		c.awaitRenewal("a renewal after a member "+what, func(f frame) bool { return f.At.After(done) })
 	}
-	survive("takes over", lead)
+	survive("takes over", s.lead)
 	survive("is killed", nodes.Kill)
 	s.must(nodes.Start(victim))
-	survive("takes over", lead)
+	survive("takes over", s.lead)
 	survive("is frozen", nodes.Pause)
 	c.succeedUndisturbed()
 }
@@ -149,13 +196,9 @@ func holdThroughOneFollower(s *scene) {
 // loseAnswersToWaiter lets all that the client sends reach the leader, and that includes the reset of its connection.
 func loseAnswersToWaiter(s *scene) {
 	s.beginWithoutRelay()
-	a, before := s.start(), s.take(s.key)
-	waiter := a.call(ask{lease: longLease})
-	s.awaitWaiters(s.key, 1)
-	behind := s.challenge(s.key, longLease)
-	s.awaitWaiters(s.key, 2)
+	a := s.start()
+	q := s.queueBetweenRivals(a)
 	later := a.hold(ask{keys: []string{s.key + "-later"}, lease: longLease})
-	direct := s.awaitFrameFor(later.key, proxy.Granted).Conn
 
 	s.journal.remark("the leader's answers are lost")
 	s.must(s.proxy.DropDials(leaderFront))
@@ -169,16 +212,33 @@ func loseAnswersToWaiter(s *scene) {
 		return proxy.Action{}
 	})
 	later.tell(command{Do: "finish"}) // a late answer shows the loss sooner than a missing keep-alive
-	waiter.awaitAlive("the waiter to ask again through the follower", func() bool {
-		return slices.ContainsFunc(s.framesFor(s.key, proxy.Acquire), func(f frame) bool { return f.Front != leaderFront })
-	})
-	waiter.awaitAlive("the client to give up its silent connection", func() bool { return s.sawOn(direct, proxy.Closed) })
+	q.expectFirstAfterRetry()
+}
 
-	before.release()
-	waiter.awaitAlive("the key to be passed on", func() bool { return waiter.has("working") || behind.answered() })
-	s.forbid(behind.answered(), "the waiter has lost its position")
-	waiter.awaitWorking()
-	waiter.handOver(behind)
+// moveLeaderBehindForwardedPort checks the follower. A reset makes kubectl port-forward exit, which would end all locks behind it.
+func moveLeaderBehindForwardedPort(s *scene) {
+	s.ownCluster()
+	targets := s.targets()
+	s.startProxy(proxy.Config{}, targets[:1])
+	c := s.start().hold(ask{lease: 5 * s.lease})
+	s.must(s.lead(1 + slices.Index(s.servers.addrs, targets[1])))
+	moved := time.Now()
+	c.awaitRenewal("a renewal by the new leader", func(f frame) bool { return f.At.After(moved) })
+	for _, f := range s.frames(proxy.Relayed) {
+		s.forbid(s.sawOn(f.Conn, proxy.Reset), "the follower has ended its relay with a reset")
+	}
+	c.succeedUndisturbed()
+}
+
+// claimUnwantedRelay checks that a client trusts a server no longer that answers what it was not asked.
+func claimUnwantedRelay(s *scene) {
+	follower, leader := s.followerAndLeader()
+	s.startProxy(proxy.Config{}, []string{leader})
+	s.take(s.key)
+	c := s.start().call(ask{lease: longLease})
+	s.awaitWaiters(s.key, 1)
+	s.proxy.ClaimRelay(s.awaitFrame(proxy.Acquire).Conn, follower)
+	s.expect(c.expectRefusal(), "other")
 }
 
 // spareTheLeader checks that a client asks for no relay to a leader that it has reached, and to whose greeting the

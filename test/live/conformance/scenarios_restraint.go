@@ -114,9 +114,7 @@ var noStampede = []scenario{
 		cluster := s.playCluster(leader)
 		cluster.enter(phase{leader: leader, members: [memberCount]member{leader: {condition: stalled}}})
 		c := s.start().call(ask{lease: longLease})
-		s.await("a dial to the leader", func() bool {
-			return slices.ContainsFunc(s.frames(proxy.Connect), func(f frame) bool { return f.Front == leader })
-		})
+		s.awaitDialTo(leader)
 		s.letPass(slowFor)
 		dials := map[int]int{}
 		for _, f := range s.frames(proxy.Connect) {
@@ -203,6 +201,31 @@ var noStampede = []scenario{
 		c.awaitWorking()
 		c.succeed()
 	}},
+	{name: "a busy server that answers in turn gets no request twice", needs: needs(lockProtocol, livesLong), only: standalone, since: 9, play: answerInTurn},
+}
+
+// answerInTurn answers one renewal a second, so that the last ones take longer than lateAnswer.
+func answerInTurn(s *scene) {
+	a, keys := s.start(), numberedKeys(s, 6)
+	var holders []*call
+	for _, key := range keys {
+		holders = append(holders, a.hold(ask{keys: []string{key}, lease: longLease}))
+	}
+	var delay time.Duration
+	s.setRule(func(f proxy.Frame) proxy.Action {
+		if f.Kind != proxy.Renewed {
+			return proxy.Action{}
+		}
+		delay += time.Second
+		return proxy.Action{Delay: delay}
+	})
+	last := s.cutAll() // so all locks are renewed at once
+	s.await("the last answer to be next", func() bool { return len(s.frames(proxy.Renewed)) >= len(keys) })
+	s.require(len(s.framesAfter(last, proxy.Renew)) == len(keys), "the client has repeated renewals at a server that was answering")
+	s.setRule(nil)
+	for _, c := range holders {
+		c.succeed()
+	}
 }
 
 // electWithoutHandshake kills the leader of a client that has been running for a while, and elects the member that

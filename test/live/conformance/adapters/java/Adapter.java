@@ -33,7 +33,7 @@ final class Adapter extends Handler {
         }
         Client client = newClient();
         JsonObject ready = event("ready");
-        ready.addProperty("version", 8);
+        ready.addProperty("version", 9);
         send(ready);
         adapter.serve(client);
     }

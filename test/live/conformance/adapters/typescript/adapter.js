@@ -214,4 +214,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 8, cannot: CANNOT });
+emit("ready", { version: 9, cannot: CANNOT });

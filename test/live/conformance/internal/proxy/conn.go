@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"ticketing/proto"
@@ -25,6 +26,7 @@ type conn struct {
 	cut           context.CancelFunc
 	replies       chan arrival // the server's, and those that the proxy makes up
 	silent        atomic.Bool
+	endsInOrder   atomic.Bool  // see Proxy.CloseAll
 	greeted       atomic.Bool  // the client has answered the challenge
 	unanswered    atomic.Int64 // requests that have reached the server
 }
@@ -40,7 +42,7 @@ func (c *conn) serve(client net.Conn) {
 	c.resetAtEnd(client)
 	if c.admit(Frame{Kind: Connect, FromClient: true, At: time.Now()}).Fate != Pass {
 		_, _ = io.Copy(io.Discard, client)
-		c.reportClose()
+		c.report(Closed)
 		return
 	}
 	server, err := new(net.Dialer).DialContext(c.ended, "tcp", c.proxy.config.Fronts[c.front].Server)
@@ -75,7 +77,9 @@ func (c *conn) serve(client net.Conn) {
 
 func (c *conn) resetAtEnd(socket net.Conn) {
 	context.AfterFunc(c.ended, func() {
-		_ = socket.(*net.TCPConn).SetLinger(0)
+		if !c.endsInOrder.Load() {
+			_ = socket.(*net.TCPConn).SetLinger(0)
+		}
 		_ = socket.Close()
 	})
 }
@@ -85,7 +89,7 @@ func (c *conn) readRequests(client net.Conn, frames codec, queue chan arrival) {
 	for in := bufio.NewReaderSize(client, longestFrame); ; {
 		f, err := frames.readRequest(in)
 		if err != nil {
-			c.reportClose()
+			c.report(Closed)
 			c.enqueue(queue, arrival{err: err})
 			return
 		}
@@ -100,6 +104,9 @@ func (c *conn) readRequests(client net.Conn, frames codec, queue chan arrival) {
 func (c *conn) readReplies(server net.Conn, frames codec) {
 	for in := bufio.NewReader(server); ; {
 		f, err := frames.readReply(in)
+		if errors.Is(err, syscall.ECONNRESET) {
+			c.report(Reset)
+		}
 		if c.enqueue(c.replies, arrival{f, err}); err != nil {
 			return
 		}
@@ -211,11 +218,11 @@ func (c *conn) decide(f Frame) (action Action) {
 	return action
 }
 
-// reportClose is called when nothing more can be read from the client.
-func (c *conn) reportClose() {
+// report tells the observer how one end has ended the connection, unless the proxy has done that first.
+func (c *conn) report(end Kind) {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
 	if c.ended.Err() == nil {
-		c.proxy.config.Observe(Frame{Kind: Closed, Front: c.front, Conn: c.number, At: time.Now()}, Action{})
+		c.proxy.config.Observe(Frame{Kind: end, Front: c.front, Conn: c.number, At: time.Now()}, Action{})
 	}
 }

@@ -43,8 +43,11 @@ const (
 // relay is a probe too, since that is how a leader answers it.
 const Probe Kind = "probe"
 
-// Closed is no frame either: the client has closed its connection. Rules are not asked about it.
-const Closed Kind = "closed by the client"
+// These are no frames either, but the end of a connection. Rules are not asked about them.
+const (
+	Closed Kind = "closed by the client"
+	Reset  Kind = "reset by the server"
+)
 
 // Other is any other frame in either direction, such as a keep-alive or an error.
 const Other Kind = "other"

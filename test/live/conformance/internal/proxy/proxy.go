@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"ticketing/proto"
 )
 
 // Front is an address for clients, and the server behind it.
@@ -130,6 +132,16 @@ func (p *Proxy) CutAll() int {
 	return len(p.conns)
 }
 
+// CloseAll closes both ends of all connections in order, as a proxy does that stops.
+func (p *Proxy) CloseAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.conns {
+		c.endsInOrder.Store(true)
+		c.cut()
+	}
+}
+
 // CutFront resets the connections to a front, except those that are silent.
 func (p *Proxy) CutFront(front int) {
 	for _, c := range p.connsTo(front) {
@@ -156,6 +168,14 @@ func (p *Proxy) Announce(front int, leader string) (found bool) {
 		}
 	}
 	return found
+}
+
+// ClaimRelay tells the client that a connection of wire 2 is relayed to a leader from now on, although nothing changes.
+func (p *Proxy) ClaimRelay(conn int, leader string) {
+	p.mu.Lock()
+	c := p.conns[conn-1]
+	p.mu.Unlock()
+	c.enqueue(c.replies, arrival{Frame: relayReply(proto.RelayReply{Leader: leader})})
 }
 
 // Depose does what a member does when it stops leading: it turns away the requests of wire 2 that it

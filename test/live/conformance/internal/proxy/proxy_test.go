@@ -77,6 +77,16 @@ func TestASilencedConnectionStaysSilent(t *testing.T) {
 	}
 }
 
+func TestAnOrderlyCloseResetsNeitherEnd(t *testing.T) {
+	p, _, client, server := connect(t, Config{})
+	p.CloseAll()
+	for _, end := range []net.Conn{client, server} {
+		if _, err := io.ReadAll(end); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestRedirectsNameTheProxyUnlessPortsAreMapped(t *testing.T) {
 	for _, mapped := range []bool{false, true} {
 		p, _, client, server := connect(t, Config{MappedPorts: mapped})

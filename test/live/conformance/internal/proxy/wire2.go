@@ -151,11 +151,15 @@ func (w *wire2) readRelayReply(in *bufio.Reader) (Frame, error) {
 		return Frame{}, err
 	}
 	r.Leader = w.addressForClient(r.Leader)
+	return relayReply(r), nil
+}
+
+func relayReply(r proto.RelayReply) Frame {
 	f := Frame{Kind: Relayed, Text: r.Leader, Refusal: r.Refusal, bytes: proto.AppendRelayReply(nil, r)}
 	if r.Refusal != "" {
 		f.Kind = Redirect
 	}
-	return f, nil
+	return f
 }
 
 // addressForClient returns how the client is told of a server; see Config.MappedPorts.

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -48,6 +49,26 @@ func TestTheEverydayCallsWorkWithAServerOfRelease120(t *testing.T) {
 	report, err := driver.CombinedOutput()
 	if t.Logf("%s", report); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// A server of release 1.8.0 drops a waiter with its connection, and resets the client of a relay. Today's client must
+// pass all other scenarios with it. Those that ask for more must fail, or they would not test today's server.
+func TestTheGoClientWorksWithAServerOfRelease180(t *testing.T) {
+	need.Nightly(t)
+	program, ticketd := cluster.Build(t, "ticketing/test/live/conformance"), cluster.Release180.Program(t, "ticketd")
+	play := func(selection ...string) (string, error) {
+		driver := exec.Command(program, append(selection, "-ticketd", ticketd, "-clients", "go", "-seed", fmt.Sprint(need.Seed(t)))...)
+		driver.Dir = "../../.."
+		report, err := driver.CombinedOutput()
+		return string(report), err
+	}
+	newer := strings.Join([]string{keepsItsPosition, answersLostBeforeRelay, relayEndsInOrder}, "|")
+	if report, err := play("-skip", newer); err != nil {
+		t.Errorf("%v\n%s", err, report)
+	}
+	if report, _ := play("-run", newer); !strings.Contains(report, "\ngo: 0 passed") {
+		t.Errorf("each of these scenarios must fail:\n%s", report)
 	}
 }
 

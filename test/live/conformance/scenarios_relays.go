@@ -218,6 +218,7 @@ func loseAnswersToWaiter(s *scene) {
 // moveLeaderBehindForwardedPort checks the follower. A reset makes kubectl port-forward exit, which would end all locks behind it.
 func moveLeaderBehindForwardedPort(s *scene) {
 	s.ownCluster()
+	s.keepLeader()
 	targets := s.targets()
 	s.startProxy(proxy.Config{}, targets[:1])
 	c := s.start().hold(ask{lease: 5 * s.lease})
@@ -230,15 +231,23 @@ func moveLeaderBehindForwardedPort(s *scene) {
 	c.succeedUndisturbed()
 }
 
-// claimUnwantedRelay checks that a client trusts a server no longer that answers what it was not asked.
+// claimUnwantedRelay checks that a client ends a connection on which the server answers what it was not asked. As after
+// any protocol error, the call may fail or go on with another connection.
 func claimUnwantedRelay(s *scene) {
 	follower, leader := s.followerAndLeader()
 	s.startProxy(proxy.Config{}, []string{leader})
-	s.take(s.key)
+	before := s.take(s.key)
 	c := s.start().call(ask{lease: longLease})
 	s.awaitWaiters(s.key, 1)
-	s.proxy.ClaimRelay(s.awaitFrame(proxy.Acquire).Conn, follower)
-	s.expect(c.expectRefusal(), "other")
+	conn := s.awaitFrame(proxy.Acquire).Conn
+	s.proxy.ClaimRelay(conn, follower)
+	s.await("the client to end the connection", func() bool { return s.sawOn(conn, proxy.Closed) })
+	before.release()
+	if c.awaitWorkOrEnd() {
+		c.succeed()
+	} else {
+		s.expect(c.await("ended"), "other")
+	}
 }
 
 // spareTheLeader checks that a client asks for no relay to a leader that it has reached, and to whose greeting the

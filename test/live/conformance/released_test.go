@@ -57,8 +57,9 @@ func TestTheEverydayCallsWorkWithAServerOfRelease120(t *testing.T) {
 func TestTheGoClientWorksWithAServerOfRelease180(t *testing.T) {
 	need.Nightly(t)
 	program, ticketd := cluster.Build(t, "ticketing/test/live/conformance"), cluster.Release180.Program(t, "ticketd")
+	seed := fmt.Sprint(need.Seed(t))
 	play := func(selection ...string) (string, error) {
-		driver := exec.Command(program, append(selection, "-ticketd", ticketd, "-clients", "go", "-seed", fmt.Sprint(need.Seed(t)))...)
+		driver := exec.Command(program, append(selection, "-ticketd", ticketd, "-clients", "go", "-seed", seed)...)
 		driver.Dir = "../../.."
 		report, err := driver.CombinedOutput()
 		return string(report), err

@@ -13,16 +13,20 @@ const (
 
 	// awayTime is for how long a leader keeps the waiters of a connection that has ended.
 	awayTime = 3 * time.Second
+	// gracePeriod is for how long a new leader keeps all positions, whatever becomes of their connections.
+	gracePeriod = 10 * time.Second
 )
 
 var keepingItsPosition = []scenario{
 	{name: "its connection is reset", needs: needs(lockProtocol), play: func(s *scene) {
+		s.outwaitGracePeriod()
 		q := s.queueBetweenRivals(s.start())
 		s.setRule(delayRetries)
 		s.cutAll()
 		q.expectFirstAfterRetry()
 	}},
 	{name: "its connection is closed in order", needs: needs(lockProtocol), play: func(s *scene) {
+		s.outwaitGracePeriod()
 		q := s.queueBetweenRivals(s.start())
 		s.setRule(delayRetries)
 		s.journal.remark("all connections are closed in order")
@@ -30,11 +34,13 @@ var keepingItsPosition = []scenario{
 		q.expectFirstAfterRetry()
 	}},
 	{name: "only its answers are lost", needs: needs(lockProtocol), play: func(s *scene) {
+		s.outwaitGracePeriod()
 		q := s.queueBetweenRivals(s.start())
 		s.loseOneDirection(answers, delayRetries)
 		q.expectFirstAfterRetry()
 	}},
 	{name: "only its answers are lost, beside a single try", needs: needs(lockProtocol, livesLong), only: standalone, play: func(s *scene) {
+		s.outwaitGracePeriod()
 		a := s.start()
 		q := s.queueBetweenRivals(a)
 		s.loseOneDirection(answers, delayRetries)
@@ -43,6 +49,9 @@ var keepingItsPosition = []scenario{
 		try.succeed()
 	}},
 }
+
+// outwaitGracePeriod keeps a server that has just started from hiding the loss of a position.
+func (s *scene) outwaitGracePeriod() { s.letPass(max(0, gracePeriod-time.Since(s.useServers().ready))) }
 
 // delayRetries lets the server learn of the end of a connection before it gets the retries.
 var delayRetries = proxy.Every(proxy.Acquire, proxy.Action{Delay: extraHop})
@@ -87,6 +96,7 @@ func (q queue) expectFirst() {
 // waiter would last for an hour.
 func passKilledWaiter(s *scene) {
 	s.ownServer()
+	s.outwaitGracePeriod()
 	a := s.start()
 	q := s.queueBetweenRivals(a)
 	before := s.connections()

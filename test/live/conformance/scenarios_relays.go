@@ -28,7 +28,7 @@ const (
 	dialMax = 15 * time.Second
 
 	answersLostBeforeRelay = "a waiter keeps its position when the leader's answers are lost"
-	relayEndsInOrder       = "a forwarded port gets no reset when the leader is moved"
+	relayEndsInOrder       = "a forwarded port gets no reset when the leader is frozen"
 )
 
 var servedByAnyMember = []scenario{
@@ -44,7 +44,7 @@ var servedByAnyMember = []scenario{
 		c.succeed()
 	}},
 	{name: answersLostBeforeRelay, needs: needs(lockProtocol, livesLong), only: threeNodes, play: loseAnswersToWaiter},
-	{name: relayEndsInOrder, needs: needs(lockProtocol), only: threeNodes, play: moveLeaderBehindForwardedPort},
+	{name: relayEndsInOrder, needs: needs(lockProtocol), only: threeNodes, play: freezeLeaderBehindForwardedPort},
 	{name: "a holder whose relay falls silent keeps its lock", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
 		s.beginWithoutLeader()
 		c := s.start().hold(ask{lease: 5 * s.lease})
@@ -140,13 +140,6 @@ func (s *scene) hangLeadersHandshakes() {
 	})
 }
 
-// lead makes a node of the scene's own cluster the leader.
-func (s *scene) lead(node int) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.patience)
-	defer cancel()
-	return s.servers.nodes.Lead(ctx, node)
-}
-
 // cutHolderFromLeader rarely needs wayBackMax. With two addresses, the leader is the only spare of a relayed client,
 // which dials that within seconds.
 func cutHolderFromLeader(s *scene) {
@@ -179,16 +172,21 @@ func holdThroughOneFollower(s *scene) {
 	s.startProxy(proxy.Config{}, targets[:1])
 	c := s.start().hold(ask{lease: 5 * s.lease})
 
+	lead := func(node int) error {
+		ctx, cancel := context.WithTimeout(s.ctx, s.patience)
+		defer cancel()
+		return nodes.Lead(ctx, node)
+	}
 	survive := func(what string, step func(node int) error) {
 		s.journal.remark("member %d %s", victim, what)
 		s.must(step(victim))
 		done := time.Now()
 		c.awaitRenewal("a renewal after a member "+what, func(f frame) bool { return f.At.After(done) })
 	}
-	survive("takes over", s.lead)
+	survive("takes over", lead)
 	survive("is killed", nodes.Kill)
 	s.must(nodes.Start(victim))
-	survive("takes over", s.lead)
+	survive("takes over", lead)
 	survive("is frozen", nodes.Pause)
 	c.succeedUndisturbed()
 }
@@ -196,6 +194,7 @@ func holdThroughOneFollower(s *scene) {
 // loseAnswersToWaiter lets all that the client sends reach the leader, and that includes the reset of its connection.
 func loseAnswersToWaiter(s *scene) {
 	s.beginWithoutRelay()
+	s.outwaitGracePeriod()
 	a := s.start()
 	q := s.queueBetweenRivals(a)
 	later := a.hold(ask{keys: []string{s.key + "-later"}, lease: longLease})
@@ -215,19 +214,17 @@ func loseAnswersToWaiter(s *scene) {
 	q.expectFirstAfterRetry()
 }
 
-// moveLeaderBehindForwardedPort checks the follower. A reset makes kubectl port-forward exit, which would end all locks behind it.
-func moveLeaderBehindForwardedPort(s *scene) {
+// freezeLeaderBehindForwardedPort checks the follower. A reset makes kubectl port-forward exit, which would end all locks behind it.
+func freezeLeaderBehindForwardedPort(s *scene) {
 	s.ownCluster()
 	s.keepLeader()
-	targets := s.targets()
-	s.startProxy(proxy.Config{}, targets[:1])
-	c := s.start().hold(ask{lease: 5 * s.lease})
-	s.must(s.lead(1 + slices.Index(s.servers.addrs, targets[1])))
-	moved := time.Now()
-	c.awaitRenewal("a renewal by the new leader", func(f frame) bool { return f.At.After(moved) })
-	for _, f := range s.frames(proxy.Relayed) {
-		s.forbid(s.sawOn(f.Conn, proxy.Reset), "the follower has ended its relay with a reset")
-	}
+	s.startProxy(proxy.Config{}, s.targets()[:1])
+	c := s.start().hold(ask{lease: longLease})
+	relay := s.awaitFrame(proxy.Relayed).Conn
+	s.journal.remark("the leader is frozen")
+	s.must(s.servers.nodes.Pause(s.leader() + 1))
+	c.awaitRenewal("a renewal on a new connection", func(f frame) bool { return f.Conn > relay })
+	s.forbid(s.sawOn(relay, proxy.Reset), "the follower has ended its relay with a reset")
 	c.succeedUndisturbed()
 }
 

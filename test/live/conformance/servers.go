@@ -31,6 +31,7 @@ type servers struct {
 	secretFile string
 	http       []string
 	addrs      []string
+	ready      time.Time        // when they first had a leader, or a little later
 	alone      *cluster.Server  // nil for a cluster
 	nodes      *cluster.Cluster // nil for a standalone server
 }
@@ -59,6 +60,7 @@ func startStandalone(w *world, flags ...string) (*servers, error) {
 		return nil, err
 	}
 	s.addrs, s.http = []string{s.alone.Addr}, []string{s.alone.HTTP}
+	s.ready = time.Now()
 	return s, nil
 }
 
@@ -86,6 +88,7 @@ func startNodes(w *world, opt cluster.Options, electionTimeout time.Duration) (*
 			s.http = append(s.http, s.nodes.HTTP(node))
 		}
 		err = s.awaitNewestRules()
+		s.ready = time.Now()
 	}
 	if err != nil && s.nodes != nil {
 		err = errors.Join(err, s.close())

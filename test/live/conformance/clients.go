@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -187,6 +188,12 @@ func (c *client) release() string {
 		return "1.3.0"
 	}
 	return "1.2.0"
+}
+
+// leaseFor returns the lease of which the client's work gets so much. With less, a client that stops its work early
+// would have under a second to replace a silent connection.
+func (c *client) leaseFor(usable time.Duration) time.Duration {
+	return time.Duration(float64(usable) / (1 - c.stopsEarly))
 }
 
 func (c *client) speaksHTTP() bool { return c.cannot[string(lockProtocol)] != "" }

@@ -261,7 +261,7 @@ func keepLockWhile(s *scene, breakLookups func()) {
 }
 
 func fallSilent(s *scene) {
-	c := s.start().hold(ask{lease: 3 * s.lease})
+	c := s.start().hold(ask{lease: s.client.leaseFor(3 * s.lease)})
 	r := s.queueRival(s.key)
 	s.setRule(proxy.First(proxy.Renew, silence))
 	c.outliveLease()

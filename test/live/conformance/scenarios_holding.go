@@ -210,7 +210,7 @@ var renewedToTheEnd = []scenario{
 		s.require(!r.answered(), "the rival got the key while the work was running")
 	}},
 	{name: "after a renewal was swallowed", play: func(s *scene) {
-		c := s.start().hold(ask{lease: 3 * s.lease})
+		c := s.start().hold(ask{lease: s.client.leaseFor(3 * s.lease)})
 		r := s.queueRival(s.key)
 		s.setRule(proxy.First(proxy.Renew, swallow))
 		c.outliveLease()

@@ -130,8 +130,7 @@ func keepPosition(s *scene, a *adapter, trouble func()) {
 // cutHolderTwice leaves the client with two connections that have had answers, and then silences both. The lease has
 // time for one late answer, but not for a second.
 func cutHolderTwice(s *scene) {
-	usable := 3 * s.lease
-	c := s.start().hold(ask{lease: time.Duration(float64(usable) / (1 - s.client.stopsEarly))})
+	c := s.start().hold(ask{lease: s.client.leaseFor(3 * s.lease)})
 	s.setRule(answerWhenRepeated(proxy.Renew, proxy.Renewed, proxy.Action{}))
 	first := s.awaitFrame(proxy.Renewed).Conn
 	c.awaitRenewal("a renewal on a second connection", func(f frame) bool { return f.Conn != first })

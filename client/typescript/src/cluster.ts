@@ -44,11 +44,14 @@ export class Cluster {
 
   /** Finds out what the address of a leader stands for, if that can help. */
   learn(address: string, time: number): void {
+    if (this.alias?.address !== address) {
+      this.alias = undefined; // the search must not wait for the lookup of an older name
+    }
     if (this.servers.some((server) => server.address === address)) {
       return;
     }
     try {
-      this.alias = this.alias?.address === address ? this.alias : new Server(address);
+      this.alias ??= new Server(address);
     } catch {
       return; // it is not of the form HOST:PORT
     }
@@ -97,9 +100,13 @@ export class Cluster {
     return [...this.connections].filter((each) => each.endpoint === endpoint && each.phase === "dialling");
   }
 
-  /** Whether the endpoint has turned the client away, or a dial to it waits only for the handshakes. */
+  /**
+   * Whether the endpoint has turned the client away, or its latest dial waits only for the handshakes. An earlier dial may have
+   * connected just before a cut. And once a handshake has hung, the next may too, as at a port that drops large packets.
+   */
   isFullOrSlow(endpoint: Endpoint): boolean {
-    return endpoint.failure instanceof TurnedAway || this.dialsTo(endpoint).some(({ isConnecting }) => !isConnecting);
+    const isInHandshake = this.dialsTo(endpoint).at(-1)?.isConnecting === false;
+    return endpoint.failure instanceof TurnedAway || (isInHandshake && !endpoint.handshakeHung);
   }
 
   /** Whether a connection is known to lead to the server that has this address. */
@@ -107,7 +114,7 @@ export class Cluster {
     return connection.isRelayed ? connection.relayedTo === address : this.endpointsOf(address).includes(connection.endpoint);
   }
 
-  /** Returns the latest dial or probe of a spare that is under way to one of the endpoints. */
+  /** Returns the latest dial or probe of the search that is under way to one of the endpoints. */
   latestTryOf(endpoints: Endpoint[]): Connection | undefined {
     const tries = [...this.connections].filter((each) => endpoints.includes(each.endpoint) && each.triedSince !== undefined);
     return tries.sort((a, b) => (a.triedSince ?? 0) - (b.triedSince ?? 0)).pop();

@@ -1,12 +1,11 @@
-import { Alarm, type Alarms } from "./alarms.js";
+import { Alarm, type Alarms, Reminder } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import type { Credentials } from "./credentials.js";
 import { asError, AuthenticationError, ProtocolError } from "./errors.js";
 import type { Greetings } from "./greetings.js";
 import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
-import type { DelayedResets } from "./resets.js";
 import type { Endpoint } from "./servers.js";
-import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, RESET_DELAY, SILENCE_LIMIT } from "./timers.js";
+import { ANSWER_TIME_MIN, ASK_AFTER, DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
 import { answerChallenge, canAnswer, isLockGreeting, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply, TurnedAway } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
@@ -14,14 +13,13 @@ import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js
 const KEEP_ALIVE_EVERY = 6250;
 /** How often a slow TCP connect checks whether it is all that keeps the process alive. */
 const EXIT_CHECK_EVERY = 100;
-/** These do no harm if they reach the server after their connection was given up. */
-const HARMLESS_WHEN_LATE: readonly Operation[] = ["renew", "release", "inspect"];
 
 /** A request, as its connection sees it. */
 export interface Sender extends RequestFrame {
   /** No caller waits for it. */
   readonly background: boolean;
   readonly sentAt: number;
+  readonly isSent: boolean;
   answer(frame: ReplyFrame): void;
   /** The connection has come into doubt. */
   doubted(): void;
@@ -34,14 +32,15 @@ export interface Owner {
   readonly alarms: Alarms;
   readonly credentials: Credentials;
   readonly greetings: Greetings;
-  readonly resets: DelayedResets;
   /** Whether to ask a full server for the reserve that it keeps for holders. */
   wantsReserve(): boolean;
   opened(connection: Connection): void;
   /** Called for each answer, before its request hears of it. */
-  decided(connection: Connection, sentAt: number): void;
+  decided(connection: Connection, sentAt: number, showsProgress: boolean): void;
   keptAlive(connection: Connection): void;
   missedKeepAlive(connection: Connection): void;
+  /** An acquire has waited for ASK_AFTER, and nothing shows that it has arrived. */
+  waitsInSilence(connection: Connection): void;
   announced(connection: Connection, leader: string): void;
   /** The server has refused the probe of a spare. Returns whether the spare stays open. */
   keepsSpare(spare: Connection, refusal: Error): boolean;
@@ -81,8 +80,6 @@ export class Redirect extends Error {
 /** The server decides no requests, which says more against it than a connection that merely breaks. */
 export class NoService extends Error {}
 
-class Silence extends NoService {}
-
 /**
  * One connection to one server. It matches answers to calls and repeats nothing. It goes through these phases, never
  * backwards, and can end in any of them:
@@ -112,6 +109,10 @@ export class Connection extends Alarm implements Receiver {
   heardAt = this.dialledAt;
   /** When the server last decided a request here; -Infinity if it has not. */
   decidedAt = -Infinity;
+  /** When an answer last showed that the server is working through the requests. See `showsProgress`. */
+  progressAt = -Infinity;
+  /** The latest probe that the search has sent here. */
+  searchProbe: Sender | undefined;
   /** Those of the latest request, which give a probe a key that the secret may use. */
   lastTerms: Terms | undefined;
 
@@ -124,6 +125,15 @@ export class Connection extends Alarm implements Receiver {
   private readonly inspections = new Map<bigint, Call>();
   private readonly tables = [this.byToken, this.withdrawals, this.inspections, this.acquires];
   private nextSerial = 0;
+  /** The calls up to this serial have arrived, or are followed by a probe that can be late. */
+  private checkedUpTo = -1;
+  /** All acquires share it, so that one which is answered at once costs no alarm. */
+  private readonly askAlarm = new Reminder(
+    () => {
+      this.checkSilentAcquires();
+    },
+    { judgesServer: true },
+  );
   private unanswered = 0;
   /** The calls that are open. */
   private awaited = 0;
@@ -135,6 +145,8 @@ export class Connection extends Alarm implements Receiver {
   private jumpsWhenHeard = 0;
   private lastUsedAt = this.dialledAt;
   private keepAliveAt = 0;
+  /** The other end has accepted the TCP connection. */
+  private wasAccepted = false;
   /** A full server has the digest, and will send a keep-alive or close. */
   private awaitsAdmission = false;
   /** The server has rejected the connection as full, and may still send a challenge for its reserve. */
@@ -159,9 +171,9 @@ export class Connection extends Alarm implements Receiver {
     return this.decidedAt > -Infinity;
   }
 
-  /** Whether it is a spare whose probe is unanswered. It takes no request meanwhile. */
+  /** Whether a probe of the search is unanswered. The search does not try the connection again meanwhile. */
   get isProbed(): boolean {
-    return !this.wasCurrent && this.byToken.has(PROBE_TOKEN);
+    return this.searchProbe?.isSent ?? false;
   }
 
   get isRelayed(): boolean {
@@ -173,16 +185,35 @@ export class Connection extends Alarm implements Receiver {
     return !this.isRelayed && this.byToken.get(PROBE_TOKEN)?.request.operation === "relay";
   }
 
-  /** When its dial, or its probe as a spare, began. It is undefined unless one is under way. */
+  /** When its dial, or the search's probe, began. It is undefined unless one is under way. */
   get triedSince(): number | undefined {
     if (this.phase === "dialling") {
       return this.dialledAt;
     }
-    return this.isProbed ? this.byToken.get(PROBE_TOKEN)?.request.sentAt : undefined;
+    return this.isProbed ? this.searchProbe?.sentAt : undefined;
   }
 
   get hasOpenCall(): boolean {
     return this.awaited > 0;
+  }
+
+  /** Whether requests would have to be repeated if it is dead. Renewals see to their own repeats. */
+  get hasWaiting(): boolean {
+    for (const request of this.requests()) {
+      if (request.operation !== "renew" && !isProbe(request)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** When the first of the outstanding answers fell due, or will. */
+  get firstDueAt(): number {
+    let first = Infinity;
+    for (const { request } of this.calls()) {
+      first = Math.min(first, request.sentAt + request.wait);
+    }
+    return first;
   }
 
   /** Whether a call is open, or a grant unreleased. */
@@ -232,7 +263,30 @@ export class Connection extends Alarm implements Receiver {
     if (request.sentAt - this.heardAt >= KEEP_ALIVE_MISSED) {
       this.owner.alarms.set(this, request.sentAt);
     }
+    if (!this.askAlarm.isSet && request.wait > ASK_AFTER && this.level > Level.Basic) {
+      this.owner.alarms.set(this.askAlarm, request.sentAt + ASK_AFTER);
+    }
     return call;
+  }
+
+  /** Takes note that a probe which can be late follows all calls so far. */
+  markChecked(): void {
+    this.checkedUpTo = this.nextSerial - 1;
+  }
+
+  /** The silence of an acquire may mean that its key is held, or that it has never arrived. */
+  private checkSilentAcquires(): void {
+    for (const { request, serial } of this.acquires.values()) {
+      if (serial > this.checkedUpTo && request.wait > ASK_AFTER) {
+        const askAt = request.sentAt + ASK_AFTER;
+        if (askAt > this.askAlarm.dueAt) {
+          this.owner.alarms.set(this.askAlarm, askAt);
+        } else {
+          this.owner.waitsInSilence(this);
+        }
+        return; // the oldest comes first, and its probe serves the others too
+      }
+    }
   }
 
   /** Lists the requests that wait for an answer here. */
@@ -349,6 +403,7 @@ export class Connection extends Alarm implements Receiver {
   }
 
   connected(): void {
+    this.wasAccepted = true;
     this.owner.greetings.wasAccepted = true;
   }
 
@@ -411,6 +466,7 @@ export class Connection extends Alarm implements Receiver {
   private open(): void {
     this.awaitsAdmission = false;
     this.phase = "open";
+    this.endpoint.handshakeHung = false;
     this.lastUsedAt = this.heardAt;
     this.keepAliveAt = this.heardAt + KEEP_ALIVE_EVERY;
     this.owner.alarms.set(this, this.keepAliveAt);
@@ -476,11 +532,11 @@ export class Connection extends Alarm implements Receiver {
    * It ends a relay in any case, since one to a former leader is of no use.
    */
   private notLeader(refusal: Error): void {
-    if (!this.isProbed || this.isRelayed || !this.owner.keepsSpare(this, refusal)) {
+    if (this.wasCurrent || !this.isProbed || this.isRelayed || !this.owner.keepsSpare(this, refusal)) {
       this.end(refusal);
       return;
     }
-    this.byToken.get(PROBE_TOKEN)?.request.interrupt(false, undefined);
+    this.searchProbe?.interrupt(false, undefined);
     this.byToken.clear();
     this.unanswered = 0;
     this.hasRefusedProbe = true;
@@ -514,7 +570,12 @@ export class Connection extends Alarm implements Receiver {
     }
     this.unanswered--;
     this.decidedAt = this.heardAt;
-    this.owner.decided(this, call.request.sentAt);
+    this.checkedUpTo = Math.max(this.checkedUpTo, call.serial);
+    const isProgress = showsProgress(call.request, this.heardAt);
+    if (isProgress) {
+      this.progressAt = this.heardAt;
+    }
+    this.owner.decided(this, call.request.sentAt, isProgress);
     if (!call.abandoned) {
       this.stopAwaiting(call, this.heardAt);
       call.request.answer(frame);
@@ -532,14 +593,13 @@ export class Connection extends Alarm implements Receiver {
     if (this.phase === "ended") {
       return;
     }
+    if (this.phase === "dialling" && cause) {
+      this.endpoint.handshakeHung = this.wasAccepted && now() - this.dialledAt >= HANDSHAKE_STALL_MIN;
+    }
     this.phase = "ended";
     this.owner.alarms.cancel(this);
-    const waiters = cause instanceof Silence ? this.waitersThatDelayReset() : [];
-    if (waiters.length > 0) {
-      this.owner.resets.add(this.transport, waiters);
-    } else {
-      this.transport.close(this.unanswered > 0);
-    }
+    this.owner.alarms.cancel(this.askAlarm);
+    this.transport.close(this.unanswered > 0); // before the locks are checked, since a reset may free them
     const wasFull = this.awaitsAdmission || this.awaitsReserve;
     this.owner.ended(this, cause && wasFull ? new TurnedAway("too_many_connections") : cause);
     // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
@@ -556,22 +616,19 @@ export class Connection extends Alarm implements Receiver {
     }
     this.countStrays(-this.strays);
   }
-
-  /** Returns its waiters whose retries keep their positions, or none if it has anything else that a reset must discard. */
-  private waitersThatDelayReset(): Sender[] {
-    const harmful = [...this.calls()].filter(({ request }) => !HARMLESS_WHEN_LATE.includes(request.operation));
-    const resetAt = now() + RESET_DELAY; // a server forgets an acquire when its wait ends
-    const isWaiter = ({ request, abandoned }: Call): boolean => !abandoned && request.sentAt + request.wait > resetAt;
-    return this.level > Level.Basic && harmful.every(isWaiter) ? harmful.map(({ request }) => request) : [];
-  }
 }
 
-export function isProbe({ operation, id }: RequestFrame): boolean {
+/** The end of a wait shows no progress unless it is overdue, because it also arrives while all that the client sends is lost. */
+function showsProgress({ sentAt, wait }: Sender, answeredAt: number): boolean {
+  return wait === 0 || answeredAt > sentAt + wait + ANSWER_TIME_MIN;
+}
+
+function isProbe({ operation, id }: RequestFrame): boolean {
   return (operation === "release" || operation === "relay") && id === PROBE_TOKEN;
 }
 
 export function silence(): Error {
-  return new Silence("the server stopped responding");
+  return new NoService("the server stopped responding");
 }
 
 export function slowDial({ dialledAt }: Connection, time: number): Error {

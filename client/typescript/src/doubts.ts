@@ -1,9 +1,9 @@
 import { Reminder } from "./alarms.js";
 import { now } from "./clock.js";
-import { type Connection, isProbe, silence } from "./connection.js";
+import { type Connection, silence } from "./connection.js";
 import { backgroundProbe, type Dispatcher, type Request } from "./request.js";
 import { ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN } from "./timers.js";
-import type { Terms } from "./wire.js";
+import { Level, type Terms } from "./wire.js";
 
 /** How often a doubt checks whether its probe is still needed. */
 const CHECK_EVERY = 1000;
@@ -11,8 +11,8 @@ const CHECK_EVERY = 1000;
 /** Tells a slow server from a dead connection. See "Doubt" in docs/internals/RECOVERY.md. */
 export class Doubts {
   private readonly doubts = new Map<Connection, Doubt>();
-  /** The latest probe that each connection has got of its own. */
-  private readonly ownProbes = new WeakMap<Connection, Request>();
+  /** The latest probe that each connection has got from `test`. */
+  private readonly ownProbes = new WeakMap<Connection, Request | undefined>();
 
   constructor(private readonly dispatcher: Dispatcher) {}
 
@@ -22,17 +22,33 @@ export class Doubts {
     this.test(connection, ANSWER_TIME_MIN);
   }
 
-  /** Gives a connection an answer that can be late, which waiters have not. */
+  /** Probes a connection, unless a doubt or an earlier test is about to show whether it works. */
   test(connection: Connection, answerTime = ANSWER_TIME): void {
     const earlier = this.ownProbes.get(connection);
     const isBeingTested = connection.inDoubt || (earlier?.isSent && earlier.answerTime <= answerTime);
-    if (connection.phase === "open" && connection.lastTerms && !isBeingTested) {
-      const probe = backgroundProbe(this.dispatcher, connection.lastTerms);
-      probe.answerTime = answerTime;
-      probe.repeats = false;
-      probe.sendOn(connection);
-      this.ownProbes.set(connection, probe);
+    if (!isBeingTested) {
+      this.ownProbes.set(connection, this.probe(connection, answerTime));
     }
+  }
+
+  /** There may have been an election, which a waiter on a dead connection would miss. */
+  checkWaiters(connection: Connection): void {
+    if (!connection.inDoubt && connection.level > Level.Basic && connection.hasWaiting) {
+      this.probe(connection);
+    }
+  }
+
+  /** Gives a connection an answer that can be late, which waiters have not. */
+  probe(connection: Connection, answerTime = ANSWER_TIME): Request | undefined {
+    if (connection.phase !== "open" || !connection.lastTerms) {
+      return undefined;
+    }
+    const probe = backgroundProbe(this.dispatcher, connection.lastTerms);
+    probe.answerTime = answerTime;
+    probe.repeats = false;
+    probe.sendOn(connection);
+    connection.markChecked();
+    return probe;
   }
 
   /** Whether it has yet to answer the probe of a challenge. */
@@ -64,7 +80,7 @@ export class Doubts {
     }
   }
 
-  /** Called when the server has decided a request on the connection, or when that has ended. */
+  /** Called when the connection has shown progress, or has ended. */
   settle(connection: Connection): void {
     connection.inDoubt = false;
     this.doubts.get(connection)?.end();
@@ -76,7 +92,10 @@ export class Doubts {
 class Doubt {
   private readonly since = now();
   private readonly terms: Terms;
-  /** The renewal of a short lease is late much sooner than this, which must not cost a waiter its position. */
+  /**
+   * When the first answer that fell due has had the whole ANSWER_TIME. The renewal of a short lease is late much sooner, which must
+   * neither cost a waiter its position nor keep an older request here for longer.
+   */
   private readonly graceFrom: number;
   private probe: Request | undefined;
   private isOutdone = false;
@@ -94,13 +113,16 @@ class Doubt {
     late: Request,
   ) {
     this.terms = late.terms;
-    this.graceFrom = late.sentAt + ANSWER_TIME;
+    this.graceFrom = connection.firstDueAt + ANSWER_TIME;
   }
 
   ring(time: number): void {
-    // Renewals see to their own repeats. Without other requests, a reset could only free keys.
-    if (![...this.connection.requests()].some((request) => request.operation !== "renew" && !isProbe(request))) {
-      this.end();
+    const graceEnd = this.connection.decidedAt + ANSWER_TIME_AFTER_STALL;
+    if (!this.connection.hasWaiting) {
+      this.end(); // a reset could only free keys
+    } else if (this.isOutdone && !this.isDeposed && graceEnd > this.alarm.dueAt) {
+      // An overloaded server may still be granting the acquires that came before the late request.
+      this.dispatcher.alarms.set(this.alarm, graceEnd);
     } else if (this.isOutdone) {
       this.connection.end(silence());
     } else {

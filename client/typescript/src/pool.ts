@@ -12,7 +12,6 @@ import { LINGER_TIME } from "./limits.js";
 import type { Log } from "./log.js";
 import { type Claim, Nesting } from "./nesting.js";
 import { type Dispatcher, type Request, take } from "./request.js";
-import { DelayedResets } from "./resets.js";
 import { Search } from "./search.js";
 import type { Server } from "./servers.js";
 import { Spares } from "./spare.js";
@@ -38,7 +37,6 @@ export class Pool implements Dispatcher, Owner {
   readonly detached = new DetachedGrants();
   readonly greetings = new Greetings();
   readonly nesting: Nesting;
-  readonly resets = new DelayedResets(this.alarms);
   breaks = 0;
   /** Set when a server refuses the secret, until one answers a request. */
   refusal: AuthenticationError | undefined;
@@ -103,10 +101,10 @@ export class Pool implements Dispatcher, Owner {
 
   suspect(connection: Connection, late: Request): void {
     if (connection.phase === "open" && !connection.inDoubt) {
-      this.search.drop(connection, silence());
       if (!this.doubts.isChallenged(connection)) {
-        this.search.avoidSilentSince(late.sentAt); // a firewall that has forgotten one connection has often forgotten all
+        this.search.answerIsLate(connection, late.sentAt);
       }
+      this.search.drop(connection, silence());
       this.doubts.raise(connection, late);
     }
   }
@@ -129,14 +127,18 @@ export class Pool implements Dispatcher, Owner {
     for (const other of this.cluster.dialsTo(connection.endpoint)) {
       other.end();
     }
+    // A member announces a leader only to the clients that it has at that moment.
+    for (const other of this.cluster.connections) {
+      this.doubts.checkWaiters(other);
+    }
     if (!this.upgrade.opened(connection)) {
       this.search.offer(connection);
     }
     this.spares.check();
   }
 
-  decided(connection: Connection, sentAt: number): void {
-    if (connection.inDoubt || !connection.wasCurrent) {
+  decided(connection: Connection, sentAt: number, showsProgress: boolean): void {
+    if (showsProgress && (connection.inDoubt || connection.isProbed)) {
       this.doubts.settle(connection);
       this.search.offer(connection);
     }
@@ -158,6 +160,10 @@ export class Pool implements Dispatcher, Owner {
     this.test(connection);
   }
 
+  waitsInSilence(connection: Connection): void {
+    this.doubts.probe(connection); // the answer to an earlier probe may have been under way when a cut began
+  }
+
   /** Sends a probe, which puts the connection in doubt if it is dead. */
   test(connection: Connection): void {
     this.doubts.test(connection);
@@ -170,6 +176,8 @@ export class Pool implements Dispatcher, Owner {
     for (const connection of this.cluster.connections) {
       if ((connection === current || connection.isInUse) && !this.cluster.leadsTo(connection, leader)) {
         this.doubts.challenge(connection);
+      } else if (connection !== member) {
+        this.doubts.checkWaiters(connection); // its relay's follower may have vanished, or the leader's machine may have restarted
       }
     }
   }

@@ -2,7 +2,6 @@ import { Alarm, type Alarms } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import type { Call, Connection, Sender } from "./connection.js";
 import { MAX_BASIC_DURATION, MAX_DURATION } from "./limits.js";
-import type { DelayedResets } from "./resets.js";
 import { ANSWER_TIME } from "./timers.js";
 import { Level, newRequestNumber, type Operation, PROBE_TOKEN, type ReplyFrame, type Terms } from "./wire.js";
 
@@ -25,7 +24,6 @@ const NOBODY: Requester = { answered: () => undefined, failed: () => undefined }
 /** What a request needs from its client. */
 export interface Dispatcher {
   readonly alarms: Alarms;
-  readonly resets: DelayedResets;
   /** How long a caller's request looks for a server that answers it, beyond its wait. */
   readonly leaderTimeout: number;
   /** Counts the connections that have broken after their server had decided a request. */
@@ -170,8 +168,8 @@ export class Request extends Alarm implements Sender {
     const connection = this.call?.connection;
     if (time >= this.deadline || !connection) {
       this.fail(this.dispatcher.unavailable());
-    } else if (connection.decidedAt + this.answerTime > this.dueAt) {
-      this.expectAnswer(connection.decidedAt); // the connection has worked in that time
+    } else if (connection.progressAt + this.answerTime > this.dueAt) {
+      this.expectAnswer(connection.progressAt); // the connection has worked in that time
       this.requester.late?.(this);
     } else {
       this.dispatcher.alarms.set(this, Math.min(time + ANSWER_TIME, this.deadline));
@@ -258,7 +256,6 @@ export class Request extends Alarm implements Sender {
   private end(): void {
     this.ended = true;
     this.dispatcher.alarms.cancel(this);
-    this.dispatcher.resets.requestEnded(this);
   }
 }
 

@@ -44,7 +44,12 @@ export class Search {
   private ahead: Connection | undefined;
   private headStartFrom = 0;
   private currentSince = 0;
-  private heardSince = -Infinity;
+  /** When the latest request was sent whose answer has been late. */
+  private lateSince = -Infinity;
+  /** Set from a late answer until a leader has been found or announced. */
+  private followsLateAnswer = false;
+  /** Set if the search began because a relay fell silent. */
+  private replacesRelay = false;
   private readonly alarm = new Reminder((time) => {
     this.ring(time);
   });
@@ -128,7 +133,7 @@ export class Search {
     const endpoint = this.nextEndpoint();
     const open = endpoint && this.openTo(endpoint);
     const [request] = this.waiting;
-    if (open && request && !open.wasCurrent && !cluster.endpointsOf(this.named).includes(endpoint)) {
+    if (open && request && this.needsProbe(open)) {
       this.probe(open, request.terms);
       this.tried.add(endpoint);
       this.ahead = open;
@@ -164,6 +169,15 @@ export class Search {
     return nextRoundAt;
   }
 
+  /**
+   * A probe keeps a spare open if its member does not lead. And after a late answer any connection may be dead, even if keep-alives
+   * arrive on it. A probe then costs only a head start, while a request would have to be late too.
+   */
+  private needsProbe(open: Connection): boolean {
+    const mayBeDead = this.followsLateAnswer && open.progressAt < this.lateSince;
+    return mayBeDead || (!open.wasCurrent && !this.cluster.endpointsOf(this.named).includes(open.endpoint));
+  }
+
   private headStartEnd(pace: Pace): number {
     const { ahead, cluster } = this;
     if (ahead?.triedSince === undefined) {
@@ -189,23 +203,29 @@ export class Search {
     return this.cluster.endpoints.filter((each) => !this.tried.has(each)).sort((a, b) => rank(a) - rank(b) || a.failedAt - b.failedAt)[0];
   }
 
+  /**
+   * Passes over a spare on which nothing has arrived since a late request was sent. A firewall that has forgotten one connection
+   * has often forgotten all. Those that have had an answer get a probe, or each late answer of a slow leader would cost a handshake.
+   */
   private openTo(endpoint: Endpoint): Connection | undefined {
     const open = this.cluster.usableTo(endpoint);
-    return open && (open.hasAnswered || open.heardAt >= this.heardSince) ? open : undefined;
+    return open && (open.hasAnswered || open.heardAt >= this.lateSince) ? open : undefined;
   }
 
-  /** Asks whether a spare leads to the leader, or whether it will as a relay. Like a dial, this probe is never late. */
-  probe(spare: Connection, terms: Terms): void {
-    const probe = this.asksForRelay(spare) ? relayRequest(this.dispatcher, terms) : backgroundProbe(this.dispatcher, terms);
+  /** Asks whether a connection leads to the leader, or whether a spare will as a relay. Like a dial, this probe is never late. */
+  probe(connection: Connection, terms: Terms): void {
+    const probe = this.asksForRelay(connection) ? relayRequest(this.dispatcher, terms) : backgroundProbe(this.dispatcher, terms);
     probe.answerTime = Infinity;
     probe.repeats = false;
-    probe.sendOn(spare);
+    probe.sendOn(connection);
+    connection.searchProbe = probe;
   }
 
   /** It does not while some server may be a leader that is only full or slow, because a relay would add to its load. */
-  private asksForRelay(spare: Connection): boolean {
+  private asksForRelay(connection: Connection): boolean {
     const { cluster } = this;
-    if (this.current || !spare.offersRelay || spare.isRelayed || this.sought === undefined || now() < (this.beganAt ?? Infinity) + RELAY_AFTER) {
+    const isDue = this.replacesRelay || now() >= (this.beganAt ?? Infinity) + RELAY_AFTER;
+    if (this.current || !connection.offersRelay || connection.wasCurrent || connection.isRelayed || this.sought === undefined || !isDue) {
       return false;
     }
     const leader = cluster.endpointsOf(this.sought);
@@ -232,16 +252,32 @@ export class Search {
     return true;
   }
 
-  /** The search would then only probe, and never dial. */
+  /** The search would then only probe, and never dial, although a balancer may have tied each spare to an isolated member. */
   private hasSpareToEveryMember(): boolean {
     const { cluster } = this;
     const spares = [...cluster.connections].filter(({ phase, wasCurrent }) => phase === "open" && !wasCurrent);
     return cluster.endpoints.every((each) => spares.some(({ endpoint }) => !cluster.areTwoMembers(endpoint, each)));
   }
 
-  /** Passes over a spare on which nothing has arrived since this time, until something does. */
-  avoidSilentSince(time: number): void {
-    this.heardSince = Math.max(this.heardSince, time);
+  /** Takes note that the answer to a request of this time is late. `drop` must follow. */
+  answerIsLate(connection: Connection, sentAt: number): void {
+    this.lateSince = Math.max(this.lateSince, sentAt);
+    this.followsLateAnswer = true;
+    if (connection === this.current && connection.relayedTo !== undefined) {
+      this.replaceRelay(connection.relayedTo);
+    }
+  }
+
+  /** Asks for another relay at once. Finding out again that the leader is out of reach would take the time that a short lease has left. */
+  private replaceRelay(leader: string): void {
+    this.name(leader);
+    this.named = undefined;
+    for (const endpoint of this.cluster.endpointsOf(leader)) {
+      endpoint.failedAt = now(); // so the other followers come first
+    }
+    this.startAnew();
+    this.beginRound(1);
+    this.replacesRelay = true;
   }
 
   private beginRound(round: number): void {
@@ -256,6 +292,7 @@ export class Search {
   private startAnew(): void {
     this.beginRound(0);
     this.ahead = this.beganAt = undefined;
+    this.replacesRelay = false;
   }
 
   use(connection: Connection): void {
@@ -306,7 +343,7 @@ export class Search {
   /** Ends the search if this is the current connection, whose server has shown that it leads. */
   found(connection: Connection): void {
     if (this.hasBegun && connection === this.current) {
-      this.hasBegun = false;
+      this.hasBegun = this.followsLateAnswer = false;
       this.named = this.leader = this.sought = this.waitingSince = undefined;
       this.presumed = connection.endpoint;
       this.startAnew();
@@ -367,6 +404,7 @@ export class Search {
   /** Takes note that a member has announced a leader. */
   announced(member: Endpoint, leader: string): void {
     this.hasBegun = true;
+    this.followsLateAnswer = false;
     this.presumed = member;
     this.name(leader);
     this.startAnew();

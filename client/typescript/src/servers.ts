@@ -12,6 +12,8 @@ export class Endpoint {
   failure: Error | undefined;
   /** When a connection last failed; 0 if none has. */
   failedAt = 0;
+  /** Whether the dial that ended last had connected, and then failed after HANDSHAKE_STALL_MIN or more. */
+  handshakeHung = false;
   /**
    * The leader that it has last named. This outlasts a search, since a frozen follower cannot name it again.
    * An announcement does not count, because the leader sends those too.

@@ -4,6 +4,7 @@ export const RETRY_TIME = 6000;
 export const ANSWER_TIME = 3000;
 export const ANSWER_TIME_MIN = 200;
 export const ANSWER_TIME_AFTER_STALL = 500;
+export const ASK_AFTER = 1000;
 export const FIXED_LEASE_WAIT_MAX = 250;
 
 export const BACKOFF_MIN = 20;
@@ -36,4 +37,3 @@ export const SPARE_LOOKUP_EVERY = 60_000;
 export const RELAY_AFTER = 500;
 export const RELAY_CHECK_MIN = 15_000;
 export const RELAY_CHECK_MAX = 45_000;
-export const RESET_DELAY = 2000;

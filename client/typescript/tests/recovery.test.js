@@ -105,7 +105,7 @@ describe("Kept if it can be", () => {
     first.silent = true;
     await world.pass(7000);
     held.check();
-    assert.equal(first.closedAt - first.requests.findLast(({ operation }) => operation === "renew").at, 3500 + 2000); // the reset is delayed
+    assert.equal(first.closedAt - first.requests.findLast(({ operation }) => operation === "renew").at, 3500);
     assert.equal(world.sent("acquire").length, 3);
   });
 
@@ -153,13 +153,16 @@ describe("Silence is noticed", () => {
       await addWaiter(scene);
       await world.pass(3000);
     }
-    assert.equal(first.closedAt - (first.requests[0].at + 1), 25_000 + 2000); // the reset is delayed for the waiters
+    assert.equal(first.closedAt - (first.requests[0].at + 1), 25_000);
   });
 
   test("a waiter leaves a dead connection when a keep-alive is missing", async (t) => {
     const { world, client, first } = await holder(t, 1, { leaseMs: HOUR });
+    const call = client.acquire("taken");
+    await world.pass(2000);
     first.silent = true;
-    await world.within(15_600, client.acquire("other"));
+    world.taken.clear();
+    await world.within(15_600, call);
   });
 
   for (const clock of ["time", "jumped"]) {
@@ -403,6 +406,16 @@ describe("No stampede", () => {
     world.hosts.third = [world.leader.ip];
     await world.within(50, client.acquire("k"));
     assert.deepEqual(world.links.map(({ member }) => member), [world.members[0], world.leader]);
+  });
+
+  test("the lookup of a leader's name does not hold up the search once a newer leader has been named", async (t) => {
+    const { world, client, first } = await holder(t, 3);
+    const spare = world.links[1];
+    world.lookupMs = HOUR;
+    first.say("Molder:5225\n");
+    world.elect(spare.member);
+    await world.within(10, client.acquire("other"));
+    assert.equal(world.lookups.length, 1);
   });
 
   test("a spare whose secret was refused is not replaced for a minute", async (t) => {

@@ -1,7 +1,7 @@
 // A client that does not reach the leader is served through a follower. All times here are simulated.
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
-const { DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER, RELAY_CHECK_MAX, RESET_DELAY } = require("../dist/timers.js");
+const { ANSWER_TIME, DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER, RELAY_CHECK_MAX, SECOND_DIAL_TIME } = require("../dist/timers.js");
 const { World } = require("./simulation.js");
 
 const MINUTE = 60_000;
@@ -10,6 +10,8 @@ const ALL_CONNECTED = FURTHER_SPARE_DELAY_MAX + 1000;
 /** The client looks at its relays once a second, and may need one look to probe and another to close. */
 const TIDY_TIME = 3000;
 const BACK_TO_DIRECT = DIAL_LIMIT + FURTHER_SPARE_DELAY_MAX + TIDY_TIME;
+/** The search begins 1 ms after the call, and a dial takes 2 ms. So this is when the first one begins that opens in time for a relay. */
+const FIRST_DIAL_TO_ASK = RELAY_AFTER - 1;
 const BALANCER = "192.0.2.9:5225";
 
 /** Three members that offer relays. The first leads. */
@@ -142,6 +144,54 @@ describe("Asking for a relay", () => {
     }
   }
 
+  // The leader's port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial had connected.
+  for (const [name, state, limit] of [
+    ["every handshake", "up", DIAL_LIMIT],
+    ["the first handshake, and then every dial", "vanished", SECOND_DIAL_TIME],
+  ]) {
+    test(`a leader is reached through a relay if ${name} hangs`, async (t) => {
+      const world = new RelayingWorld(t);
+      world.leader.handshakeMs = HOUR;
+      world.after(10, () => (world.leader.state = state));
+      await world.within(limit + 2500, world.client().acquire("free"));
+      assert.equal(world.relays.length, 1);
+    });
+  }
+
+  for (const [name, change] of Object.entries({
+    "has opened": { handshakeMs: 1 },
+    "has failed to connect": { state: "vanished" },
+    "has failed early": { handshakeMs: 1, greeting: "not a greeting\n" },
+  })) {
+    test(`a slow leader is spared again once a dial to it ${name}`, async (t) => {
+      const world = new RelayingWorld(t);
+      const { leader } = world;
+      world.relayRefusal = "it is Monday";
+      leader.handshakeMs = HOUR;
+      world.client().acquire("taken");
+      await world.pass(MINUTE, () => world.sent("relay").length > 0);
+      Object.assign(leader, change);
+      await world.pass(MINUTE);
+      const dials = world.links.length;
+      Object.assign(leader, { state: "up", handshakeMs: HOUR });
+      world.open.filter((link) => link.member === leader && link.openedAt).forEach((link) => link.cut());
+      await world.pass(MINUTE, () => world.links.slice(dials).some((link) => link.member === leader && !link.isConnecting));
+      const asked = world.sent("relay").length;
+      await world.pass(10_000);
+      assert.ok(asked > 0);
+      assert.equal(world.sent("relay").length, asked);
+    });
+  }
+
+  test("a balancer is dialled anew if the request for a relay has gone to an isolated member", async (t) => {
+    const world = new RelayingWorld(t);
+    world.balanced = [1];
+    world.members[2].state = "isolated";
+    world.after(FIRST_DIAL_TO_ASK, () => (world.balanced = [2, 0]));
+    await world.tryFreeKey(world.client(BALANCER), 5000);
+    assert.equal(world.sent("relay")[0].link.member, world.members[2]);
+  });
+
   test("a server that offers no relay is not asked", async (t) => {
     const world = new World(t, 3);
     world.leader.state = "vanished";
@@ -179,7 +229,7 @@ describe("Asking for a relay", () => {
     const world = new RelayingWorld(t);
     world.balanced = [1];
     world.leader.state = "refusing";
-    world.after(RELAY_AFTER, () => (world.balanced = [0]));
+    world.after(FIRST_DIAL_TO_ASK, () => (world.balanced = [0]));
     assert.equal((await world.failure(world.client(BALANCER))).name, "AuthenticationError");
     assert.equal(world.requests.at(-1).operation, "relay");
   });
@@ -194,11 +244,72 @@ describe("Asking for a relay", () => {
     assert.equal(relay.closedAt, world.time);
   });
 
-  test("an answer to a request that was never made ends the connection", async (t) => {
+  for (const refusal of ["", " it is Monday"]) {
+    test(`a reply about a relay that nobody asked for is a protocol error${refusal && ", also a refusal"}`, async (t) => {
+      const world = new RelayingWorld(t);
+      const call = world.client().acquire("taken");
+      await world.pass(10);
+      world.links[0].say(`Y${world.leader.address}${refusal}\n`);
+      assert.equal(world.links[0].closedAt, world.time);
+      await assert.rejects(world.within(0, call), { name: "ProtocolError" });
+    });
+  }
+});
+
+describe("A relay that falls silent", () => {
+  for (const given of [[0, 1, 2], [1, 0, 2], [1, 2, 0], [1, 2]]) {
+    for (const age of [0, 3 * MINUTE]) {
+      test(`is replaced at once after ${age} ms, with the members ${given}`, async (t) => {
+        const world = new RelayingWorld(t);
+        world.leader.state = "vanished";
+        const held = await world.hold(world.clientOf(...given));
+        await world.pass(age);
+        const [silent] = world.relays;
+        silent.member.state = "vanished";
+        const sentBefore = silent.requests.length;
+        await world.pass(MINUTE, () => world.sent("renew").some(({ link }) => link !== silent && link.relayedTo));
+        const took = world.time - silent.requests[sentBefore].at - ANSWER_TIME;
+        assert.ok(took < 20, `the renewal was repeated ${took} ms after it was late`);
+        await world.pass(MINUTE);
+        held.check();
+      });
+    }
+  }
+
+  test("is replaced without a pause if the first follower that is tried is down", async (t) => {
     const world = new RelayingWorld(t);
-    await world.hold(world.client());
-    world.links[0].say(`Y${world.leader.address}\n`);
-    assert.equal(world.links[0].closedAt, world.time);
+    await world.hold(world.clientOf(1, 2));
+    const [silent] = world.relays;
+    silent.silent = true;
+    world.cut(world.members.slice(1).find((member) => member !== silent.member), "down");
+    await world.pass(MINUTE, () => world.relays.length > 1);
+    assert.ok(world.time - world.sent("renew")[0].at < ANSWER_TIME + 20);
+  });
+
+  test("is left by a waiter when the same leader is elected again", async (t) => {
+    const world = new RelayingWorld(t);
+    world.leader.state = "vanished";
+    world.client().acquire("taken");
+    await world.pass(3 * MINUTE);
+    const [silent] = world.relays;
+    await world.pass(MINUTE, () => silent.receiver.heardAt === world.time); // so that no keep-alive is missed for a long time
+    silent.member.state = "vanished";
+    world.open.find((link) => link.openedAt && link !== silent).say(`L${world.leader.address}\n`);
+    await world.pass(ANSWER_TIME + 600);
+    assert.deepEqual(world.sent("acquire").slice(-2).map(({ link }) => link), [silent, ...world.relays]);
+    assert.equal(world.relays.length, 1);
+  });
+
+  test("does not make the next search ask any sooner", async (t) => {
+    const world = new RelayingWorld(t);
+    const client = world.clientOf(1);
+    await world.hold(client);
+    world.relays[0].silent = true;
+    await world.tryFreeKey(client, 5000);
+    const cutAt = world.time;
+    world.relays.forEach((link) => link.cut());
+    await world.tryFreeKey(client, 5000);
+    assert.ok(world.sent("relay").find(({ at }) => at > cutAt).at >= cutAt + RELAY_AFTER);
   });
 });
 
@@ -282,66 +393,12 @@ describe("Going back to a direct connection", () => {
   test("an announcement is compared with the relay's leader", async (t) => {
     const { world, client, relay } = await relayedHolder(t);
     const spare = world.open.find((link) => link.openedAt && link !== relay);
-    const probes = () => relay.requests.filter(({ operation }) => operation === "probe").length;
+    const sentBefore = relay.requests.length; // it may have had a probe as a spare
+    const probes = () => relay.requests.slice(sentBefore).filter(({ operation }) => operation === "probe").length;
     spare.say(`L${world.leader.address}\n`);
     await world.tryFreeKey(client);
     assert.equal(probes(), 0);
     spare.say(`L${relay.member.address}\n`);
     assert.equal(probes(), 1);
-  });
-});
-
-// A reset still reaches a leader whose answers are lost, and would cost the waiter its position. But it must discard
-// a try that is stuck, before that could arrive after the end of its acquire.
-describe("The reset of a silent connection", () => {
-  /** Returns when the waiter's retry has been sent through a relay. */
-  async function retriedWaiter(t, idle = 0, afterCut = async () => {}) {
-    const world = new RelayingWorld(t);
-    const client = world.client();
-    await world.tryFreeKey(client, 2000);
-    await world.pass(idle);
-    const impatient = new AbortController();
-    client.acquire("taken", { signal: impatient.signal }).catch(() => {});
-    await world.pass(10);
-    world.leader.state = "vanished";
-    afterCut(client).catch(() => {});
-    await world.pass(MINUTE, () => world.sent("acquire").at(-1).link.relayedTo);
-    return { world, client, impatient, first: world.links[0] };
-  }
-
-  async function giveUp(client) {
-    const impatient = new AbortController();
-    const acquired = client.acquire("taken", { signal: impatient.signal });
-    impatient.abort();
-    await acquired;
-  }
-
-  for (const [name, idle, afterCut, delay] of [
-    ["comes after the retry of a lone waiter", 0, undefined, RESET_DELAY],
-    ["does so if the waiter came just before a keep-alive was due", 9000, undefined, RESET_DELAY],
-    ["does so if another waiter comes", 0, (client) => client.acquire("taken"), RESET_DELAY],
-    ["comes when a retry is granted", 0, (client) => client.acquire("free"), 1], // the answer takes that long
-    ["comes at once if a wait is over", 0, (client) => client.tryAcquire("taken"), 0],
-    ["comes at once if an acquire has given up", 0, giveUp, 0],
-  ]) {
-    test(name, async (t) => {
-      const { world, first } = await retriedWaiter(t, idle, afterCut);
-      const retriedAt = world.time;
-      await world.pass(2 * RESET_DELAY);
-      assert.deepEqual([first.wasReset, first.closedAt - retriedAt], [true, delay]);
-    });
-  }
-
-  test("comes when a retry is given up, and leaves no timer that keeps the process alive", async (t) => {
-    const { world, impatient, first } = await retriedWaiter(t);
-    impatient.abort();
-    await world.pass(20);
-    assert.deepEqual([first.wasReset, world.clientTimer.hasRef], [true, false]);
-  });
-
-  test("does not hold up closing the client", async (t) => {
-    const { world, client, first } = await retriedWaiter(t);
-    await world.within(10, client.close());
-    assert.deepEqual([first.wasReset, world.open], [true, []]);
   });
 });

@@ -24,12 +24,15 @@ class Link {
   isConnecting = true;
   /** While it is set, nothing passes in either direction. */
   silent = false;
+  /** While it is set, only what the client sends is lost. */
+  deaf = false;
   /** The leader to which its member relays it. */
   relayedTo;
   /** The client's requests. A probe has the operation "probe". */
   requests = [];
   openedAt;
   closedAt;
+  #busyUntil = 0;
 
   constructor(world, member, receiver) {
     Object.assign(this, { world, member, receiver, dialledAt: world.time });
@@ -68,6 +71,11 @@ class Link {
     }
   }
 
+  /** Ends the wait for a key in `taken`. */
+  endWait({ id }, isGranted = true) {
+    this.say(isGranted ? frame("A", ++this.world.token, id) : frame("T", id));
+  }
+
   cut() {
     this.receiver.end(new Error("connection reset"));
   }
@@ -80,8 +88,9 @@ class Link {
     this.requests.push(request);
     world.requests.push(request);
     const answer = this.#answer(request, terms);
-    if (answer && !this.silent) {
-      world.after(Math.max(member.answerMs, world.stalledUntil - world.time), () => this.say(answer));
+    if (answer && !this.silent && !this.deaf) {
+      this.#busyUntil = Math.max(this.#busyUntil, world.time) + member.workMs;
+      world.after(Math.max(member.answerMs, world.stalledUntil - world.time, this.#busyUntil - world.time), () => this.say(answer));
     }
   }
 
@@ -89,6 +98,9 @@ class Link {
     const { world, member } = this;
     if (member.state === "refusing") {
       return "Eauth_failed\n";
+    }
+    if (member.state === "isolated") {
+      return "Eno_leader\n";
     }
     if (operation === "relay" && world.leader && member !== world.leader) {
       if (world.relayRefusal) {
@@ -165,9 +177,10 @@ class World {
   #timers = [];
 
   constructor(t, size) {
-    // The state of a member is "up", "down", "vanished" or "refusing".
+    // The state of a member is "up", "down", "vanished", "refusing" or "isolated" from the other members.
+    // Each request holds up the next on its connection for `workMs`.
     this.members = Array.from({ length: size }, (_, i) => `192.0.2.${i + 1}`)
-      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", handshakeMs: 1, answerMs: 1, greeting: "sha256 nonce.i.d.q\n" }));
+      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", handshakeMs: 1, answerMs: 1, workMs: 0, greeting: "sha256 nonce.i.d.q\n" }));
     this.leader = this.members[0];
     const world = this;
     replace(t, clock, "now", () => this.time);

@@ -1,0 +1,324 @@
+// What counts as a sign of life, and what the client does without one. All times here are simulated.
+const assert = require("node:assert/strict");
+const { describe, test } = require("node:test");
+const { Alarms } = require("../dist/alarms.js");
+const { holder, World } = require("./simulation.js");
+
+const HOUR = 3_600_000;
+/** Enough for a dial and a few answers. */
+const STEPS = 20;
+/** From a request that is lost until it has been answered on another connection: it is late after 3 s, and has 500 ms of grace. */
+const REPEATED_WITHIN = 3500 + STEPS;
+
+/** Like `holder`, but no renewal falls due. */
+function quietHolder(t, members = 1) {
+  return holder(t, members, { leaseMs: HOUR });
+}
+
+/** Returns the request of a new waiter, once its probe has been sent. */
+async function addWaiter({ world, client }) {
+  client.acquire("taken", { leaseMs: HOUR }).catch(() => {});
+  await world.pass(1100);
+  return world.sent("acquire").at(-1);
+}
+
+function operations(requests) {
+  return requests.map(({ operation }) => operation);
+}
+
+describe("A connection that is given up", () => {
+  // Under --release-on-disconnect, the reset frees the lock. A check that came before it would confirm a lock that is about to go.
+  test("is reset before its waiter is repeated and the locks are checked", async (t) => {
+    const scene = await quietHolder(t);
+    const { world, first } = scene;
+    await addWaiter(scene);
+    first.silent = true;
+    const sentBefore = world.requests.length;
+    let sentByReset;
+    t.mock.method(first, "close", (reset) => (sentByReset = reset && operations(world.requests.slice(sentBefore))));
+    await world.pass(60_000, () => world.sent("renew").length > 0);
+    assert.deepEqual(new Set(sentByReset), new Set(["probe"]));
+    assert.deepEqual(operations(world.requests.slice(-2)), ["renew", "acquire"]);
+  });
+});
+
+describe("A silent acquire", () => {
+  for (const waitMs of [Infinity, 60_000, 1001, 1000]) {
+    test(`that may wait for ${waitMs} ms notices a cut a second after a single try would`, async (t) => {
+      const { world, client, first } = await quietHolder(t);
+      first.deaf = true;
+      await world.within(1000 + REPEATED_WITHIN, client.acquire("free", { waitMs }));
+      assert.equal(operations(first.requests).includes("probe"), waitMs > 1000);
+    });
+  }
+
+  test("has a second of its own, although another was answered just before", async (t) => {
+    const { world, client, first } = await quietHolder(t);
+    const sentAt = world.time;
+    first.deaf = true;
+    await world.within(1000 + REPEATED_WITHIN, client.acquire("free"));
+    assert.equal(world.sent("probe")[0].at - sentAt, 1000);
+  });
+
+  for (const [name, answerMs, sendEarlier] of [
+    ["request", 500, ({ client }) => void client.ping()],
+    ["probe", 1500, addWaiter],
+  ]) {
+    test(`is not vouched for by the answer to an earlier ${name}, which was under way when the cut began`, async (t) => {
+      const scene = await quietHolder(t);
+      const { world, client, first, leader } = scene;
+      leader.answerMs = answerMs;
+      await sendEarlier(scene);
+      leader.answerMs = 1;
+      first.deaf = true;
+      await world.within(1500 + REPEATED_WITHIN, client.acquire("free"));
+    });
+  }
+
+  for (const [name, probes, goOn] of [
+    ["share one probe", 1, () => {}],
+    ["need no probe if a later request is answered", 0, ({ client }) => client.tryAcquire("free", { leaseMs: HOUR })],
+    ["need no further probe after that of an announcement", 1, ({ world, leader }) => {
+      leader.answerMs = 1500;
+      world.elect(leader);
+    }],
+  ]) {
+    test(`and a thousand others ${name}`, async (t) => {
+      const scene = await quietHolder(t, 2);
+      const { world, client } = scene;
+      for (let i = 0; i < 1000; i++) {
+        client.acquire("taken");
+        await world.pass(0.5);
+      }
+      goOn(scene);
+      await world.pass(300_000);
+      assert.equal(world.sent("probe").length, probes);
+    });
+  }
+
+  test("in a stream of others causes at most one probe a second", async (t) => {
+    const { world, client } = await quietHolder(t);
+    for (let i = 0; i < 100; i++) {
+      client.acquire("taken");
+      await world.pass(100);
+    }
+    await world.pass(5000);
+    const times = world.sent("probe").map(({ at }) => at);
+    assert.ok(times.at(-1) >= world.sent("acquire").at(-1).at);
+    assert.ok(times.slice(1).every((at, i) => at - times[i] >= 1000), `${times}`);
+  });
+
+  test("gets no probe on a basic connection", async (t) => {
+    const world = new World(t, 2);
+    world.members.forEach((member) => (member.greeting = "sha256 basic\n"));
+    world.client().acquire("taken");
+    await world.pass(60_000);
+    assert.deepEqual([world.links.length, operations(world.requests)], [2, ["acquire"]]);
+  });
+
+  test("is the exception: acquires that are answered at once set hardly more alarms than single tries", async (t) => {
+    const { world, client } = await quietHolder(t);
+    await world.pass(2000);
+    const set = t.mock.method(Alarms.prototype, "set");
+    const alarmsFor = async (waitMs) => {
+      set.mock.resetCalls();
+      for (let i = 0; i < 200; i++) {
+        await world.within(5, (await world.within(5, client.acquire("free", { waitMs }))).release());
+      }
+      return set.mock.callCount();
+    };
+    const [tries, waits] = [await alarmsFor(0), await alarmsFor(Infinity)];
+    assert.ok(waits < tries + 5, `${waits} alarms against ${tries}`);
+    assert.deepEqual(world.sent("probe"), []);
+  });
+});
+
+describe("A sign of life", () => {
+  for (const isGranted of [true, false]) {
+    for (const after of [1000, 2999, 3001]) {
+      test(`is not ${isGranted ? "a grant" : "a refusal"} that arrives ${after} ms after a cut of the requests`, async (t) => {
+        const scene = await quietHolder(t);
+        const { world, client, first } = scene;
+        const waiter = await addWaiter(scene);
+        first.deaf = true;
+        world.after(after, () => first.endWait(waiter, isGranted));
+        await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
+      });
+    }
+  }
+
+  // The server answers in order, ten requests a second. A new connection would not have to queue behind them.
+  for (const [name, waitMs, dials] of [["single tries", 0, 1], ["waits that are long over", 1, 1], ["acquires that may wait", Infinity, 2]]) {
+    test(`keeps the connection to an overloaded server that is still answering ${name}`, async (t) => {
+      const { world, client, first, leader } = await quietHolder(t);
+      leader.workMs = 100;
+      for (let i = 0; i < 50; i++) {
+        client.acquire(`k${i}`, { waitMs, leaseMs: HOUR });
+      }
+      await world.within(5200, client.acquire("last", { waitMs: 0 }));
+      assert.deepEqual([world.links.length, first.closedAt, world.sent("acquire").length], [dials, undefined, 52]);
+    });
+  }
+});
+
+describe("The grace of a silent connection", () => {
+  test("is not prolonged by the renewal of a short lease, which is late before an older single try", async (t) => {
+    const { world, client, first } = await holder(t, 1, { leaseMs: 4200 });
+    first.deaf = true;
+    await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
+  });
+
+  test("is not prolonged by grants once another leader has been announced", async (t) => {
+    const scene = await quietHolder(t, 2);
+    const { world, first } = scene;
+    const [granted] = [await addWaiter(scene), await addWaiter(scene)];
+    first.deaf = true;
+    world.elect(world.members[1]);
+    world.after(199, () => first.endWait(granted));
+    await world.pass(200 + STEPS);
+    assert.equal(first.wasReset, true);
+  });
+});
+
+describe("After a late answer", () => {
+  /** Returns a holder whose first connection has stayed open after a late renewal, beside the current one. */
+  async function holderWithOldConnection(t, leaseMs, members = 1) {
+    const world = new World(t, members);
+    const { leader } = world;
+    world.members.forEach((member) => (member.greeting = "sha256 nonce.ir.d.q\n"));
+    const client = world.client();
+    const held = await world.within(100, client.acquire("k", { leaseMs }));
+    leader.answerMs = leaseMs / 3 + 100;
+    await world.pass(leaseMs, () => world.sent("renew").length > 0);
+    leader.answerMs = 1;
+    await world.pass(leaseMs / 3 + 200);
+    const [first, second, ...more] = world.open.filter(({ member }) => member === leader);
+    assert.ok(second && more.length === 0);
+    return { world, client, held, first, second };
+  }
+
+  for (const keepAliveArrives of [false, true]) {
+    test(`a connection that once worked costs no lock in a second cut, ${keepAliveArrives ? "with" : "without"} a keep-alive`, async (t) => {
+      const { world, held, first, second } = await holderWithOldConnection(t, 5000);
+      first.deaf = second.deaf = true;
+      const sentBefore = second.requests.length;
+      await world.pass(5000, () => second.requests.length > sentBefore);
+      world.after(100, () => keepAliveArrives && first.say("\n"));
+      await world.pass(60_000);
+      held.check();
+    });
+  }
+
+  test("a connection that once worked gets a probe and then the requests, which saves a handshake", async (t) => {
+    const { world, held, first, second } = await holderWithOldConnection(t, 5000);
+    const sentBefore = first.requests.length;
+    second.deaf = true;
+    await world.pass(10_000);
+    held.check();
+    const [probe, renewal] = first.requests.slice(sentBefore);
+    assert.deepEqual([operations([probe, renewal]), renewal.at - probe.at < STEPS, world.links.length], [["probe", "renew"], true, 2]);
+  });
+
+  test("a connection that once worked is closed if its probe is refused", async (t) => {
+    const { world, first, second } = await holderWithOldConnection(t, 5000);
+    const sentBefore = first.requests.length;
+    second.deaf = true;
+    world.leader = undefined;
+    await world.pass(5000, () => first.requests.length > sentBefore);
+    await world.pass(STEPS);
+    assert.notEqual(first.closedAt, undefined);
+  });
+
+  test("a connection that once worked is not asked for a relay", async (t) => {
+    const { world, held, first, second } = await holderWithOldConnection(t, 9000, 2);
+    const spare = world.open.find(({ member }) => member !== world.leader);
+    const sentBefore = [first, second].map(({ requests }) => requests.length);
+    spare.member.answerMs = 600; // so a relay is due when it names the leader
+    world.leader.state = "vanished";
+    await world.pass(9000, () => second.requests.length > sentBefore[1]);
+    spare.say("\n");
+    await world.pass(60_000);
+    held.check();
+    assert.deepEqual(operations(first.requests.slice(sentBefore[0])), ["probe"]);
+  });
+
+  test("and once the leader has been found, a spare whose member is named needs no probe again", async (t) => {
+    const { world, client } = await holderWithOldConnection(t, 9000, 2);
+    const spare = world.open.find(({ member }) => member !== world.leader);
+    const sentBefore = spare.requests.length;
+    spare.say("\n");
+    world.leader = spare.member;
+    await world.within(STEPS, client.acquire("free"));
+    assert.equal(operations(spare.requests.slice(sentBefore)).includes("probe"), false);
+  });
+
+  test("a connection that has shown progress since the late request gets the requests at once", async (t) => {
+    const { world, client, first, leader } = await holder(t, 1, { leaseMs: 9000 });
+    leader.answerMs = 4000;
+    await world.pass(9000, () => world.sent("renew").length > 0);
+    leader.answerMs = 1;
+    await world.pass(3500);
+    world.links[1].deaf = true;
+    await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
+    assert.deepEqual(operations(first.requests.slice(0, 3)), ["acquire", "renew", "renew"]);
+  });
+
+  for (const [how, frame, operation] of [["named", "M", "probe"], ["announced", "L", "renew"]]) {
+    test(`a spare whose member has just been ${how} gets a ${operation} first`, async (t) => {
+      const { world, first, leader } = await holder(t, 2);
+      const spare = world.links[1];
+      leader.answerMs = spare.member.handshakeMs = HOUR;
+      spare.silent = true;
+      await world.pass(30_000, () => world.links.length > 2); // the renewal is late, and the search has passed over the spare
+      spare.silent = false;
+      spare.say("\n");
+      world.leader = spare.member;
+      first.say(`${frame}${spare.member.address}\n`);
+      await world.pass(10_000, () => spare.requests.length > 0);
+      assert.equal(spare.requests[0].operation, operation);
+    });
+  }
+
+  test("silent spares are passed over", async (t) => {
+    const { world, client } = await quietHolder(t, 3);
+    await world.pass(61_000);
+    const forgotten = world.open;
+    const sentBefore = forgotten.slice(1).map(({ requests }) => requests.length);
+    forgotten.forEach((link) => (link.silent = true));
+    await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
+    assert.deepEqual(forgotten.slice(1).map(({ requests }) => requests.length), sentBefore);
+  });
+});
+
+describe("A waiter checks its connection", () => {
+  test("when another member announces the same leader, whose machine may have restarted", async (t) => {
+    const scene = await quietHolder(t, 2);
+    const { world, first, leader } = scene;
+    await addWaiter(scene);
+    first.silent = true;
+    world.elect(leader);
+    await world.pass(REPEATED_WITHIN);
+    assert.deepEqual([first.wasReset, world.sent("acquire").at(-1).link.member], [true, leader]);
+  });
+
+  test("when a spare opens, since an election may have passed without an announcement", async (t) => {
+    const scene = await quietHolder(t, 2);
+    const { world, leader } = scene;
+    await addWaiter(scene);
+    leader.state = "vanished";
+    world.leader = world.members[1];
+    world.cut(world.leader);
+    await world.pass(5000 + REPEATED_WITHIN);
+    assert.equal(world.sent("acquire").at(-1).link.member, world.leader);
+  });
+
+  test("not when that connection itself has brought the announcement, and a holder never does", async (t) => {
+    const scene = await quietHolder(t, 2);
+    const { world, first, leader } = scene;
+    world.elect(leader);
+    await addWaiter(scene);
+    first.say(`L${leader.address}\n`);
+    await world.pass(60_000);
+    assert.equal(world.sent("probe").length, 1); // that of the silent acquire
+  });
+});

@@ -15,7 +15,7 @@ const MAX_TRIES = 65_535;
 export interface Requester {
   answered(request: Request, frame: ReplyFrame): void;
   failed(request: Request, error: Error): void;
-  /** Its answer is late, or its connection in doubt. The request stays where it is. */
+  /** Its connection has come into doubt. The request stays where it is. */
   late?(request: Request): void;
 }
 
@@ -170,7 +170,6 @@ export class Request extends Alarm implements Sender {
       this.fail(this.dispatcher.unavailable());
     } else if (connection.progressAt + this.answerTime > this.dueAt) {
       this.expectAnswer(connection.progressAt); // the connection has worked in that time
-      this.requester.late?.(this);
     } else {
       this.dispatcher.alarms.set(this, Math.min(time + ANSWER_TIME, this.deadline));
       this.dispatcher.suspect(connection, this);

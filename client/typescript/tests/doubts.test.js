@@ -159,6 +159,15 @@ describe("A sign of life", () => {
       assert.deepEqual([world.links.length, first.closedAt, world.sent("acquire").length], [dials, undefined, 52]);
     });
   }
+
+  test("spares an overloaded server the repeats of renewals and pings", async (t) => {
+    const { world, client, leader } = await quietHolder(t);
+    await world.within(STEPS, Promise.all(Array.from({ length: 50 }, (_, i) => client.acquire(`k${i}`, { leaseMs: HOUR }))));
+    leader.workMs = 100;
+    world.cut(leader); // so all locks are renewed at once
+    await world.within(5300, client.ping());
+    assert.deepEqual([world.sent("renew").length, world.sent("probe").length, world.links.length], [51, 1, 2]);
+  });
 });
 
 describe("The grace of a silent connection", () => {

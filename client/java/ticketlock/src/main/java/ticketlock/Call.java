@@ -33,6 +33,11 @@ final class Call {
         return Math.max(now - sentAt, wall - sentAtWall);
     }
 
+    /** Returns when a probe follows it if it is still unanswered, or Long.MAX_VALUE if it needs none. */
+    long askAt() {
+        return wait > Timers.ASK_AFTER && connection.features != Features.BASIC ? sentAt + Timers.ASK_AFTER : Long.MAX_VALUE;
+    }
+
     /** Reports whether it keeps its connection from being idle. Of late tries only the first does, so that a stall piles up none. */
     boolean isOpen() {
         return !request.ended && request.kind != Request.Kind.PROBE && (request.call == this || request.firstLate == this);

@@ -10,9 +10,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 /**
  * One connection to one server, after its handshake. All callers share it, and the loop's mutex guards it. Locks do not belong to a
@@ -114,6 +112,8 @@ final class Connection {
     private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private long nextSerial;
+    /** The calls with a lower serial have arrived, or a probe follows them. */
+    private long checkedBelow;
     private int unanswered;
     /** Whether it has had too many grants to remember, and so is never idle. */
     private boolean hasUncountedGrants;
@@ -121,7 +121,7 @@ final class Connection {
     private int unfinished;
 
     private long lastWriteAt;
-    /** The connection's own unanswered probe, or null. */
+    /** The latest of the connection's own probes while it is unanswered, or null. */
     private Call probe;
     private long probeLateAt = NEVER;
     /** When it is reset because another connection has done better, if requests still wait here. */
@@ -284,21 +284,40 @@ final class Connection {
 
     /** Sends a probe, unless one is under way. The connection is in doubt if the server decides nothing within the given time. */
     void probe(Keys keys, long answerTime, long now) {
+        probe(keys, answerTime, probe == null, now);
+    }
+
+    private void probe(Keys keys, long answerTime, boolean needsNewOne, long now) {
         if (ended || lingersUntil != NEVER) {
             return;
         }
-        if (probe == null) {
+        if (needsNewOne) {
             sendProbe(Request.probe(keys), now);
         }
         probeLateAt = Math.min(probeLateAt, now + answerTime);
         watchdog.setNoLaterThan(probeLateAt);
     }
 
-    /** Sends a probe that is never late. None may be under way. */
+    /** Sends a probe that is never late. */
     void sendProbe(Request request, long now) {
         request.ended = true; // the router has nothing to do for it
         probe = new Call(request, this, now, 0, 0);
         send(probe);
+        checkedBelow = nextSerial;
+    }
+
+    /**
+     * Follows a silent acquire with a probe if that is due, and returns when to call it again. The silence may mean that the key is held,
+     * or that the acquire has never arrived. One probe serves all the acquires before it.
+     */
+    long askAfter(Call acquire, long now) {
+        if (now < acquire.askAt()) {
+            return acquire.askAt();
+        }
+        if (acquire.serial >= checkedBelow) { // an earlier probe will not do: its answer may have been under way when a cut began
+            probe(lastKeys, Timers.ANSWER_TIME, true, now);
+        }
+        return Long.MAX_VALUE;
     }
 
     /** Probes a server whose successor seems to have been announced. */
@@ -343,29 +362,10 @@ final class Connection {
         ended = true;
         writer.cancel();
         watchdog.cancel();
-        Set<Request> waiters = cause instanceof Silence ? waitersThatDelayReset() : Set.of();
-        if (waiters.isEmpty()) {
-            closeSocket();
-        } else {
-            selection.cancel();
-            pool.resetLater(this, waiters);
-        }
+        closeSocket();
         // One redirect stands for all unanswered requests, unless the oldest is a probe. A follower keeps the
         // connection when it redirects a probe, so it may have become the leader and carried out the others.
         router.connectionEnded(this, cause, cause instanceof Redirect && !oldestIsProbe());
-    }
-
-    /**
-     * Returns its waiters, or none if it has anything else that could do harm by arriving late. If only the leader's answers are lost, a
-     * reset still reaches it. That would take the waiters out of their queues before their retries come through a relay.
-     */
-    private Set<Request> waitersThatDelayReset() {
-        long resetAt = loop.clock.now() + Timers.RESET_DELAY; // a server forgets an acquire when its wait ends
-        Predicate<Call> isWaiter = call -> call.isOpen() && call.wait > resetAt - call.sentAt;
-        if (features == Features.BASIC || hasCall(call -> !isWaiter.test(call) && !call.request.mayArriveLate())) {
-            return Set.of();
-        }
-        return acquires.values().stream().filter(isWaiter).map(call -> call.request).collect(Collectors.toSet());
     }
 
     private boolean oldestIsProbe() {
@@ -383,14 +383,15 @@ final class Connection {
         }
     }
 
-    void closeSocket() {
-        loop.wake();
+    private void closeSocket() {
         try (var channel = transport.channel) {
             // After an ordinary close, the system goes on sending. An acquire could then arrive after its repetition on another
             // connection has been granted and released, and would hold the key for nobody.
             if (unanswered > 0) {
                 channel.setOption(StandardSocketOptions.SO_LINGER, 0);
             }
+            // A server may release locks when the connection ends. A check of those that overtook the end would confirm them.
+            loop.unregister(selection);
         } catch (IOException e) {
             return; // it is closed all the same
         }
@@ -498,6 +499,7 @@ final class Connection {
         }
         unanswered--;
         markUsed(call, arrivedAt);
+        checkedBelow = Math.max(checkedBelow, call.serial);
         if (!hasAnswered()) {
             firstDecidedAt = arrivedAt;
         }

@@ -17,7 +17,10 @@ import java.util.function.Supplier;
  * half done. The thread survives that, and has its owner repair the state before it does anything else.
  */
 final class Loop {
-    /** The longest sleep. A sleep does not count a suspend, so this is how late one can be noticed. */
+    /**
+     * The longest sleep. A sleep does not count a suspend, so this is how late one can be noticed. If it were longer than ASK_AFTER, the
+     * alarm of an acquire would have to wake the thread.
+     */
     private static final long SUSPEND_CHECK = Limits.SECOND;
     /** The wall clock has jumped if it gains this much on the monotonic one between two turns. */
     private static final long JUMP_MIN = 100 * Limits.MILLISECOND;
@@ -189,7 +192,7 @@ final class Loop {
         lastToUnpark = request;
     }
 
-    /** Makes the thread take a turn. A selector sees new and closed channels, and changed interests, only then. */
+    /** Makes the thread take a turn. */
     void wake() {
         wakeBy(0);
     }
@@ -203,6 +206,13 @@ final class Loop {
 
     SelectionKey register(SocketChannel channel, Connection connection) throws IOException {
         return channel.configureBlocking(false).register(selector, SelectionKey.OP_READ, connection);
+    }
+
+    /** Lets a channel close at once. One that is registered keeps its socket open until the next select. Only the thread calls this. */
+    void unregister(SelectionKey key) throws IOException {
+        key.cancel();
+        selector.selectNow(ready -> { }); // the next select reports these again
+        selector.wakeup(); // selectNow may have used up that of a poke
     }
 
     private void run(Selector own) {
@@ -237,10 +247,11 @@ final class Loop {
                 damage = null;
                 owner.repair(error);
             }
-            for (SelectionKey key : selector.selectedKeys()) {
+            while (!selector.selectedKeys().isEmpty()) { // unregister changes the set, which would break an iterator
+                SelectionKey key = selector.selectedKeys().iterator().next();
+                selector.selectedKeys().remove(key);
                 ((Connection) key.attachment()).ready();
             }
-            selector.selectedKeys().clear();
             if (poked) {
                 poked = false;
                 owner.poked();

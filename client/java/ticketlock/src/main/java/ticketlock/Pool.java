@@ -3,10 +3,7 @@ package ticketlock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 
 /** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
@@ -28,8 +25,6 @@ final class Pool {
     // Both have the oldest first.
     private final List<Connection> connections = new ArrayList<>();
     private final List<Dial> dials = new ArrayList<>();
-    /** These have ended, but their sockets are still open. Each has the waiters that it had. */
-    private final Map<Connection, Set<Request>> awaitingReset = new HashMap<>();
 
     private Connection current;
     private long currentSince;
@@ -322,26 +317,6 @@ final class Pool {
         connections.remove(connection);
     }
 
-    /** Closes the socket of a connection that has ended once its waiters have had time to ask again. */
-    void resetLater(Connection connection, Set<Request> waiters) {
-        awaitingReset.put(connection, waiters);
-        loop.newAlarm(() -> reset(connection)).set(loop.clock.now() + Timers.RESET_DELAY);
-    }
-
-    /** Discards an earlier try of a request that has ended. It may not have left this machine, and would now take a key for nobody. */
-    void discardTriesOf(Request request) {
-        for (Connection connection : List.copyOf(awaitingReset.keySet())) {
-            if (awaitingReset.get(connection).contains(request)) {
-                reset(connection);
-            }
-        }
-    }
-
-    private void reset(Connection connection) {
-        connection.closeSocket();
-        awaitingReset.remove(connection);
-    }
-
     /**
      * Handles the announcement of a leader. Requests that wait at another server have to move. But the announcement may be out of date, or
      * use another name for the same server, and leaving a live leader would cost them their positions in the queues. So they stay until a
@@ -374,6 +349,5 @@ final class Pool {
     void close() {
         List.copyOf(dials).forEach(this::cancel);
         connections().forEach(connection -> connection.end(null));
-        awaitingReset.keySet().forEach(Connection::closeSocket);
     }
 }

@@ -196,11 +196,6 @@ final class Request {
         return kind == Kind.RENEW || kind == Kind.PROBE || kind == Kind.PING || kind == Kind.INSPECT;
     }
 
-    /** Reports whether a try does no harm if it reaches the server after its repetition. */
-    boolean mayArriveLate() {
-        return movesWhenLate() || kind == Kind.RELEASE;
-    }
-
     /** Reports whether its latest try is unanswered on this connection. */
     boolean isOn(Connection connection) {
         return !ended && call != null && call.connection == connection;

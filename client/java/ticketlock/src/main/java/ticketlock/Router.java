@@ -212,7 +212,8 @@ final class Router implements Loop.Owner {
         if (request.needsNumber(connection.features)) {
             request.id = numbers.next(call);
         }
-        request.alarm.set(Math.min(request.deadline, now + call.wait + request.answerTime()));
+        long lateAt = now + call.wait + request.answerTime();
+        request.alarm.set(Math.min(request.deadline, Math.min(call.askAt(), lateAt)));
         request.call = call;
         try {
             connection.send(call);
@@ -328,7 +329,7 @@ final class Router implements Loop.Owner {
         }
     }
 
-    /** Handles a request whose deadline may have come, or whose answer may be late. */
+    /** Handles a request whose deadline may have come, whose answer may be late, or that may need a probe. */
     private void overdue(Request request) {
         long now = loop.clock.now();
         request.allowForSetUp(setUpTime.total());
@@ -341,7 +342,8 @@ final class Router implements Loop.Owner {
             }
             fail(request, pool.whyUnanswered());
         } else if (now < lateAt) {
-            request.alarm.set(Math.min(request.deadline, lateAt));
+            long askAt = call == null ? Long.MAX_VALUE : call.connection.askAfter(call, now);
+            request.alarm.set(Math.min(request.deadline, Math.min(askAt, lateAt)));
         } else {
             if (request.movesWhenLate()) {
                 if (request.firstLate == null || request.firstLate.connection.hasEnded()) {
@@ -496,9 +498,6 @@ final class Router implements Loop.Owner {
 
     private void forget(Request request) {
         request.ended = true;
-        if (request.repeated) {
-            pool.discardTriesOf(request);
-        }
         if (request.alarm != null) {
             request.alarm.cancel();
         }

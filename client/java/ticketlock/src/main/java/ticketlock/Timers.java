@@ -6,6 +6,7 @@ final class Timers {
     static final long ANSWER_TIME = 3 * Limits.SECOND;
     static final long ANSWER_TIME_MIN = 200 * Limits.MILLISECOND;
     static final long ANSWER_TIME_AFTER_STALL = 500 * Limits.MILLISECOND;
+    static final long ASK_AFTER = Limits.SECOND;
     static final long FIXED_LEASE_WAIT_MAX = 250 * Limits.MILLISECOND;
 
     static final long BACKOFF_MIN = 20 * Limits.MILLISECOND;
@@ -38,7 +39,6 @@ final class Timers {
     static final long RELAY_AFTER = 500 * Limits.MILLISECOND;
     static final long RELAY_CHECK_MIN = 15 * Limits.SECOND;
     static final long RELAY_CHECK_MAX = 45 * Limits.SECOND;
-    static final long RESET_DELAY = 2 * Limits.SECOND;
 
     private Timers() {
     }

@@ -25,7 +25,12 @@ class ConfirmationTest extends Scene {
 
     private void grantAfter(long wait) throws Exception {
         FakeServer.Frame acquire = a.expect('X');
-        pass(wait);
+        boolean isSingleTry = acquire.header().getInt(0) == 0;
+        if (isSingleTry) {
+            pass(wait);
+        } else {
+            passWaiting(wait);
+        }
         grantedAt = clock.now;
         a.answer(acquire, 'A');
     }

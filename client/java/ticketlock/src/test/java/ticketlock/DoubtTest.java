@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import ticketlock.FakeServer.Frame;
 
@@ -117,9 +118,36 @@ class DoubtTest extends Scene {
         FakeServer second = a.another();
         second.answer(second.expect('R'), 'N');
         pass(500 * MILLISECOND);
+        a.expectReset();
         second.answer(second.expect('X'), 'A');
         assertTrue(waiter.get().isValid());
-        a.expectReset();
+    }
+
+    /** Under --release-on-disconnect the reset frees the key, so a check that came first would confirm a lock that is about to be lost. */
+    @Test
+    void theResetHasLeftWhenTheLocksAreChecked() throws Exception {
+        hold();
+        new Caller<>(request().tryOnce()::acquire);
+        a.expect('X');
+        pass(3 * SECOND);
+        FakeServer second = a.another();
+        second.answer(second.expect('R'), 'N');
+        settle();
+        Router router = router();
+        CompletableFuture<Void> sawReset = new CompletableFuture<>();
+        clock.onReading = () -> { // holds the loop in the turn in which it gives the connection up
+            if (router.breaks() > 0) {
+                sawReset.join();
+            }
+        };
+        try {
+            clock.now += Timers.ANSWER_TIME_AFTER_STALL;
+            router.loop.poke();
+            a.expectReset();
+        } finally {
+            sawReset.complete(null);
+        }
+        second.expect('P');
     }
 
     @Test
@@ -137,8 +165,9 @@ class DoubtTest extends Scene {
         assertTrue(waiter.get().isValid());
     }
 
-    /** Lets a's connection fall into doubt, and returns its own probe. */
+    /** Lets a's connection fall into doubt after its waiter has arrived, and returns its own probe. */
     private Frame missKeepAlive() throws Exception {
+        passWaiting(Timers.ASK_AFTER);
         pass(12 * SECOND - 1);
         a.expectNothing();
         pass(1);
@@ -189,7 +218,6 @@ class DoubtTest extends Scene {
         new Caller<>(request()::acquire);
         a.expect('X');
         pass(SECOND);
-        pass(Timers.RESET_DELAY); // it has a waiter
         a.expectReset();
     }
 

@@ -58,7 +58,7 @@ class JobsTest extends Scene {
     void theGrantOfAPoolIsGivenBackByItsOwnKey() throws Exception {
         Caller<Held> caller = new Caller<>(client.pool("k", "l").lease(Duration.ofSeconds(9))::acquire);
         Frame acquire = a.expect('S');
-        pass(SECOND);
+        passWaiting(SECOND);
         a.receipt(acquire, "l", Duration.ofSeconds(9));
         assertEquals("l", a.expect('P').text());
         caller.thread.interrupt();
@@ -90,7 +90,7 @@ class JobsTest extends Scene {
     void theRenewalAfterAWaitDoesNotShortenAReceipt() throws Exception {
         Caller<Receipt> caller = new Caller<>(() -> request().lease(Duration.ofSeconds(9)).acquireAs("job"));
         Frame acquire = a.expect('S');
-        pass(SECOND);
+        passWaiting(SECOND);
         a.receipt(acquire, "k", HOUR);
         a.answer(a.expect('P'), 'K');
         assertEquals(GUARANTEED_HOUR.minusSeconds(1), caller.get().remaining());

@@ -62,7 +62,7 @@ class LeaderTimeoutTest extends Scene {
     void itDoesNotCostALateGrantWhileTheWaitLasts() throws Exception {
         Caller<Held> caller = new Caller<>(request().lease(Duration.ofSeconds(30))::acquire);
         Frame acquire = a.expect('X');
-        pass(4 * SECOND);
+        passWaiting(4 * SECOND);
         a.answer(acquire, 'A');
         Frame renewal = a.expect('P');
         pass(2 * SECOND);

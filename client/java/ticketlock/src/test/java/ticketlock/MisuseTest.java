@@ -41,14 +41,15 @@ class MisuseTest extends Scene {
         });
         a.answer(a.expect('X'), 'A');
         FakeServer.Frame inner = a.expect('X');
-        pass(10 * SECOND - 1);
+        passWaiting(10 * SECOND - 1);
         assertEquals(List.of(), warningsWith(SELF_WAIT));
         pass(1);
         assertTrue(warningsWith(SELF_WAIT).get(0).contains("\"k\""));
         pass(SECOND);
         a.answer(inner, 'T');
         a.expect('X');
-        passAlive(20 * SECOND, a);
+        passWaiting(SECOND);
+        passAlive(19 * SECOND, a);
         assertEquals(1, warningsWith(SELF_WAIT).size());
     }
 
@@ -62,9 +63,9 @@ class MisuseTest extends Scene {
         nest(lock("room").limit(2), lock("room").limit(2));
         nest(lock("one"), lock("other"));
         nest(lock("one")); // another thread
-        pass(5 * SECOND);
+        passWaiting(5 * SECOND);
         nest(lock("later"), lock("later"));
-        pass(5 * SECOND);
+        passWaiting(5 * SECOND);
         assertEquals(List.of("downgrade", "full", "set", "upgrade"), warnedKeys());
         passAlive(5 * SECOND, a);
         assertEquals(List.of("downgrade", "full", "later", "set", "upgrade"), warnedKeys());

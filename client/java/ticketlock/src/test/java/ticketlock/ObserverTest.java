@@ -52,7 +52,7 @@ class ObserverTest extends Scene {
     void bothEventsComeOnTheCallersThreadsWithTheirTimes() throws Exception {
         Caller<Held> caller = new Caller<>(request()::acquire);
         Frame acquire = a.expect('X');
-        pass(2 * SECOND);
+        passWaiting(2 * SECOND);
         a.answer(acquire, 'A');
         Held held = caller.get();
         assertEquals(new Seen(event(Kind.ACQUIRE, Outcome.ACQUIRED, 2, 0), caller.thread), seen.poll());

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.RelayingCluster.Greeting;
@@ -322,61 +321,5 @@ class RelayTest extends Scene {
         waiter.failsWith(InterruptedException.class);
         exchange();
         assertRelays(0);
-    }
-
-    private enum AfterCut { NOTHING, WAITER, GRANT, TRY, GIVING_UP }
-
-    /** Returns the leader's session once the waiter has asked again through a relay. */
-    private Session cutAWaiter(int idleSeconds, AfterCut afterCut) throws Exception {
-        useAFreeKey(2 * SECOND);
-        run(idleSeconds * SECOND);
-        waitForAHeldKey();
-        first.cut();
-        if (afterCut != AfterCut.NOTHING) {
-            var request = client.lock(afterCut == AfterCut.GRANT ? "free" : "held");
-            Caller<Held> other = call((afterCut == AfterCut.TRY ? request.tryOnce() : request)::acquire);
-            exchange();
-            if (afterCut == AfterCut.GIVING_UP) {
-                other.thread.interrupt();
-                other.failsWith(InterruptedException.class);
-            }
-        }
-        assertTrue(runUntil(() -> cluster.sessions.stream().anyMatch(each -> each.relayed && each.waiters > 0), Timers.SILENCE_LIMIT));
-        exchange();
-        return cluster.sessions.get(0);
-    }
-
-    /**
-     * A reset still reaches a leader whose answers are lost, and would cost the waiter its position. But it must discard a try that is
-     * stuck, before that could arrive after the end of its acquire.
-     */
-    @ParameterizedTest(name = "{0}")
-    @CsvSource({
-        "a lone waiter, 0, NOTHING, true",
-        "just before a keep-alive is due, 9, NOTHING, true",
-        "another waiter comes, 0, WAITER, true",
-        "a retry is granted, 0, GRANT, false",
-        "a wait is over, 0, TRY, false",
-        "an acquire has given up, 0, GIVING_UP, false",
-    })
-    void aSilentConnectionIsResetAfterTheRetryOfAWaiterAndBeforeItsEnd(String name, int idleSeconds, AfterCut afterCut, boolean isDelayed)
-            throws Exception {
-        Session silent = cutAWaiter(idleSeconds, afterCut);
-        run(Timers.RESET_DELAY - 1);
-        assertEquals(!isDelayed, silent.wasReset);
-        run(1);
-        assertTrue(silent.wasReset);
-    }
-
-    @Test
-    void closingTheClientDoesNotWaitForADelayedReset() throws Exception {
-        Session silent = cutAWaiter(0, AfterCut.NOTHING);
-        Caller<Void> closing = Caller.running(client::close);
-        while (!closing.isDone()) { // the clock stands still
-            cluster.serve();
-            closing.thread.join(1);
-        }
-        cluster.serve();
-        assertTrue(silent.wasReset);
     }
 }

@@ -174,6 +174,15 @@ abstract class Scene {
         return held;
     }
 
+    /** Is like pass for an acquire that has just begun to wait at a, which answers the probe that follows it. */
+    void passWaiting(long time) throws Exception {
+        pass(Math.min(time, Timers.ASK_AFTER));
+        if (time >= Timers.ASK_AFTER) {
+            a.answer(a.expect('R'), 'N');
+            pass(time - Timers.ASK_AFTER);
+        }
+    }
+
     void awaitConnections(int count) throws Exception {
         Pool pool = pool();
         Loop loop = router().loop;

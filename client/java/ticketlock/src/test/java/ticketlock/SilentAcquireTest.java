@@ -1,0 +1,109 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.NullSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import ticketlock.FakeServer.Frame;
+
+/** The silence of an acquire may mean that its key is held, or that nobody hears it. A probe tells these apart. */
+class SilentAcquireTest extends Scene {
+    private void startWaiter() throws Exception {
+        new Caller<>(request()::acquire);
+        a.expect('X');
+    }
+
+    private Frame expectProbeAfter(long time) throws Exception {
+        pass(time - 1);
+        a.expectNothing();
+        pass(1);
+        return a.expect('R');
+    }
+
+    private void expectDialAfter(long time) throws Exception {
+        int dials = count("dial");
+        pass(time - 1);
+        assertEquals(dials, count("dial"));
+        pass(1);
+        assertEquals(dials + 1, count("dial"));
+    }
+
+    @ParameterizedTest
+    @NullSource
+    @ValueSource(strings = {"PT1.001S", "PT1M"})
+    void aCallThatMayWaitNoticesACutASecondAfterASingleTryWould(Duration wait) throws Exception {
+        Caller<Held> caller = new Caller<>((wait == null ? request() : request().waitAtMost(wait))::acquire);
+        a.expect('X');
+        expectProbeAfter(Timers.ASK_AFTER);
+        expectDialAfter(Timers.ANSWER_TIME);
+        FakeServer second = a.another();
+        second.answer(second.expect('R'), 'N');
+        pass(Timers.ANSWER_TIME_AFTER_STALL);
+        second.answer(second.expect('X'), 'A');
+        assertTrue(caller.get().isValid());
+    }
+
+    @ParameterizedTest
+    @CsvSource({".d.q, PT1S, X", "'', PT1M, A"})
+    void aShortWaitAndABasicServerGetNoProbe(String nonceSuffix, Duration wait, char op) throws Exception {
+        a.nonceSuffix = nonceSuffix;
+        new Caller<>(request().waitAtMost(wait)::acquire);
+        a.expect(op);
+        pass(3 * SECOND);
+        a.expectNothing();
+    }
+
+    @Test
+    void waitersShareOneProbe() throws Exception {
+        for (int i = 0; i < 50; i++) {
+            startWaiter();
+            pass(10 * MILLISECOND);
+        }
+        Frame probe = expectProbeAfter(500 * MILLISECOND);
+        pass(SECOND);
+        a.answer(probe, 'N');
+        passAlive(60 * SECOND, a);
+        a.expectNothing();
+    }
+
+    @Test
+    void theAnswerToALaterRequestReplacesTheProbe() throws Exception {
+        startWaiter();
+        hold();
+        passAlive(60 * SECOND, a);
+        a.expectNothing();
+    }
+
+    /** It may have been under way when a cut began. */
+    @Test
+    void theAnswerToAnEarlierRequestDoesNot() throws Exception {
+        Caller.running(client::ping);
+        Frame earlier = a.expect('R');
+        startWaiter();
+        a.answer(earlier, 'N');
+        expectProbeAfter(Timers.ASK_AFTER);
+    }
+
+    @Test
+    void anEarlierProbeDoesNotEitherButItsAnswerGivesTheNextMoreTime() throws Exception {
+        startWaiter();
+        Frame earlier = expectProbeAfter(Timers.ASK_AFTER);
+        startWaiter();
+        expectProbeAfter(Timers.ASK_AFTER);
+        pass(SECOND);
+        a.answer(earlier, 'N');
+        expectDialAfter(Timers.ANSWER_TIME);
+    }
+
+    @Test
+    void theProbeOutlastsAnErrorInTheLoop() throws Exception {
+        startWaiter();
+        router().loop.damaged(new OutOfMemoryError());
+        expectProbeAfter(Timers.ASK_AFTER);
+    }
+}

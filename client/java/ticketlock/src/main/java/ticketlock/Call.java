@@ -38,6 +38,14 @@ final class Call {
         return wait > Timers.ASK_AFTER && connection.features != Features.BASIC ? sentAt + Timers.ASK_AFTER : Long.MAX_VALUE;
     }
 
+    /**
+     * Reports whether its answer, which has just arrived, shows that the server is working through the connection's requests. The end of a
+     * wait does not, unless it is overdue. It also comes while all that the client sends is lost.
+     */
+    boolean showsProgress(long now) {
+        return wait == 0 || now > sentAt + wait + Timers.ANSWER_TIME_MIN;
+    }
+
     /** Reports whether it keeps its connection from being idle. Of late tries only the first does, so that a stall piles up none. */
     boolean isOpen() {
         return !request.ended && request.kind != Request.Kind.PROBE && (request.call == this || request.firstLate == this);

@@ -75,16 +75,16 @@ final class Connection {
     long featuresCheckedAt;
     /** When the latest bytes arrived. */
     long arrivedAt;
-    /** When the server last decided a request, or -1. */
-    long decidedAt = -1;
-    /** When the server first decided a request, if it has. */
-    long firstDecidedAt;
+    /** When an answer last showed progress, or -1. */
+    long progressAt = -1;
+    /** When the server first decided a request, or -1. */
+    long firstDecidedAt = -1;
     /** When a call other than a probe was last sent or answered, or else when the connection opened. */
     long usedAt;
     /** Since when it has been in doubt, or NEVER. */
     long doubtedAt = NEVER;
-    /** When the call was sent that has put it in doubt. */
-    long lateCallSentAt;
+    /** The earliest time at which its grace can begin, if it is in doubt. */
+    long graceFrom;
     /** Whether a member has announced a leader that may be another machine, and the probe for that is unanswered. */
     boolean deposed;
     /** Until this is set, the connection is a spare: it has carried nothing but probes. */
@@ -124,6 +124,8 @@ final class Connection {
     /** The latest of the connection's own probes while it is unanswered, or null. */
     private Call probe;
     private long probeLateAt = NEVER;
+    /** The unanswered probe that asks whether it leads to the leader, or null. That one is never late. */
+    private Call scout;
     /** When it is reset because another connection has done better, if requests still wait here. */
     private long losesAt = NEVER;
     private long lingersUntil = NEVER;
@@ -158,7 +160,7 @@ final class Connection {
 
     /** Reports whether the server has decided a request, which shows that it led. */
     boolean hasAnswered() {
-        return decidedAt >= 0;
+        return firstDecidedAt >= 0;
     }
 
     boolean isInDoubt() {
@@ -178,7 +180,7 @@ final class Connection {
     }
 
     boolean hasOpenProbe() {
-        return probe != null;
+        return probe != null || scout != null;
     }
 
     /** Reports whether it may become the current connection. */
@@ -186,14 +188,14 @@ final class Connection {
         return !ended && !retired && !isInDoubt();
     }
 
-    /** Reports whether it is a spare whose probe is unanswered. It takes no request meanwhile. */
+    /** Reports whether it has yet to answer whether it leads to the leader. The search gives it no request meanwhile. */
     boolean isProbed() {
-        return !wasCurrent && probe != null;
+        return scout != null;
     }
 
-    /** Returns when its unanswered probe was sent. */
+    /** Returns since when it has been probed. */
     long probedAt() {
-        return probe.sentAt;
+        return scout.sentAt;
     }
 
     boolean isSilent(long now) {
@@ -229,6 +231,17 @@ final class Connection {
     /** Returns roughly how many unanswered calls do not wait in a key's queue. */
     int awaitedAtOnce() {
         return withdrawals.size() + inspections.size() + byToken.size();
+    }
+
+    /** Returns when the first of the missing answers fell due, or now if none has. That need not be the one that was late first. */
+    long firstDueAt(long now) {
+        long first = now;
+        for (Map<Long, Call> calls : List.of(acquires, withdrawals, inspections, byToken)) {
+            for (Call oldest : calls.values()) {
+                first = Math.min(first, oldest.sentAt + oldest.wait);
+            }
+        }
+        return first;
     }
 
     private boolean hasCall(Predicate<Call> wanted) {
@@ -282,7 +295,7 @@ final class Connection {
         }
     }
 
-    /** Sends a probe, unless one is under way. The connection is in doubt if the server decides nothing within the given time. */
+    /** Sends a probe, unless one is under way. The connection is in doubt if the server shows no progress within the given time. */
     void probe(Keys keys, long answerTime, long now) {
         probe(keys, answerTime, probe == null, now);
     }
@@ -292,18 +305,23 @@ final class Connection {
             return;
         }
         if (needsNewOne) {
-            sendProbe(Request.probe(keys), now);
+            probe = sendUnrouted(Request.probe(keys), now);
         }
         probeLateAt = Math.min(probeLateAt, now + answerTime);
         watchdog.setNoLaterThan(probeLateAt);
     }
 
-    /** Sends a probe that is never late. */
+    /** Sends a probe that asks whether it leads to the leader, and is never late. No other such probe may be under way. */
     void sendProbe(Request request, long now) {
+        scout = sendUnrouted(request, now);
+    }
+
+    private Call sendUnrouted(Request request, long now) {
         request.ended = true; // the router has nothing to do for it
-        probe = new Call(request, this, now, 0, 0);
-        send(probe);
+        Call call = new Call(request, this, now, 0, 0);
+        send(call);
         checkedBelow = nextSerial;
+        return call;
     }
 
     /**
@@ -328,7 +346,7 @@ final class Connection {
         }
     }
 
-    /** Resets a connection in doubt at the given time, unless the server decides a request first or none waits here. */
+    /** Resets a connection in doubt at the given time, unless the server shows progress first or no request waits here. */
     void outdone(long time) {
         losesAt = Math.min(losesAt, time);
         watchdog.setNoLaterThan(losesAt);
@@ -453,7 +471,7 @@ final class Connection {
 
     /** If the follower relays, the leader's answer to the probe comes next. */
     private void relayAnswered(String text) throws IOException {
-        if (probe == null || !probe.request.asksForRelay || isRelayed()) {
+        if (scout == null || !scout.request.asksForRelay || isRelayed()) {
             throw LockException.protocol("the response " + Reply.RELAY + " for " + Quoting.quote(text) + " matches no request");
         }
         String[] parts = text.split(" ", 2);
@@ -468,12 +486,12 @@ final class Connection {
 
     /** A refusal does not say which request it answers. So it ends the connection, unless only a spare's probe is open. */
     private void notLeader(IOException refusal) throws IOException {
-        if (!isProbed() || !pool.keepsSpare(this, refusal, arrivedAt)) {
+        if (wasCurrent || !isProbed() || !pool.keepsSpare(this, refusal, arrivedAt)) {
             throw refusal;
         }
         byToken.clear();
         unanswered = 0;
-        probe = null;
+        scout = null;
         hasRefusedProbe = true;
     }
 
@@ -503,20 +521,32 @@ final class Connection {
         if (!hasAnswered()) {
             firstDecidedAt = arrivedAt;
         }
-        decidedAt = arrivedAt;
+        if (call == scout) {
+            scout = null;
+        }
+        if (call.showsProgress(arrivedAt)) {
+            progressed(call);
+        } else if (isOutdone() && !deposed) { // an overloaded server may still be granting acquires that came before the late request
+            losesAt = Math.max(losesAt, arrivedAt + Timers.ANSWER_TIME_AFTER_STALL);
+        }
+        router.answered(call, reply, arrivedAt);
+        if (retired) {
+            watchdog.setNow();
+        }
+    }
+
+    /** Ends any doubt, and gives an unanswered probe its time anew. */
+    private void progressed(Call answered) {
+        progressAt = arrivedAt;
         doubtedAt = NEVER;
         losesAt = NEVER;
-        if (call == probe) {
+        if (answered == probe) {
             probe = null;
             probeLateAt = NEVER;
             deposed = false;
         } else if (probe != null) {
             probeLateAt = arrivedAt + (deposed ? Timers.ANSWER_TIME_MIN : Timers.ANSWER_TIME);
             watchdog.setNoLaterThan(probeLateAt);
-        }
-        router.answered(call, reply, arrivedAt);
-        if (retired) {
-            watchdog.setNow();
         }
     }
 

@@ -96,14 +96,14 @@ final class Pool {
         router.routeSoon();
     }
 
-    /** Asks, for the requests that wait for the search, whether a spare leads to the leader or will relay to it. */
-    void probe(Connection spare, long now) {
+    /** Asks, for the requests that wait for the search, whether a connection leads to the leader, or a spare will relay to it. */
+    void probe(Connection open, long now) {
         Keys keys = router.waitingKeys();
-        spare.sendProbe(asksForRelay(spare, now) ? Request.relay(keys, router.needsServerForHeldLock()) : Request.probe(keys), now);
+        open.sendProbe(asksForRelay(open, now) ? Request.relay(keys, router.needsServerForHeldLock()) : Request.probe(keys), now);
     }
 
-    private boolean asksForRelay(Connection spare, long now) {
-        return spare.offersRelay && !spare.isRelayed() && search.needsRelayFrom(spare.endpoint, now);
+    private boolean asksForRelay(Connection open, long now) {
+        return open.offersRelay && !open.wasCurrent && !open.isRelayed() && search.needsRelayFrom(open.endpoint, now);
     }
 
     /** Records that a spare's probe was refused, and reports whether the spare stays open. */
@@ -226,21 +226,25 @@ final class Pool {
     /** Records that a server has decided a request. */
     void answered(Call call, long now) {
         Connection connection = call.connection;
-        failures.clear();
         secretRefused = false;
+        if (connection == current || call.showsProgress(now)) {
+            works(connection, now);
+        }
+        for (int i = 0; i < connections.size(); i++) { // an iterator would cost each answer an allocation
+            Connection other = connections.get(i);
+            if (other != connection && other.doubtedAt <= call.sentAt) {
+                other.outdone(other.deposed ? now : Math.max(now, other.graceFrom) + Timers.ANSWER_TIME_AFTER_STALL);
+            }
+        }
+    }
+
+    private void works(Connection connection, long now) {
+        failures.clear();
         if ((current == null || current.isRelayed() && !connection.isRelayed()) && connection.isUsable()) {
             use(connection, now);
         }
         if (current == connection) {
             found(connection);
-        }
-        for (int i = 0; i < connections.size(); i++) { // an iterator would cost each answer an allocation
-            Connection other = connections.get(i);
-            if (other.doubtedAt <= call.sentAt) {
-                // A renewal of a short lease is late soon, which must not cost the waiters their positions.
-                long graceFrom = Math.max(now, other.lateCallSentAt + Timers.ANSWER_TIME);
-                other.outdone(other.deposed ? now : graceFrom + Timers.ANSWER_TIME_AFTER_STALL);
-            }
         }
     }
 
@@ -266,9 +270,10 @@ final class Pool {
         Connection connection = late.connection;
         if (!connection.isInDoubt()) {
             connection.doubtedAt = now;
-            connection.lateCallSentAt = late.sentAt;
+            // A renewal of a short lease is late soon, which must not cost the waiters their positions.
+            connection.graceFrom = connection.firstDueAt(now) + Timers.ANSWER_TIME;
             if (!connection.deposed) { // a firewall that has forgotten one connection has often forgotten all
-                search.avoidSilentSince(late.sentAt);
+                search.distrustSilentSince(late.sentAt);
             }
             leave(connection, new Connection.Silence(), now);
         }

@@ -334,7 +334,8 @@ final class Router implements Loop.Owner {
         long now = loop.clock.now();
         request.allowForSetUp(setUpTime.total());
         Call call = request.call;
-        long lateAt = call == null ? request.deadline : Math.max(call.sentAt + call.wait, call.connection.decidedAt) + request.answerTime();
+        long lateAt = call == null ? request.deadline
+                : Math.max(call.sentAt + call.wait, call.connection.progressAt) + request.answerTime();
         if (now >= request.deadline) {
             // Calls that all give up before their answers are late would never put a dead connection in doubt.
             if (settings.leaderTimeout() <= Timers.ANSWER_TIME && call != null) {

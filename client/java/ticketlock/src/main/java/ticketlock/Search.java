@@ -53,7 +53,8 @@ final class Search {
     private long headStartBeganAt;
     /** It is on a clock that stands still during the set-up, or the warning would blame the servers for that. */
     private long warnAt = Long.MAX_VALUE;
-    private long arrivedSince;
+    /** When the latest request was sent that has put a connection in doubt, or NONE. */
+    private long lateSince = NONE;
 
     Search(Pool pool, Directory directory, Log log, SetUpTime setUpTime) {
         this.pool = pool;
@@ -89,15 +90,19 @@ final class Search {
         }
     }
 
-    /** Passes over a spare on which nothing has arrived since this time, until something does. */
-    void avoidSilentSince(long time) {
-        arrivedSince = Math.max(arrivedSince, time);
+    /**
+     * Passes over a connection that has never had an answer, unless something has arrived on it since this time. Any other that has shown
+     * no progress since then gets a probe before the requests. Passing over those too would cost each late renewal a handshake.
+     */
+    void distrustSilentSince(long time) {
+        lateSince = Math.max(lateSince, time);
     }
 
     void announced(String leader, Endpoint member, long now) {
         restart();
         name(leader, now);
         first = member;
+        lateSince = NONE; // an election explains the late answer
     }
 
     void redirected(String leader, long now) {
@@ -220,7 +225,8 @@ final class Search {
 
     private long headStartEnd(Pace pace) {
         boolean toLeader = directory.endpointsOf(lastNamed).contains(previous);
-        if (toLeader && !pool.awaitsHandshakeOf(previous)) { // the leader may be cut off, and a relay takes time too
+        Dial dial = pool.dialTo(previous);
+        if (toLeader && dial != null && dial.beganAt == aheadSince && !dial.hasConnected()) { // it may be cut off, and a relay takes time
             return headStartBeganAt + Math.min(pace.headStart(false), Timers.RELAY_AFTER);
         }
         // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
@@ -230,10 +236,10 @@ final class Search {
 
     private Connection connectionTo(Endpoint endpoint) {
         Connection open = pool.connectionTo(endpoint);
-        return open != null && !open.isProbed() && (open.hasAnswered() || open.arrivedAt >= arrivedSince) ? open : null;
+        return open != null && !open.isProbed() && (open.hasAnswered() || open.arrivedAt >= lateSince) ? open : null;
     }
 
-    /** Returns when the latest dial of an endpoint, or probe of its spare, began that is still under way, or NONE. */
+    /** Returns when the latest dial of an endpoint, or probe of its connection, began that is still under way, or NONE. */
     private long triedSince(Endpoint endpoint) {
         Dial dial = pool.dialTo(endpoint);
         Connection open = pool.connectionTo(endpoint);
@@ -276,6 +282,15 @@ final class Search {
         return candidates.stream().min(worseLast).orElse(null);
     }
 
+    /**
+     * A probe keeps a spare open if its member does not lead. And after a late answer any connection may be dead, even if keep-alives
+     * arrive on it. The search gives a probe only a head start, while a request would have to be late too.
+     */
+    private boolean needsProbe(Connection open, List<Endpoint> leaders) {
+        boolean mayBeDead = open.progressAt < lateSince && open.features != Features.BASIC;
+        return mayBeDead || !open.wasCurrent && !leaders.contains(open.endpoint);
+    }
+
     private void tryEndpoint(Endpoint endpoint, List<Endpoint> leaders, boolean mustDial, long now) {
         if (mustDial) {
             pool.dial(endpoint, now);
@@ -291,7 +306,7 @@ final class Search {
         triedInRound.add(endpoint);
         previous = endpoint;
         Connection open = connectionTo(endpoint);
-        if (open != null && (open.wasCurrent || leaders.contains(endpoint))) {
+        if (open != null && !needsProbe(open, leaders)) {
             pool.use(open, now);
         } else if (open != null) {
             pool.probe(open, now);

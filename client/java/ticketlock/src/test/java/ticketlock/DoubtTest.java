@@ -89,7 +89,7 @@ class DoubtTest extends Scene {
         new Caller<>(request().tryOnce()::acquire);
         a.expect('X');
         pass(2 * SECOND);
-        hold();
+        hold(request().tryOnce(), a);
         pass(3 * SECOND - 1);
         assertEquals(1, count("dial"));
         pass(1);

@@ -1,5 +1,7 @@
 package ticketlock;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.lang.reflect.Field;
@@ -181,6 +183,15 @@ abstract class Scene {
             a.answer(a.expect('R'), 'N');
             pass(time - Timers.ASK_AFTER);
         }
+    }
+
+    /** Lets this much time pass, and expects a dial at its very end. */
+    void expectDialAfter(long time) throws Exception {
+        int dials = count("dial");
+        pass(time - 1);
+        assertEquals(dials, count("dial"));
+        pass(1);
+        assertEquals(dials + 1, count("dial"));
     }
 
     void awaitConnections(int count) throws Exception {

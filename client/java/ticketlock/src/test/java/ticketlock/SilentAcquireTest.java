@@ -1,6 +1,5 @@
 package ticketlock;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -23,14 +22,6 @@ class SilentAcquireTest extends Scene {
         a.expectNothing();
         pass(1);
         return a.expect('R');
-    }
-
-    private void expectDialAfter(long time) throws Exception {
-        int dials = count("dial");
-        pass(time - 1);
-        assertEquals(dials, count("dial"));
-        pass(1);
-        assertEquals(dials + 1, count("dial"));
     }
 
     @ParameterizedTest

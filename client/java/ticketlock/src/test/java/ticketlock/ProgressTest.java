@@ -1,0 +1,231 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import ticketlock.FakeServer.Frame;
+
+/** What shows that a connection works, and what the client does with one that has not shown it. */
+class ProgressTest extends Scene {
+    private static final long GRACE = Timers.ANSWER_TIME_AFTER_STALL;
+    private static final long RENEWAL_EVERY = 10 * SECOND;
+
+    private Frame send(LockRequest request) throws Exception {
+        new Caller<>(request::acquire);
+        return a.expect('X');
+    }
+
+    private LockRequest shortLease() {
+        return request().lease(Duration.ofNanos(3 * RENEWAL_EVERY));
+    }
+
+    /** Returns a new connection that has done better than the one in doubt. */
+    private FakeServer outdo() throws Exception {
+        FakeServer second = a.another();
+        second.answer(second.expect('R'), 'N');
+        return second;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"A, 1000", "T, 1000", "A, 3000", "T, 3000"})
+    void theEndOfAWaitDoesNotHideACutOfTheRequests(char op, long afterMillis) throws Exception {
+        Caller<Optional<Held>> waiter = new Caller<>(request().waitAtMost(Duration.ofMillis(1000 + afterMillis))::tryAcquire);
+        Frame acquire = a.expect('X');
+        passWaiting(SECOND);
+        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
+        a.expect('X');
+        pass(afterMillis * MILLISECOND);
+        a.answer(acquire, op);
+        Optional<Held> held = waiter.get();
+        pass(Timers.ANSWER_TIME - afterMillis * MILLISECOND);
+        FakeServer second = outdo();
+        pass(GRACE);
+        a.expectReset();
+        if (held.isPresent()) {
+            second.expect('P');
+        }
+        second.answer(second.expect('X'), 'A');
+        assertTrue(caller.get().isValid());
+    }
+
+    @Test
+    void theEndOfAWaitDoesNotExcuseALateProbe() throws Exception {
+        Frame granted = send(request());
+        send(request());
+        pass(Timers.ASK_AFTER);
+        a.expect('R');
+        pass(SECOND);
+        a.answer(granted, 'A');
+        expectDialAfter(Timers.ANSWER_TIME - SECOND);
+    }
+
+    /** The server is behind with its work, and a new connection would add to that. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void theEndOfAWaitExcusesALateAnswerOnlyIfItIsOverdue(boolean isOverdue) throws Exception {
+        Frame waiter = send(request().waitAtMost(Duration.ofSeconds(1)));
+        send(request().tryOnce());
+        long answeredAfter = SECOND + Timers.ANSWER_TIME_MIN + (isOverdue ? 1 : 0);
+        pass(answeredAfter);
+        a.answer(waiter, 'T');
+        expectDialAfter(isOverdue ? Timers.ANSWER_TIME : Timers.ANSWER_TIME - answeredAfter);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void eachGrantOfAnOverloadedServerProlongsItsGrace(boolean catchesUp) throws Exception {
+        List<Frame> earlier = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            earlier.add(send(request()));
+        }
+        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
+        Frame last = a.expect('X');
+        pass(Timers.ANSWER_TIME);
+        FakeServer second = outdo();
+        long token = FakeServer.TOKEN;
+        for (Frame acquire : earlier) {
+            pass(GRACE - 1);
+            a.answer(acquire, 'A', ++token);
+        }
+        pass(GRACE - 1);
+        second.expectNothing();
+        if (catchesUp) {
+            a.answer(last, 'A');
+            assertTrue(caller.get().isValid());
+        } else {
+            pass(1);
+            a.expectReset();
+        }
+    }
+
+    /** The renewal is late first, although the single try has waited for longer. */
+    @Test
+    void aShortLeaseDoesNotProlongTheGrace() throws Exception {
+        hold(request().lease(Duration.ofMillis(4200)), a);
+        send(request().tryOnce());
+        pass(1400 * MILLISECOND);
+        a.expect('P');
+        pass(1400 * MILLISECOND);
+        FakeServer second = a.another();
+        second.answer(second.expect('P'), 'K');
+        second.answer(second.expect('R'), 'N');
+        pass(Timers.ANSWER_TIME + GRACE - 2800 * MILLISECOND - 1);
+        second.expectNothing();
+        pass(1);
+        a.expectReset();
+    }
+
+    /** A keep-alive precedes it, or a missing one would cause a probe. */
+    private Frame expectRenewal() throws Exception {
+        pass(RENEWAL_EVERY - SECOND);
+        passAlive(SECOND, a);
+        return a.expect('P');
+    }
+
+    /** Lets a second connection take over after a late renewal, and returns when it has the next one. That of a stays open. */
+    private void renewOnASecondConnection() throws Exception {
+        Frame late = expectRenewal();
+        pass(Timers.ANSWER_TIME);
+        FakeServer second = a.another();
+        second.answer(second.expect('P'), 'K');
+        settle();
+        a.answer(late, 'K');
+        pass(RENEWAL_EVERY);
+        second.expect('P');
+    }
+
+    /** If only the client's packets are lost, keep-alives still arrive. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aConnectionThatOnceWorkedCostsOnlyAHeadStartInASecondCut(boolean hasKeepAlive) throws Exception {
+        hold(shortLease(), a);
+        renewOnASecondConnection();
+        if (hasKeepAlive) {
+            a.send("\n");
+        }
+        pass(Timers.ANSWER_TIME);
+        a.expect('R');
+        pass(Timers.PATIENT_SECOND_DIAL_MAX);
+        a.another().expect('P');
+        a.expectNothing();
+    }
+
+    @Test
+    void aSlowLeaderGetsNoHandshakeForEachLateRenewal() throws Exception {
+        hold(shortLease(), a);
+        renewOnASecondConnection();
+        pass(Timers.ANSWER_TIME);
+        a.answer(a.expect('R'), 'N');
+        a.expect('P');
+        assertEquals(2, count("dial"));
+    }
+
+    @Test
+    void aConnectionThatHasShownProgressSinceNeedsNoProbe() throws Exception {
+        hold(shortLease(), a);
+        Frame late = expectRenewal();
+        pass(Timers.ANSWER_TIME);
+        FakeServer second = a.another();
+        second.answer(second.expect('P'), 'K');
+        passAlive(RENEWAL_EVERY, a);
+        second.expect('P');
+        a.answer(late, 'K');
+        pass(Timers.ANSWER_TIME);
+        a.expect('P');
+    }
+
+    @Test
+    void aSpareThatARedirectNamesAfterALateAnswerGetsAProbeFirst() throws Exception {
+        holdWithSpare(shortLease());
+        dialsInLoop = true;
+        expectRenewal();
+        pass(Timers.ANSWER_TIME);
+        b.send("\n");
+        settle();
+        a.send("M" + address("b.test") + "\n");
+        Frame probe = b.expect('R');
+        int dials = count("dial");
+        pass(Timers.PATIENT_HEAD_START_MAX - 1);
+        assertEquals(dials, count("dial"));
+        b.answer(probe, 'N');
+        b.expect('P');
+    }
+
+    @Test
+    void aSpareThatIsAnnouncedAfterALateAnswerNeedsNoProbe() throws Exception {
+        holdWithSpare(shortLease());
+        expectRenewal();
+        pass(Timers.ANSWER_TIME);
+        announce(b, address("b.test"));
+        b.expect('P');
+    }
+
+    @Test
+    void aConnectionThatHasCarriedRequestsIsNotAskedForARelay() throws Exception {
+        a.nonceSuffix = ".r.d.q";
+        holdWithSpare(shortLease());
+        Frame late = expectRenewal();
+        passAlive(Timers.ANSWER_TIME, b);
+        b.expect('R');
+        b.send("M" + address("a.test") + "\n");
+        FakeServer second = a.another();
+        second.answer(second.expect('P'), 'K');
+        settle();
+        a.answer(late, 'K');
+        pass(RENEWAL_EVERY);
+        second.expect('P');
+        passAlive(Timers.ANSWER_TIME, b);
+        b.expect('R');
+        pass(Timers.RELAY_AFTER);
+        b.send("Munknown.test:1\n");
+        a.expect('R');
+    }
+}

@@ -346,6 +346,13 @@ final class Connection {
         }
     }
 
+    /** Asks whether the server still answers, if requests wait here and nothing has raised that question yet. */
+    void checkWaiters(long now) {
+        if (features != Features.BASIC && !isInDoubt() && hasWaitingRequest()) {
+            probe(lastKeys, Timers.ANSWER_TIME, now);
+        }
+    }
+
     /** Resets a connection in doubt at the given time, unless the server shows progress first or no request waits here. */
     void outdone(long time) {
         losesAt = Math.min(losesAt, time);

@@ -3,7 +3,9 @@ package ticketlock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
@@ -25,6 +27,8 @@ final class Pool {
     // Both have the oldest first.
     private final List<Connection> connections = new ArrayList<>();
     private final List<Dial> dials = new ArrayList<>();
+    /** The endpoints where the dial that ended last had connected, and then failed after HANDSHAKE_STALL_MIN or more. */
+    private final Set<Endpoint> hung = new HashSet<>();
 
     private Connection current;
     private long currentSince;
@@ -70,8 +74,13 @@ final class Pool {
         return dials.stream().anyMatch(each -> each.endpoint.equals(endpoint) && each.hasConnected());
     }
 
+    /**
+     * Only the latest dial counts, since an earlier one may have connected just before a cut. And once a handshake has hung, the next may
+     * hang for the same reason, such as a port that drops large packets.
+     */
     boolean isFullOrSlow(Endpoint endpoint) {
-        return failures.hasTurnedAway(endpoint) || awaitsHandshakeOf(endpoint);
+        Dial latest = dialTo(endpoint);
+        return failures.hasTurnedAway(endpoint) || latest != null && latest.hasConnected() && !hung.contains(endpoint);
     }
 
     /** Returns why requests get no answer. */
@@ -140,13 +149,25 @@ final class Pool {
             long dueAt = dials.contains(dial) ? dial.poll(now) : Long.MAX_VALUE;
             if (dueAt > now) {
                 next = Math.min(next, dueAt);
-            } else if (dial.failure() != null) {
+                continue;
+            }
+            recordEnd(dial, now);
+            if (dial.failure() != null) {
                 dialFailed(dial, dial.failure());
             } else {
                 dialOpened(dial, now);
             }
         }
         return next;
+    }
+
+    private void recordEnd(Dial dial, long now) {
+        if (dial.failure() != null && dial.hasConnected() && now - dial.beganAt >= Timers.HANDSHAKE_STALL_MIN) {
+            hung.retainAll(directory.endpoints()); // a name may stand for ever new IP addresses
+            hung.add(dial.endpoint);
+        } else {
+            hung.remove(dial.endpoint);
+        }
     }
 
     private void dialOpened(Dial dial, long now) {
@@ -168,6 +189,8 @@ final class Pool {
         }
         router.setUpTime.stop();
         boolean isOnlyOne = connectionTo(dial.endpoint) == null;
+        // A member announces a leader only to the clients that it has at that moment, so the waiters may have missed an election.
+        connections().forEach(other -> other.checkWaiters(now));
         connections.add(connection);
         dials.remove(dial);
         connection.watch();
@@ -294,6 +317,9 @@ final class Pool {
             if (now - currentSince > Timers.ANSWER_TIME && search.isUnderWay()) { // a waiter can go without an answer for hours
                 found(connection);
             }
+            if (connection.isRelayed() && cause instanceof Connection.Silence) {
+                search.replaceRelay(connection.relayedTo, now);
+            }
         }
         if (cause instanceof Connection.Redirect redirect) {
             if (current == null) { // it is not logged: behind mapped ports, it is the normal way to the leader
@@ -333,6 +359,8 @@ final class Pool {
         for (Connection connection : connections()) {
             if (!leadsThere.test(connection) && (connection == current || connection.hasWaitingRequest())) {
                 connection.probeAsDeposed(now);
+            } else if (connection != member) { // its relay's follower may have vanished, or the leader's machine may have restarted
+                connection.checkWaiters(now);
             }
         }
         if (current != null && leadsThere.test(current)) {

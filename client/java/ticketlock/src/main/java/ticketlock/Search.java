@@ -41,6 +41,8 @@ final class Search {
     private final Set<Endpoint> triedInRound = new HashSet<>();
     private boolean hadRound;
     private boolean redirected;
+    /** Whether the current connection was a relay that has fallen silent. */
+    private boolean replacesRelay;
     private int callerRounds;
     /** When the first try was made. */
     private long beganAt;
@@ -79,6 +81,7 @@ final class Search {
         named = null;
         lastNamed = null;
         sought = null;
+        replacesRelay = false;
         first = leader;
         previous = leader;
     }
@@ -102,6 +105,7 @@ final class Search {
         restart();
         name(leader, now);
         first = member;
+        replacesRelay = false;
         lateSince = NONE; // an election explains the late answer
     }
 
@@ -109,6 +113,18 @@ final class Search {
         name(leader, now);
         first = null;
         redirected = true;
+    }
+
+    /**
+     * Asks for another relay at once, after the current one has fallen silent. Finding out again that the leader is out of reach would take
+     * the time that a short lease has left.
+     */
+    void replaceRelay(String leader, long now) {
+        if (sought == null) { // otherwise a newer one has been announced
+            name(leader, now);
+            named = null;
+        }
+        replacesRelay = true;
     }
 
     /** Records that a member has named its leader. An announcement does not count, because the leader sends those too. */
@@ -131,7 +147,7 @@ final class Search {
 
     /** Reports whether to ask this member for a relay. A leader that is only full or slow must get no more load. */
     boolean needsRelayFrom(Endpoint member, long now) {
-        if (sought == null || !isUnderWay() || now < beganAt + Timers.RELAY_AFTER) {
+        if (sought == null || !isUnderWay() || now < beganAt + Timers.RELAY_AFTER && !replacesRelay) {
             return false;
         }
         List<Endpoint> leaders = directory.endpointsOf(sought);
@@ -147,7 +163,7 @@ final class Search {
         return hasSpareToEveryMember() || namesStranger && isUnderWay() && now >= beganAt + Timers.SECOND_DIAL_TIME;
     }
 
-    /** The search would then only probe, and never dial. */
+    /** The search would then only probe, and never dial, although a balancer may have tied the spare to a member without a leader. */
     private boolean hasSpareToEveryMember() {
         List<Connection> spares = pool.connections().stream().filter(each -> !each.wasCurrent).toList();
         return directory.endpoints().stream().allMatch(each -> spares.stream().anyMatch(spare -> !spare.endpoint.isAnotherServer(each)));
@@ -253,7 +269,7 @@ final class Search {
 
     /** Begins a round if the pause is over, and returns when it is. */
     private long beginRound(long now, Pace pace) {
-        long dueAt = redirected && !hadRound ? now : roundBeganAt + (long) (jitter * pace.pause(callerRounds));
+        long dueAt = (redirected || replacesRelay) && !hadRound ? now : roundBeganAt + (long) (jitter * pace.pause(callerRounds));
         if (dueAt <= now) {
             triedInRound.clear();
             beginPause(now);

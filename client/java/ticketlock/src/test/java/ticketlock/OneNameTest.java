@@ -74,6 +74,28 @@ class OneNameTest extends Scene {
         assertEquals(2, count("dial"));
     }
 
+    @Test
+    void theLookupOfAnOlderLeaderNeitherDelaysNorOverridesANewerOne() throws Exception {
+        client.close();
+        client = newClient(address(NAME), address("b.test"));
+        holdWithSpare(request());
+        setName(a, b, c);
+        pass(SECOND);
+        a.close();
+        awaitWarning("could not connect");
+        stalledHost = "c.test";
+        announce(b, address("c.test"));
+        settle();
+        announce(b, address("b.test"));
+        Frame check = b.expect('P');
+        int dials = count("dial");
+        stallIsOver.complete(null);
+        settle();
+        b.answer(check, 'K');
+        hold(request(), b);
+        assertEquals(dials, count("dial"));
+    }
+
     /** A member that restarts announces the leader when it learns of it. */
     @Test
     void aSlowLeaderThatIsAnnouncedByItsOwnNameCostsNoPosition() throws Exception {

@@ -67,6 +67,21 @@ class ProgressTest extends Scene {
         expectDialAfter(Timers.ANSWER_TIME - SECOND);
     }
 
+    @Test
+    void aGrantThatWasUnderWayDoesNotReinstateAFormerLeader() throws Exception {
+        client.close();
+        client = newClient(address("a.test"), address("b.test"));
+        holdWithSpare(request());
+        Caller<Held> waiter = new Caller<>(request()::acquire);
+        Frame acquire = a.expect('X');
+        announce(b, address("b.test"));
+        a.expect('R');
+        a.answer(acquire, 'A', FakeServer.TOKEN + 1);
+        waiter.get();
+        new Caller<>(request()::acquire);
+        b.expect('X');
+    }
+
     /** The server is behind with its work, and a new connection would add to that. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -185,9 +200,10 @@ class ProgressTest extends Scene {
     @Test
     void aSpareThatARedirectNamesAfterALateAnswerGetsAProbeFirst() throws Exception {
         holdWithSpare(shortLease());
-        dialsInLoop = true;
         expectRenewal();
         pass(Timers.ANSWER_TIME);
+        b.stallNextDial().close(); // the search has passed over the silent spare
+        awaitWarning("could not connect");
         b.send("\n");
         settle();
         a.send("M" + address("b.test") + "\n");

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.RelayingCluster.Greeting;
@@ -124,6 +125,13 @@ class RelayTest extends Scene {
         return waiter;
     }
 
+    private void sendKeepAlives() throws Exception {
+        for (Session session : cluster.open()) {
+            session.send("\n");
+        }
+        exchange();
+    }
+
     private int waiters() {
         return cluster.sessions.stream().mapToInt(session -> session.waiters).sum();
     }
@@ -173,10 +181,7 @@ class RelayTest extends Scene {
     void aLateRenewalIsRelayedWithinASecond() throws Exception {
         holdALock();
         run(ALL_CONNECTED);
-        for (Session session : cluster.open()) {
-            session.send("\n");
-        }
-        exchange();
+        sendKeepAlives();
         assertEquals(3, cluster.open().size());
         cluster.sendsKeepAlives = false;
         first.cut();
@@ -206,6 +211,61 @@ class RelayTest extends Scene {
         cluster.relays().get(0).member.isFrozen = true;
         run(MINUTE);
         assertTrue(held.isValid());
+    }
+
+    /** If its spares are silent, it dials. One of the two orders has the leader next, and that dial gets its short head start. */
+    @ParameterizedTest
+    @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+    void aHolderWhoseRelayFallsSilentAsksTheOtherFollowerAtOnce(boolean isReversed, boolean hearsSpares) throws Exception {
+        give(isReversed ? List.of(first, third, second) : cluster.members);
+        first.cut();
+        holdALock();
+        run(ALL_CONNECTED);
+        Session relay = cluster.relays().get(0);
+        int requests = relay.requests;
+        assertTrue(runUntil(() -> relay.requests > requests, MINUTE));
+        relay.member.isFrozen = true;
+        sendKeepAlives();
+        cluster.sendsKeepAlives = false;
+        cluster.asked.clear();
+        assertTrue(runUntil(() -> relay.requests > requests + 1, MINUTE));
+        run(SECOND);
+        if (hearsSpares) {
+            sendKeepAlives();
+        }
+        run(Timers.ANSWER_TIME - SECOND + (hearsSpares ? 0 : Timers.RELAY_AFTER + 100 * MILLISECOND));
+        assertEquals(1, cluster.asked.size());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aLeaderWhoseHandshakesHangIsReachedThroughARelay(boolean isCutAfterOneDial) throws Exception {
+        first.greeting = Greeting.NONE;
+        Caller<Held> caller = call(request()::acquire);
+        assertTrue(runUntil(() -> !cluster.sessions.isEmpty(), SECOND));
+        if (isCutAfterOneDial) {
+            first.cut();
+        }
+        long within = (isCutAfterOneDial ? Timers.SECOND_DIAL_TIME : Timers.DIAL_LIMIT) + 2 * Timers.BACKOFF_MAX;
+        assertTrue(runUntil(() -> cluster.grants > 0, within));
+        assertTrue(caller.get().isValid());
+    }
+
+    @Test
+    void aLeaderCountsAsSlowAgainOnceADialHasEndedOtherwise() throws Exception {
+        first.greeting = Greeting.NONE;
+        cluster.refusal = "it is Monday";
+        call(request()::acquire);
+        assertTrue(runUntil(() -> !cluster.asked.isEmpty(), Timers.DIAL_LIMIT + 2 * Timers.BACKOFF_MAX));
+        for (Session session : cluster.open()) {
+            if (session.member == first) {
+                session.send("sha256 nonce\nEauth_failed\n");
+            }
+        }
+        run(2 * Timers.BACKOFF_MAX);
+        cluster.asked.clear();
+        run(Timers.DIAL_LIMIT / 2);
+        assertEquals(List.of(), cluster.asked);
     }
 
     @ParameterizedTest
@@ -253,10 +313,11 @@ class RelayTest extends Scene {
         assertRelays(0);
     }
 
-    @Test
-    void aRelayThatNobodyAskedForEndsTheConnection() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"", " it is Monday"})
+    void aReplyAboutARelayThatNobodyAskedForIsAProtocolError(String refusal) throws Exception {
         Caller<Held> waiter = waitForAHeldKey();
-        cluster.sessions.get(0).send("Y" + second.address + "\n");
+        cluster.sessions.get(0).send("Y" + second.address + refusal + "\n");
         exchange();
         assertTrue(waiter.failsWith(LockException.class).getMessage().contains("matches no request"));
     }
@@ -286,6 +347,32 @@ class RelayTest extends Scene {
         assertEquals(requests, relay.requests);
         useAFreeKey(0);
         assertEquals(1, cluster.asked.size());
+    }
+
+    @Test
+    void aWaiterLeavesAVanishedRelayWhenTheSameLeaderIsElectedAgain() throws Exception {
+        first.cut();
+        waitForAHeldKey();
+        run(2 * MINUTE);
+        sendKeepAlives();
+        Member vanished = cluster.relays().get(0).member;
+        vanished.cut();
+        for (Session session : cluster.open()) {
+            session.send("L" + first.address + "\n");
+        }
+        assertTrue(runUntil(() -> waiters() == 2, Timers.ANSWER_TIME + 3 * SECOND));
+    }
+
+    /** A balancer may tie the connection that asks for a relay to a member that is cut off from the others. */
+    @Test
+    void aBalancerIsDialledAnewAfterNoLeaderInPlaceOfARelay() throws Exception {
+        give(List.of(second));
+        third.knowsLeader = false;
+        call(request()::acquire);
+        run(Timers.RELAY_AFTER - 25 * MILLISECOND);
+        second.balanced.addAll(List.of(third, third, first));
+        assertTrue(runUntil(() -> cluster.grants > 0, Timers.RETRY_TIME));
+        assertFalse(cluster.asked.isEmpty());
     }
 
     /** The client may have probed the new leader's spare just before the election, and have been relayed just after it. */

@@ -31,6 +31,7 @@ final class RelayingCluster implements AutoCloseable {
         String nonceSuffix = ".r.d.q";
         /** A frozen member sends nothing, but its system still accepts dials. */
         boolean isFrozen;
+        boolean knowsLeader = true;
         /** Unless this is empty, the address is a load balancer that picks these members in turn. The last one stays. */
         final Deque<Member> balanced = new ArrayDeque<>();
 
@@ -150,7 +151,12 @@ final class RelayingCluster implements AutoCloseable {
             char op = frame.charAt(0);
             String key = frame.substring(textStart(frame)).split(" ")[0];
             if (op == 'Y') {
-                return answerRelayRequest(frame.charAt(1) == 1, key);
+                asked.add(new Asked(clock.now, frame.charAt(1) == 1));
+            }
+            if (!member.knowsLeader) {
+                return "Eno_leader\n";
+            } else if (op == 'Y') {
+                return answerRelayRequest(key);
             } else if (!relayed && member != leader) {
                 return "M" + leader.address + "\n";
             } else if (op == 'X' && key.equals("held")) {
@@ -164,8 +170,7 @@ final class RelayingCluster implements AutoCloseable {
             return (op == 'P' ? 'K' : id.equals(number(Request.NO_TOKEN)) ? 'N' : op) + id + key + "\n";
         }
 
-        private String answerRelayRequest(boolean wantsReserve, String key) {
-            asked.add(new Asked(clock.now, wantsReserve));
+        private String answerRelayRequest(String key) {
             String notHeld = "N" + number(Request.NO_TOKEN) + key + "\n";
             if (member == leader) {
                 return notHeld;

@@ -97,4 +97,43 @@ class SilentAcquireTest extends Scene {
         router().loop.damaged(new OutOfMemoryError());
         expectProbeAfter(Timers.ASK_AFTER);
     }
+
+    /** A member announces a leader only to the clients that it has at that moment. */
+    @Test
+    void waitersCheckTheirConnectionWhenAnotherOpens() throws Exception {
+        holdWithSpare(request());
+        startWaiter();
+        passWaiting(Timers.ASK_AFTER);
+        b.hangUp();
+        pass(Timers.SPARE_DELAY_MAX);
+        a.expectNothing();
+        b.awaitConnection();
+        expectOrdinaryProbe();
+    }
+
+    /** Its machine may have restarted, which leaves the old connection silent. */
+    @Test
+    void waitersCheckTheirConnectionWhenAnotherAnnouncesItsLeader() throws Exception {
+        client.close();
+        client = newClient(address("a.test"), address("b.test"));
+        holdWithSpare(request());
+        announce(b, address("a.test")); // nobody waits yet
+        settle();
+        startWaiter();
+        passWaiting(Timers.ASK_AFTER);
+        announce(a, address("a.test"));
+        settle();
+        a.expectNothing();
+        announce(b, address("a.test"));
+        expectOrdinaryProbe();
+    }
+
+    /** Expects a probe at a that is late after the usual time, which the search shows by asking b. */
+    private void expectOrdinaryProbe() throws Exception {
+        a.expect('R');
+        passAlive(Timers.ANSWER_TIME - 1, b);
+        b.expectNothing();
+        pass(1);
+        b.expect('R');
+    }
 }

@@ -125,7 +125,7 @@ final class Connection {
     private Call probe;
     private long probeLateAt = NEVER;
     /** The unanswered probe that asks whether it leads to the leader, or null. That one is never late. */
-    private Call scout;
+    private Call leaderProbe;
     /** When it is reset because another connection has done better, if requests still wait here. */
     private long losesAt = NEVER;
     private long lingersUntil = NEVER;
@@ -180,7 +180,7 @@ final class Connection {
     }
 
     boolean hasOpenProbe() {
-        return probe != null || scout != null;
+        return probe != null || leaderProbe != null;
     }
 
     /** Reports whether it may become the current connection. */
@@ -190,12 +190,12 @@ final class Connection {
 
     /** Reports whether it has yet to answer whether it leads to the leader. The search gives it no request meanwhile. */
     boolean isProbed() {
-        return scout != null;
+        return leaderProbe != null;
     }
 
     /** Returns since when it has been probed. */
     long probedAt() {
-        return scout.sentAt;
+        return leaderProbe.sentAt;
     }
 
     boolean isSilent(long now) {
@@ -313,7 +313,7 @@ final class Connection {
 
     /** Sends a probe that asks whether it leads to the leader, and is never late. No other such probe may be under way. */
     void sendProbe(Request request, long now) {
-        scout = sendUnrouted(request, now);
+        leaderProbe = sendUnrouted(request, now);
     }
 
     private Call sendUnrouted(Request request, long now) {
@@ -478,7 +478,7 @@ final class Connection {
 
     /** If the follower relays, the leader's answer to the probe comes next. */
     private void relayAnswered(String text) throws IOException {
-        if (scout == null || !scout.request.asksForRelay || isRelayed()) {
+        if (leaderProbe == null || !leaderProbe.request.asksForRelay || isRelayed()) {
             throw LockException.protocol("the response " + Reply.RELAY + " for " + Quoting.quote(text) + " matches no request");
         }
         String[] parts = text.split(" ", 2);
@@ -498,7 +498,7 @@ final class Connection {
         }
         byToken.clear();
         unanswered = 0;
-        scout = null;
+        leaderProbe = null;
         hasRefusedProbe = true;
     }
 
@@ -528,8 +528,8 @@ final class Connection {
         if (!hasAnswered()) {
             firstDecidedAt = arrivedAt;
         }
-        if (call == scout) {
-            scout = null;
+        if (call == leaderProbe) {
+            leaderProbe = null;
         }
         if (call.showsProgress(arrivedAt)) {
             progressed(call);

@@ -160,7 +160,7 @@ class ProgressTest extends Scene {
     /** If only the client's packets are lost, keep-alives still arrive. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aConnectionThatOnceWorkedCostsOnlyAHeadStartInASecondCut(boolean hasKeepAlive) throws Exception {
+    void aConnectionThatOnceWorkedGetsOnlyAProbeInASecondCut(boolean hasKeepAlive) throws Exception {
         hold(shortLease(), a);
         renewOnASecondConnection();
         if (hasKeepAlive) {

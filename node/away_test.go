@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 
 	"ticketing/consensus"
@@ -10,7 +11,10 @@ import (
 	"ticketing/proto"
 )
 
-const awayTime = consensus.MonotonicTime(edge.AwayTime)
+const (
+	awayTime    = edge.AwayTime
+	gracePeriod = consensus.MonotonicTime(lock.GracePeriod)
+)
 
 // awayScene has a holder of "k", whose token is 1001, and two waiters for it.
 type awayScene struct {
@@ -18,9 +22,14 @@ type awayScene struct {
 	holder, first, second *edge.Conn
 }
 
+// newAwayScene begins after the grace period, in which the table itself would keep the positions.
 func newAwayScene(t *testing.T, codecOfFirst edge.Codec, change ...func(*Config)) *awayScene {
+	return newAwaySceneAt(t, gracePeriod+second, codecOfFirst, change...)
+}
+
+func newAwaySceneAt(t *testing.T, sinceStart consensus.MonotonicTime, codecOfFirst edge.Codec, change ...func(*Config)) *awayScene {
 	r := newReplica(t, change...)
-	r.pass(consensus.MonotonicTime(lock.GracePeriod) + second) // until then, the table itself would keep the positions
+	r.pass(sinceStart)
 	s := &awayScene{r, r.open(extended), r.open(codecOfFirst), r.open(extended)}
 	s.wait(s.holder, 1, 0)
 	if codecOfFirst == (edge.V2{}) {
@@ -144,28 +153,24 @@ func TestAConnectionThatIsAwayIsNotCounted(t *testing.T) {
 	}
 }
 
-func TestTheOldestThatIsAwayMakesRoomWhenSlotsRunShort(t *testing.T) {
+func TestAConnectionThatIsAwayNeedsNoSlot(t *testing.T) {
 	s := newAwayScene(t, extended)
 	s.edge.Leave(s.first, s.now)
-	s.edge.Leave(s.second, s.now)
-	for range exchange.SlotsMax - 2 {
-		s.edge.Open(extended, edge.Client{})
+	heir := s.open(extended)
+	if exchange.SlotOf(heir.ID()) != exchange.SlotOf(s.first.ID()) {
+		t.Fatal("the slot is not used again")
 	}
-	s.settle()
-	var left []uint64
-	s.node.Table().Queue("k", func(w *lock.WaiterInfo) bool {
-		left = append(left, w.Owner)
-		return true
-	})
-	if len(left) != 1 || left[0] != lock.HashRequest(3) {
-		t.Errorf("the waiters are %v", left)
-	}
+	s.wait(heir, 4, 0)
+	s.releaseKey()
+	s.passAway(awayTime)
+	s.expect(heir, "") // neither the grant nor the disconnect was for it
+	s.expectWaiters(4)
 }
 
 func TestAStoppingLeaderReleasesWhatItGrantsToAWaiterThatIsAway(t *testing.T) {
 	s := newAwayScene(t, extended)
 	s.edge.Leave(s.first, s.now)
-	s.edge.Close(s.second)
+	s.edge.Leave(s.second, s.now)
 	s.release(s.holder, "k", 1001)
 	s.submit()
 	s.node.Drain()
@@ -179,7 +184,7 @@ func TestAWaiterThatIsAwayKeepsItsPositionThroughAHandover(t *testing.T) {
 	tr := newTrio(t)
 	old := tr.leader(nil)
 	tr.follower(old)
-	graceEnds := old.now + consensus.MonotonicTime(lock.GracePeriod) + second
+	graceEnds := old.now + gracePeriod + second
 	tr.pass(func() bool { return old.now > graceEnds })
 	holder, first, other := old.open(extended), old.open(extended), old.open(extended)
 	for i, c := range []*edge.Conn{holder, first, other} {
@@ -197,4 +202,147 @@ func TestAWaiterThatIsAwayKeepsItsPositionThroughAHandover(t *testing.T) {
 	next.release(holder, "k", 1001)
 	tr.pass(func() bool { return len(next.got[holder]) > 0 })
 	next.expect(first, "A 1002 2 k")
+}
+
+// In the grace period a disconnect detaches a waiter, which then keeps its position even if its turn comes.
+func TestAWaiterThatLeavesInTheGracePeriodIsNotPassed(t *testing.T) {
+	s := newAwaySceneAt(t, gracePeriod-awayTime, extended)
+	s.edge.Leave(s.first, s.now)
+	s.wait(s.holder, 4, 0)
+	s.releaseKey()
+	s.expect(s.second, "A 1002 3 k")
+	s.passAway(awayTime - 1)
+	again := s.open(extended)
+	s.wait(again, 2, 1)
+	s.release(s.second, "k", 1002)
+	s.settle()
+	s.expect(again, "A 1003 2 k")
+}
+
+func TestAWaiterHasItsWholeTimeToReturnAroundTheEndOfTheGracePeriod(t *testing.T) {
+	for _, left := range []consensus.MonotonicTime{awayTime, awayTime - 1, 1, 0} {
+		s := newAwaySceneAt(t, gracePeriod-left, extended)
+		s.edge.Leave(s.first, s.now)
+		s.passAway(0)
+		s.passAway(awayTime - 1)
+		again := s.open(extended)
+		s.wait(again, 2, 1)
+		s.releaseKey()
+		s.expect(again, "A 1002 2 k")
+	}
+}
+
+func withSmallestWindow(c *Config) { c.WindowBytes, c.MaxInflight = 1, 1<<16 }
+
+func TestARetryThatIsQueuedInTimeKeepsItsPosition(t *testing.T) {
+	s := newAwayScene(t, extended, withSmallestWindow)
+	s.edge.Leave(s.first, s.now)
+	s.passAway(awayTime - 1)
+	again := s.open(extended)
+	s.flood(again, 1000)
+	s.wait(again, 2, 1)
+	s.now++
+	s.edge.CloseAway(s.now)
+	s.settle()
+	s.got[again] = nil
+	s.releaseKey()
+	s.expect(again, "A 1002 2 k")
+	s.expectEmptyQueues()
+}
+
+func TestALateDisconnectWaitsOnlyForTheRetriesOfItsOwnWaiters(t *testing.T) {
+	s := newAwayScene(t, extended, withSmallestWindow)
+	s.edge.Leave(s.first, s.now)
+	s.edge.Leave(s.second, s.now)
+	again := s.open(extended)
+	s.flood(again, 5000)
+	s.wait(again, 3, 1)
+	s.now += awayTime
+	s.edge.CloseAway(s.now)
+	s.runRounds(6)
+	s.expectWaiters(3)
+
+	s.edge.Leave(again, s.now) // its retry is still queued, and goes with it
+	s.now += awayTime
+	s.edge.CloseAway(s.now)
+	s.runRounds(6)
+	s.expectWaiters()
+	if s.node.queues.empty() {
+		t.Error("the backlog was decided too soon")
+	}
+}
+
+// expectWaiters checks the request numbers in the queue of "k".
+func (r *replica) expectWaiters(numbers ...uint64) {
+	r.t.Helper()
+	var got, want []uint64
+	r.node.Table().Queue("k", func(w *lock.WaiterInfo) bool {
+		got = append(got, w.Owner)
+		return true
+	})
+	for _, n := range numbers {
+		want = append(want, lock.HashRequest(n))
+	}
+	if !slices.Equal(got, want) {
+		r.t.Errorf("the waiters are %v, want %v", got, want)
+	}
+}
+
+func TestAWaiterKeepsItsPositionWhenItsSecretIsReplaced(t *testing.T) {
+	s := newAwayScene(t, extended)
+	rights := &team{"A", "k"}
+	old := s.openAs(rights)
+	s.wait(old, 4, 0)
+	s.wait(s.second, 5, 0)
+	s.settle()
+	rights.letters = ""
+	s.edge.DismissRevoked(old)
+	s.edge.Leave(old, s.now)
+	s.passAway(awayTime - 1)
+	s.wait(s.openAs(&team{"A", "k"}), 4, 1)
+	s.passAway(awayTime)
+	s.expectWaiters(2, 3, 4, 5)
+}
+
+func TestAWaiterThatReturnsIsWithinItsQuotaAndIsNotCountedAsRefused(t *testing.T) {
+	s := newAwayScene(t, extended, func(c *Config) {
+		c.Quotas = func() Quotas { return Quotas{"A": {Waiters: 1, Keys: 1, Connections: 1}} }
+	})
+	old := s.openNamed("A")
+	s.wait(old, 4, 0)
+	s.wait(s.second, 5, 0)
+	s.settle()
+	s.edge.Leave(old, s.now)
+	again := s.openNamed("A")
+	again.Surplus = true
+	s.wait(again, 4, 1)
+	s.passAway(awayTime)
+	s.expectWaiters(2, 3, 4, 5)
+	s.edge.TakeTraffic(func(counted *edge.Traffic) {
+		if counted.Refusals > 0 {
+			t.Errorf("nobody was refused, but the traffic is %+v", counted)
+		}
+	})
+}
+
+// Each costs an entry, so a long row of them would hold the key up for as long as they are away.
+func TestARowOfWaitersThatAreAwayEndsWithTheirTime(t *testing.T) {
+	s := newAwayScene(t, extended, func(c *Config) { c.MaxInflight = 100 })
+	for number := range uint64(50) {
+		s.wait(s.first, 10+number, 0)
+	}
+	last := s.open(extended)
+	s.wait(last, 4, 0)
+	s.settle()
+	s.edge.Leave(s.first, s.now)
+	s.edge.Leave(s.second, s.now)
+	s.release(s.holder, "k", 1001)
+	for end := s.now + awayTime + second; s.now < end; s.now += second / 4 {
+		s.edge.CloseAway(s.now)
+		s.flush()
+		s.sync()
+	}
+	if got := s.tally(last); got != "A:1" {
+		t.Errorf("the waiter behind them was answered %q", got)
+	}
 }

@@ -22,22 +22,36 @@ import (
 //   - A request with the same token on its connection, because clients match answers by that order. See queues.go.
 //   - The Identify command that names its caller, because the table checks the name of the caller's secret. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
+//   - If it is a late disconnect, the retries of that connection's waiters. See retries.go.
 
 // admit gives an edge's commands their place in the log, or queues them. Commands without a connection are never
-// queued, because they free the keys of grants that the edge could not deliver. A disconnect waits only for the queued
-// commands of its own connection.
+// queued, because they free the keys of grants that the edge could not deliver. Nor are disconnects.
 func (n *Node) admit(b *exchange.Batch, commands []byte) {
-	if b.Disconnect && n.queues.conns[b.Conn] != nil {
-		n.closeQueued(n.queues.conns[b.Conn])
+	if b.Disconnect {
+		if !b.Late || !n.queues.retries.holdBack(b.Conn) {
+			n.disconnect(b.Conn)
+		}
 		return
 	}
-	neverQueued := b.Conn == 0 || b.Disconnect
+	neverQueued := b.Conn == 0
 	fitsNow := n.queues.empty() && n.pending.unproposedBytes() < n.window.entry && n.hasRoom()
 	if neverQueued || fitsNow {
 		commands = n.place(b, commands)
 	}
 	if len(commands) > 0 {
 		n.queues.add(b, commands, n.renewsHeldLock)
+		if b.Supersedes {
+			n.noteRetries(b, commands)
+		}
+	}
+}
+
+// disconnect gives the disconnect of c its place in the log, behind the queued commands of c.
+func (n *Node) disconnect(c lock.Conn) {
+	if queued := n.queues.conns[c]; queued != nil {
+		n.closeQueued(queued)
+	} else {
+		n.pending.add(lock.AppendDisconnect(nil, c))
 	}
 }
 
@@ -48,6 +62,7 @@ func (n *Node) closeQueued(c *connQueues) {
 	for _, r := range c.allRuns() {
 		kept := lock.DeleteRequests(r.commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
 		n.queues.setCommands(r, append([]byte(nil), kept...)) // a copy frees the memory of the rest
+		n.queues.retries.forget(r)
 	}
 	if c.bytes == 0 {
 		n.queues.remove(c)
@@ -100,6 +115,7 @@ func (n *Node) fillEntry() (renewalBytes int) {
 		}
 	}
 	q.tombstones.age()
+	n.resumeDisconnects()
 	return renewalBytes
 }
 

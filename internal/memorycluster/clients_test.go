@@ -86,7 +86,7 @@ func (w *world) sendRequests() {
 	for _, c := range w.clients {
 		isLate := c.open != nil && w.now > c.open.sent+c.open.wait+2*time.Second
 		if c.conn != nil && (!c.at.isRunning() || c.conn.State() != edge.Open || isLate) {
-			c.disconnect()
+			w.disconnect(c)
 		}
 		if c.open != nil || w.now < c.nextAt {
 			continue
@@ -98,16 +98,16 @@ func (w *world) sendRequests() {
 	}
 }
 
-func (c *client) disconnect() {
+func (w *world) disconnect(c *client) {
 	if c.conn != nil {
-		c.at.edge.Close(c.conn)
+		c.at.edge.Leave(c.conn, w.clock(c.at.process.host))
 	}
 	c.at, c.conn, c.open = nil, nil, nil
 }
 
 func (w *world) sendRequest(c *client, to *replica) {
 	if codec := (edge.V2{Extended: to.edge.Extended(), Detailed: to.edge.Detailed(), Jobs: to.edge.Jobs()}); c.at != to || c.codec != codec {
-		c.disconnect()
+		w.disconnect(c)
 		c.at, c.codec, c.conn = to, codec, to.edge.Open(codec, edge.Client{})
 		c.conn.Context = c
 	}
@@ -161,6 +161,7 @@ func trusted(lease time.Duration) time.Duration { return time.Duration(float64(l
 
 // submitRequests comes before a replica's round.
 func (w *world) submitRequests(r *replica) {
+	r.edge.CloseAway(w.clock(r.process.host)) // each tick has a round, so this needs no timer
 	var submission exchange.Submission
 	r.edge.TakeSubmission(&submission)
 	r.Submit(0, &submission)

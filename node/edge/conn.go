@@ -67,8 +67,7 @@ type Conn struct {
 	undelivered grants
 	traffic     connTraffic
 
-	hasNumberedAcquire bool                    // its client has sent an acquire that a retry can replace
-	awayUntil          consensus.MonotonicTime // 0 unless it is away; see away.go
+	hasNumberedAcquire bool // its client has sent an acquire that a retry can replace
 }
 
 // ID returns the connection's number in the log.

@@ -49,7 +49,7 @@ type Edge struct {
 	free     []int       // the indexes of the slots without a connection
 	dirty    []*Conn     // connections for VisitChanged; some may have been closed since
 	deferred []lock.Conn // connections that are owed a redirect; some may have been closed since
-	away     []*Conn     // the oldest first; see away.go
+	away     []awayConn  // the oldest first
 
 	// Codecs get pointers to these, which would otherwise cost an allocation each time.
 	request Request
@@ -83,9 +83,6 @@ func (e *Edge) Stamps() bool { return e.view.Stamps }
 
 // Open adds an authenticated connection.
 func (e *Edge) Open(codec Codec, client Client) *Conn {
-	if len(e.free) == 0 && len(e.slots) == exchange.SlotsMax && len(e.away) > 0 {
-		e.closeOldestAway() // --max-conns does not count it
-	}
 	if len(e.free) == 0 {
 		if len(e.slots) == exchange.SlotsMax {
 			panic(fmt.Sprintf("BUG: more than %d connections on one edge", exchange.SlotsMax))
@@ -106,27 +103,22 @@ func (e *Edge) Open(codec Codec, client Client) *Conn {
 	return s.conn
 }
 
-// Close removes a connection. The grants in its Output are released, and its waiters
-// leave their queues. Releases and renewals that were admitted still take effect.
-func (e *Edge) Close(c *Conn) {
-	if e.find(c.id) != c || c.isAway() {
+// Leave removes a connection that has ended at the time now. The grants in its Output are released, and so is any that
+// is still to come. Its waiters leave their queues, though perhaps only at a later CloseAway. Releases and renewals
+// that were admitted still take effect.
+func (e *Edge) Leave(c *Conn, now consensus.MonotonicTime) {
+	if e.find(c.id) != c {
 		panic(fmt.Sprintf("BUG: connection %#x is not open", c.id))
 	}
-	e.remove(c)
-	e.submission.Counts.Conns--
-}
-
-// remove logs the disconnect of c, and frees its slot.
-func (e *Edge) remove(c *Conn) {
 	if e.leads() {
 		c.undelivered.each(e.releaseUndelivered)
-		last := exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Disconnect: true}
-		e.submission.Extend(last, lock.AppendDisconnect(e.submission.Commands, c.id))
+		e.disconnect(c, now)
 	}
 	e.endTraffic(c)
 	i := exchange.SlotOf(c.id)
 	e.slots[i].conn, c.dirty = nil, false
 	e.free = append(e.free, i)
+	e.submission.Counts.Conns--
 }
 
 // find returns the connection with that number, or nil if it has been closed.
@@ -142,7 +134,7 @@ func (e *Edge) eachConn(f func(*Conn)) { e.VisitSlots(0, len(e.slots), f) }
 // VisitSlots calls f for the connections in n slots, beginning at the slot first. It reports whether more slots follow.
 func (e *Edge) VisitSlots(first, n int, f func(*Conn)) (more bool) {
 	for _, s := range e.slots[first:min(first+n, len(e.slots))] {
-		if s.conn != nil && !s.conn.isAway() {
+		if s.conn != nil {
 			f(s.conn)
 		}
 	}
@@ -211,9 +203,7 @@ func (e *Edge) VisitSomeChanged(n int, f func(*Conn)) (more bool) {
 }
 
 func (e *Edge) markDirty(c *Conn) {
-	if c.isAway() {
-		e.discardOutput(c)
-	} else if !c.dirty {
+	if !c.dirty {
 		c.dirty = true
 		e.dirty = append(e.dirty, c)
 	}

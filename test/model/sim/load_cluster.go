@@ -121,6 +121,14 @@ func (m *loadMember) wantRound() {
 	}
 }
 
+// closeAway calls CloseAway now, and again whenever the edge asks for that.
+func (m *loadMember) closeAway() {
+	if next := m.edge.CloseAway(consensus.MonotonicTime(m.run.now)); next != 0 {
+		m.run.at(Time(next), m.closeAway)
+	}
+	m.wantRound()
+}
+
 func (m *loadMember) round() {
 	m.wanted = false
 	m.run.after(m.submit(), m.decide)

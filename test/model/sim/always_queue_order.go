@@ -10,7 +10,8 @@ import (
 )
 
 // alwaysQueueOrder checks that no acquire passes a waiter that came before it, by its stamp if it has one. That
-// includes one that has come back after a change of leader, and under rules 6 one for several keys that may still do so.
+// includes one that has come back within awayTime of a break or after a change of leader, and under rules 6 one for several
+// keys that may still come back after such a change.
 // It sees only the requests in log order and their answers, delivered or not. It knows nothing of holders or room.
 type alwaysQueueOrder struct {
 	now      Time // log time
@@ -201,8 +202,11 @@ func (a *alwaysQueueOrder) command(sim *Simulation, c *lockmodel.Command) {
 	case lockmodel.Withdraw:
 		a.remove(func(x *waiter) bool { return x.keptUntil != 0 && isNumbered(x.Command) && x.Owner == c.Owner })
 	case lockmodel.Gone:
-		until := max(a.graceEnd, sim.checks.replay.session(c.Conn).keptUntil)
-		a.detach(sim, until, func(x *waiter) bool { return x.keptUntil == 0 && x.Conn == c.Conn })
+		s := sim.checks.replay.session(c.Conn)
+		until := max(a.graceEnd, s.keptUntil)
+		lost := func(x *waiter) bool { return x.keptUntil == 0 && x.Conn == c.Conn }
+		a.detach(sim, max(until, s.awayUntil), func(x *waiter) bool { return lost(x) && isNumbered(x.Command) })
+		a.detach(sim, until, lost)
 	}
 }
 
@@ -274,6 +278,9 @@ func (a *alwaysQueueOrder) inherit(sim *Simulation, x *waiter) {
 			sim.checks.stats.ResumedByOwner++
 		case x.Try > old.Try && x.Limit == old.Limit:
 			sim.checks.stats.ResumedByRepeat++
+			if !detached && old.isAway(sim) {
+				sim.checks.stats.ResumedAfterBreak++
+			}
 		default:
 			return false
 		}
@@ -300,6 +307,9 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool, rece
 	if replaces {
 		sim.checks.stats.Regranted++
 	}
+	if !atOnce && x.isAway(sim) {
+		sim.checks.stats.PassedWhileAway++
+	}
 	if x.resumed && !atOnce {
 		sim.checks.stats.GrantedAfterResuming++
 	}
@@ -319,6 +329,11 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool, rece
 			checkQueueOrder.failf("%v got a key of %v, which the detached waiter with number %04x had reserved", x.request(sim), keyList(y.keys), uint16(y.Owner))
 		}
 	}
+}
+
+// isAway reports whether the connection of the attached waiter x has ended.
+func (x *waiter) isAway(sim *Simulation) bool {
+	return sim.checks.replay.session(x.Conn).awayUntil != 0
 }
 
 func (x *waiter) request(sim *Simulation) *op {

@@ -29,6 +29,7 @@ const (
 	checkLimits        Check = "limits"
 	checkQueueOrder    Check = "queue-order"
 	checkGhosts        Check = "ghosts"
+	checkAway          Check = "dead-waiters"
 	checkKnownOutcomes Check = "known-outcomes"
 	checkListings      Check = "listings"
 	checkInspects      Check = "inspects"
@@ -69,7 +70,7 @@ var Checks = append([]Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
-	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
+	checkLimits, checkQueueOrder, checkGhosts, checkAway, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }, loadChecks...)
 

@@ -26,6 +26,7 @@ var features = []feature{
 	{memberChanges, 1.0 / 3, drawChanges},
 	{"pools and holder IDs", 0.5, drawJobs},
 	{"stamps", 0.5, drawStamps}, // of the runs with pools and holder IDs
+	{"absences", 0.3, drawAbsences},
 }
 
 // drawFeatures adds the features that the seed has to p.

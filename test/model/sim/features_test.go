@@ -18,6 +18,7 @@ var hasFeature = map[string]func(*Params) bool{
 	memberChanges:            (*Params).changesMembers,
 	"pools and holder IDs":   (*Params).hasJobs,
 	"stamps":                 func(p *Params) bool { return p.Jobs.Stamped > 0 },
+	"absences":               func(p *Params) bool { return p.Absences.Killed > 0 },
 }
 
 // drawnSeeds is how many seeds these tests draw, from 1 on. A hundred would lack some pair by chance.

@@ -16,8 +16,9 @@ import (
 //
 //   - The cluster: load_params.go says how fast it is, load_cluster.go runs it, load_queueing.go says what queueing
 //     costs, and load_faults.go disturbs it.
-//   - The clients: load_holders.go, load_jobs.go, load_waiters.go, load_devices.go, load_quotas.go and load_probes.go.
-//     Each kind checks its own answers. They send requests with load_caller.go, over the connections of load_conn.go.
+//   - The clients: load_holders.go, load_jobs.go, load_waiters.go, load_absentee.go, load_devices.go, load_quotas.go and
+//     load_probes.go. Each kind checks its own answers. They send requests with load_caller.go, over the connections of
+//     load_conn.go.
 //   - What holds for all clients: load_shares.go says how long a request may take, and load_order.go which
 //     requests it may overtake.
 
@@ -97,6 +98,7 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 	r.drawClients()
 	r.drawDevicePool(seed)
 	interrupt := r.drawInterruption()
+	r.drawAbsentee(seed)
 	r.startHolders()
 
 	for _, start := range r.starts {

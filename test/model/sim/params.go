@@ -44,6 +44,8 @@ type Params struct {
 	// CommitNoticesMax is that of consensus.Config.
 	CommitNoticesMax int
 
+	Absences AbsenceParams
+
 	Network NetworkParams
 	Client  ClientParams
 	Sharing SharingParams

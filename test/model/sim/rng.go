@@ -28,6 +28,7 @@ const (
 	streamInspects
 	streamLoad
 	streamJobs
+	streamAbsences
 )
 
 func newRNG(seed, name uint64) rng {

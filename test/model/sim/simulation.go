@@ -40,7 +40,7 @@ type Simulation struct {
 	reduction Reduction
 	faults    []fault // that the reduction leaves
 
-	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand, jobRand rng
+	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand, jobRand, absenceRand rng
 
 	// faulty: faults have not ended yet.
 	faulty bool
@@ -174,6 +174,7 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 		changeRand:  newRNG(seed, streamChanges),
 		inspectRand: newRNG(seed, streamInspects),
 		jobRand:     newRNG(seed, streamJobs),
+		absenceRand: newRNG(seed, streamAbsences),
 		lostStores:  map[consensus.StoreID]*image{},
 		faulty:      true,
 		trace:       trace{out: opt.Trace, keep: opt.Explain, hash: seed},

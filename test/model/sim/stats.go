@@ -19,15 +19,17 @@ type Stats struct {
 	Vanished                        int // clients that left without closing
 	CutOff                          int // clients that did not read
 
-	Shared, AtLimit                 int // locks held beside others; of these, the last that fitted
-	ReaderBursts                    int // of more readers than one entry grants
-	Repeats, BadRepeats             int // that were answered
-	Regranted                       int // repeats of a request whose grant was lost
-	OvertakenTries                  int // logged after a later try or the withdrawal
-	Withdrawals, CrossedGrants      int // answered; grants that came after one was sent
-	ResumedByOwner, ResumedByRepeat int // positions in a queue
-	GrantedAfterResuming            int
-	Forced                          int // releases by an operator
+	Shared, AtLimit                    int // locks held beside others; of these, the last that fitted
+	ReaderBursts                       int // of more readers than one entry grants
+	Repeats, BadRepeats                int // that were answered
+	Regranted                          int // repeats of a request whose grant was lost
+	OvertakenTries                     int // logged after a later try or the withdrawal
+	Withdrawals, CrossedGrants         int // answered; grants that came after one was sent
+	ResumedByOwner, ResumedByRepeat    int // positions in a queue
+	GrantedAfterResuming               int
+	ResumedAfterBreak, PassedWhileAway int // waiters whose connection had ended, in the same term
+	KilledCalls                        int // that were neither repeated nor withdrawn
+	Forced                             int // releases by an operator
 
 	HeavyBursts, SupersededWhileHeld int
 	OverQuota                        int // acquires that were refused for it

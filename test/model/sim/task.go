@@ -309,7 +309,7 @@ func (t *task) unknown(o *op) {
 	case o.unanswered != nil:
 		o.unanswered()
 	case o.call != nil:
-		o.call.retry()
+		o.call.lost(o)
 	case t.grant != nil && c.sim.clientRand.chance(0.7):
 		t.plan(c.think(), t.release)
 	case t.grant != nil:

@@ -67,7 +67,7 @@ func (j *judge) judgeOrder(winner *call, before *table) {
 		switch {
 		case p.lost && (p.rejoinedAt == 0 || p.rejoinedAt+orderMargin > arrivedAt):
 			excuse = p.excuse
-		case (before.hasDetached(c) || j.table.hasDetached(c)) && j.mayBeReturning(c): // the same entry may have brought its retry
+		case j.table.wasDetached(c, before) && j.mayBeReturning(c):
 			excuse = turnBeforeReturn
 		}
 		j.find(inOrder, excuse, c, "%v, which reached the leader at %.2f, passes %v, which did at %.2f", winner, arrivedAt.Seconds(), c, c.arrivedAt().Seconds())

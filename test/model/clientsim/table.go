@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node"
 )
@@ -12,6 +13,7 @@ import (
 // table is what the judge has last seen of the lock table.
 type table struct {
 	slot        uint64
+	ballot      consensus.Ballot // of the leader that has proposed that slot
 	grants      []*grant
 	waiters     []queued
 	connections map[string]*connection // by name
@@ -69,14 +71,14 @@ func (j *judge) tryOf(id lock.Identity) (*call, try) {
 	return c, c.tries[i]
 }
 
-// readTable is called whenever a member has applied entries up to slot. The first to do so is nearly always the leader.
-func (j *judge) readTable(from node.TableReader, slot uint64) {
+// readTable is called whenever a member has applied entries up to last. The first to do so is nearly always the leader.
+func (j *judge) readTable(from node.TableReader, last *consensus.Chosen) {
 	t := &j.table
-	if slot <= t.slot {
+	if uint64(last.Slot) <= t.slot {
 		return
 	}
 	before := *t
-	t.slot = slot
+	t.slot, t.ballot = uint64(last.Slot), last.Origin
 	t.grants = j.readGrants(from)
 	t.waiters = j.readWaiters(from)
 	for _, c := range j.open {
@@ -136,9 +138,11 @@ func (t *table) waiterOf(c *call) *queued {
 	return nil
 }
 
-func (t *table) hasDetached(c *call) bool {
-	q := t.waiterOf(c)
-	return q != nil && q.isDetached
+// wasDetached reports whether c may have been detached at some time since before. One step of the table can bring a new
+// leader's first entry, a grant and the retry of c.
+func (t *table) wasDetached(c *call, before *table) bool {
+	was, is := before.waiterOf(c), t.waiterOf(c)
+	return was != nil && was.isDetached || is != nil && is.isDetached || was != nil && is != nil && t.ballot != before.ballot
 }
 
 func (j *judge) updateFreeSince(c *call) {

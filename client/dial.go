@@ -22,8 +22,9 @@ type attempt struct {
 	done    chan struct{}
 	err     error // set before done is closed
 	// socket is set once a dial has its TCP connection, and waits for the handshakes.
-	socket atomic.Pointer[net.Conn]
-	queued atomic.Bool // the dial waits for its turn; see crowd.go
+	socket      atomic.Pointer[net.Conn]
+	connectTime time.Duration // how long that has taken; set before socket
+	queued      atomic.Bool   // the dial waits for its turn; see crowd.go
 
 	asksForRelay bool // it is a probe, and was sent as a request for a relay
 }
@@ -225,6 +226,7 @@ func (p *pool) dial(ctx context.Context, e *endpoint, a *attempt) (*conn, error)
 	if err != nil {
 		return nil, err
 	}
+	a.connectTime = p.client.now() - a.beganAt
 	p.client.keyring.reload(&p.client.log)
 	a.socket.Store(&raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })

@@ -17,18 +17,18 @@ import (
 // asksForRelay reports whether a probe on cn should ask for a relay. It does not while some server may be a leader that is
 // only slow or full, because a relay would add to its load. The caller holds mu.
 func (p *pool) asksForRelay(cn *conn) bool {
-	s := &p.search
+	s, now := &p.search, p.client.now()
 	if p.current.Load() != nil || !cn.codec.relays() || cn.wasCurrent || cn.isRelayed() {
 		return false
 	}
-	if !s.begun || s.hint.name == "" || p.client.now()-s.beganAt < relayAfter && !s.replacesRelay {
+	if !s.begun || s.hint.name == "" || now-s.beganAt < relayAfter && !s.replacesRelay {
 		return false
 	}
 	if leader := s.hint.lastNamed(); leader != nil {
-		return !leader.isReached()
+		return !leader.isReached(now)
 	}
 	// Any endpoint may be the leader under another address, except for one that has named it.
-	return !slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return e.named != s.hint.name && e.isReached() })
+	return !slices.ContainsFunc(p.endpoints(), func(e *endpoint) bool { return e.named != s.hint.name && e.isReached(now) })
 }
 
 // replaceRelay has the new search ask for another relay at once, after the current one has fallen silent. Finding out
@@ -39,12 +39,25 @@ func (p *pool) replaceRelay(silent *conn) {
 	p.search.replacesRelay = true
 }
 
-// isReached reports whether e has turned the client away, or its latest dial waits only for the handshakes or a processor.
-// An earlier dial may have connected just before a cut. And once a handshake has run out of time, the next may hang
-// for the same reason, such as a port that drops large packets. The caller holds the pool's mu.
-func (e *endpoint) isReached() bool {
-	latest := e.youngestDial()
-	return errors.Is(e.trouble, errTurnedAway) || latest != nil && latest.isUnderWay() && !e.handshakeHung
+// isReached reports whether e has turned the client away, or a dial to it waits only for the handshakes or a processor.
+// Once a handshake has run out of time, the next may hang for the same reason, such as a port that drops large packets.
+// The caller holds the pool's mu.
+func (e *endpoint) isReached(now time.Duration) bool {
+	return errors.Is(e.trouble, errTurnedAway) || e.hasDialUnderWay(now) && !e.handshakeHung
+}
+
+// hasDialUnderWay goes by the latest dials, because an earlier one may have connected just before a cut. But the dial
+// after a connected one shows a cut only once it has had twice as long to connect, since the server may be far away.
+func (e *endpoint) hasDialUnderWay(now time.Duration) bool {
+	for i, a := range e.dials {
+		if i == len(e.dials)-1 {
+			return a.isUnderWay()
+		}
+		if a.isConnected() && now < e.dials[i+1].beganAt+2*a.connectTime {
+			return true
+		}
+	}
+	return false
 }
 
 // handleRelayReply treats a refusal as a redirect. Otherwise the connection leads to the leader from now on.

@@ -330,6 +330,30 @@ func TestALeaderThatIsFullOrSlowGetsNoRelayedClients(t *testing.T) {
 	}
 }
 
+// The second dial to a distant leader takes a while to connect, which is no sign of a cut.
+func TestALeaderThatIsSlowAndDistantGetsNoRelayedClients(t *testing.T) {
+	for _, roundTrip := range []time.Duration{300 * time.Millisecond, time.Second} {
+		withRelayingCluster(t, []string{memberAddrs[1], memberAddrs[0], memberAddrs[2]}, func(t *testing.T, c *relayingCluster) {
+			dial, greet := c.env.client.dialer, c.env.greet
+			c.env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+				pass(roundTrip)
+				return dial(ctx, addr)
+			}
+			c.env.greet = func(s *session, addr string) bool {
+				if pass(roundTrip); addr == memberAddrs[0] {
+					pass(8 * time.Second)
+				}
+				return greet(s, addr)
+			}
+			_, err := c.env.client.Acquire(t.Context(), "free")
+			wantErrors(t, err)
+			if asked := c.askedRelays(); len(asked) > 0 {
+				t.Errorf("with a round trip of %v, it has asked %v", roundTrip, asked)
+			}
+		})
+	}
+}
+
 // The leader's port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial had connected.
 func TestALeaderWhoseHandshakesHangIsReachedThroughARelay(t *testing.T) {
 	for name, trial := range map[string]struct {

@@ -184,6 +184,7 @@ func (c *conn) queue(cl *call, offersToRead bool) error {
 	c.out, cl.echo = c.codec.append(c.out, cl)
 	c.calls.add(cl)
 	c.count(cl, 1)
+	c.probeWithinBurst(cl)
 	c.findReader(cl, offersToRead)
 	c.flush(c.open == 1 && !c.crowded.Load() && cl.renews == nil) // background renewals come in batches
 	return nil

@@ -205,6 +205,15 @@ func (c *conn) askAfterWaiter(cl *call) {
 	}
 }
 
+// probeWithinBurst puts a probe behind cl, which is being queued, if that ends a long run of unanswered requests. An
+// overloaded server may take minutes for a burst of waiters, and answers none of them. A single probe behind them all would
+// be late, and again on each connection that they are repeated on. These probes show the progress. The caller holds mu.
+func (c *conn) probeWithinBurst(cl *call) {
+	if cl.number-c.checkedUpTo >= requestsPerProbe && cl.request.wait > 0 && c.features.extended {
+		c.probeSoon(probing)
+	}
+}
+
 // checkWaiters asks whether the server still answers, if requests wait here and nothing has raised that question yet.
 func (c *conn) checkWaiters() {
 	c.mu.Lock()

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -92,6 +93,49 @@ func TestAnOverloadedServerIsNotTakenForADeadOne(t *testing.T) {
 	}
 }
 
+// answerInRounds is an overloaded leader, whose connections take turns. It keeps acquires of "held…" waiting.
+func (env *testEnv) answerInRounds(round time.Duration, requestsPerRound int) func(*session) {
+	return func(s *session) {
+		s.sendKeepAlives()
+		for read := 0; ; read++ {
+			r, ok := s.next()
+			if !ok {
+				return
+			}
+			answer := map[proto.Op][]byte{opQ: granted(r, 5), proto.OpRelease: notHeld(r), proto.OpWithdraw: withdrawn(r)}[r.Op]
+			if r.Op != opQ || !strings.HasPrefix(string(r.Key), "held") {
+				time.AfterFunc(time.Duration(1+read/requestsPerRound)*round, func() { s.send(answer) })
+			}
+		}
+	}
+}
+
+// A new connection would be answered sooner, but only until the same acquires were repeated there.
+func TestABurstOfAcquiresIsNotRepeatedAtAnOverloadedServer(t *testing.T) {
+	for name, trial := range map[string]struct {
+		key              string
+		round            time.Duration
+		requestsPerRound int
+	}{
+		"they join a queue":               {"held", 100 * time.Millisecond, 20},
+		"they are granted in slow rounds": {"free", 2 * answerTimeAfterStall, 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+				env.serve("a:1", env.answerInRounds(trial.round, trial.requestsPerRound))
+				for i := range 2000 {
+					go env.client.Acquire(context.Background(), fmt.Sprint(trial.key, i), WithLease(time.Hour))
+					pass(time.Microsecond)
+				}
+				pass(time.Minute)
+				if dials := env.dialled("a:1"); len(dials) > 1 {
+					t.Errorf("dials at %v", dials)
+				}
+			})
+		})
+	}
+}
+
 // The first connection stays open after its late answer, and is as dead as the second when the next cut comes. If only
 // the client's packets are lost, a keep-alive still arrives on it.
 func TestAConnectionThatOnceWorkedCostsNoLockInASecondCut(t *testing.T) {
@@ -175,7 +219,7 @@ func TestWaitersShareOneProbeAndABusyConnectionNeedsNone(t *testing.T) {
 						}
 					}
 				})
-				for range 1000 {
+				for range requestsPerProbe - 2 {
 					env.waitInBackground()
 					pass(askAfter / 2000)
 				}

@@ -79,10 +79,10 @@ func TestCancelledAcquiresAreWithdrawnOnTheirConnection(t *testing.T) {
 		env.serveInTurn("a:1", func(s *session) {
 			waiting := map[uint64]bool{}
 			for range n {
-				waiting[s.want(opQ).Owner] = true
+				waiting[s.wantAmongProbes(opQ).Owner] = true
 			}
 			for i := range n {
-				r := s.want(proto.OpWithdraw)
+				r := s.wantAmongProbes(proto.OpWithdraw)
 				delete(waiting, r.Owner)
 				s.send([][]byte{timedOut(r), granted(r, 5)}[i%2], withdrawn(r))
 			}
@@ -90,7 +90,11 @@ func TestCancelledAcquiresAreWithdrawnOnTheirConnection(t *testing.T) {
 				t.Errorf("%d still wait", len(waiting))
 			}
 			s.send(granted(s.want(opQ), 6))
-			s.wantEnd()
+			for r, ok := s.next(); ok; r, ok = s.next() {
+				if r.Token != noToken { // the last acquire may have followed so many open withdrawals that it gets a probe
+					t.Errorf("a further request %q", r.Op)
+				}
+			}
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), askAfter/2)
 		defer cancel()

@@ -195,6 +195,19 @@ func (s *session) want(op proto.Op) proto.Request {
 	return r
 }
 
+// wantAmongProbes is want, but first answers the probes that a burst of acquires brings.
+func (s *session) wantAmongProbes(op proto.Op) proto.Request {
+	s.t.Helper()
+	r, ok := s.next()
+	for ; ok && r.Token == noToken; r, ok = s.next() {
+		s.send(notHeld(r))
+	}
+	if !ok || r.Op != op {
+		s.t.Errorf("server: got request %q (connection open: %v), want %q", r.Op, ok, op)
+	}
+	return r
+}
+
 // keepWaiting lets d pass while an acquire waits, and answers the probe that follows it.
 func (s *session) keepWaiting(d time.Duration) {
 	s.t.Helper()

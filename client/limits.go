@@ -39,6 +39,8 @@ const (
 	// askAfter is how long an acquire waits in silence before a probe follows it. It is no less than briefWait, so that
 	// an acquire which is answered sooner needs no alarm for it.
 	askAfter = time.Second
+	// requestsPerProbe is how many requests of a burst a server must get through in answerTime. See probeWithinBurst.
+	requestsPerProbe = 256
 	// denialWaitMin is the shortest wait whose early end is taken for a missing right.
 	denialWaitMin = 500 * time.Millisecond
 

@@ -83,10 +83,12 @@ func (j *judge) excuseForLostGrant(c *call, g *grant) Excuse {
 	switch {
 	case !j.mayBeReturning(c):
 		return noExcuse
-	case g.try.connection.endedAt != 0 && j.w.now() < g.at+c.lease: // the leader has taken back what it could not deliver
+	case j.w.now() >= g.at+c.lease-decisionTime:
+		return unheardGrant
+	case g.try.connection.endedAt != 0: // the leader has taken back what it could not deliver
 		return turnBeforeReturn
 	}
-	return unheardGrant
+	return noExcuse
 }
 
 func (j *judge) excuseForLeaving(c *call, q *queued) Excuse {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -112,5 +113,20 @@ func TestTheBoundsFollowFromTheTimersOfTheClients(t *testing.T) {
 		if !regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%d$`, name, value.Milliseconds())).Match(timers) {
 			t.Errorf("%s is not %v in timers.txt", name, value)
 		}
+	}
+}
+
+// A waiter may still be on a dead connection for a while after each fault. That alone excuses no grant that ends.
+func TestAGrantThatEndsEarlyOnAnOpenConnectionHasNoExcuse(t *testing.T) {
+	const lease = 5 * second
+	for age, want := range map[time.Duration]Excuse{second: noExcuse, lease: unheardGrant} {
+		synctest.Test(t, func(t *testing.T) {
+			j := newWorld(planOf(nil)).judge
+			c := &call{user: user{client: clientMachine(0)}, lease: lease}
+			time.Sleep(age)
+			if got := j.excuseForLostGrant(c, &grant{call: c, try: try{connection: &connection{}}}); got != want {
+				t.Errorf("after %v, the excuse is %q", age, got)
+			}
+		})
 	}
 }

@@ -102,6 +102,14 @@ class SilentAcquires(DoubtCase):
         self.assertGreaterEqual(len(times), 9)
         self.assertGreaterEqual(min(b - a for a, b in itertools.pairwise(times)), timers.ASK_AFTER - SLACK)
 
+    def test_a_stream_of_acquires_does_not_wake_the_keeper_for_each(self) -> None:
+        self.world.holders[b"taken"] = b"rival's!", b""
+        ticks = self.enterContext(mock.patch.object(self.router, "tick", wraps=self.router.tick))
+        for number in range(250):  # 20 s
+            self.ask("taken")
+            self.ask(f"k{number}", lease=LONG_LEASE)
+        self.assertLess(ticks.call_count, 60)
+
     def test_a_lane_serves_the_next_caller_after_its_waiter_and_the_probe(self) -> None:
         self.connect(with_lanes=True)
         self.world.holders[b"taken"] = b"rival's!", b""
@@ -214,6 +222,27 @@ class AfterALateAnswer(DoubtCase):
         )
         self.assertHeld(hold)
 
+    def test_an_announced_leader_gets_the_requests_without_a_probe(self) -> None:
+        for announcer in B, C:  # so its spare has been silent, or has not
+            with self.subTest(announcer=announcer):
+                self.setUp()
+                self.router = self.new_router(f"{A}:1,{B}:1,{C}:1")
+                self.hold(lease=LONG_LEASE)
+                self.wait(61)
+                spares = {link.ip: link for link in self.world.links[1:]}
+                self.world.links[0].silent = True
+                for member in self.world.members.values():
+                    member.unreachable = True
+                hold = self.ask("free", wait=0)
+                self.wait(timers.ANSWER_TIME)
+                self.world.frames.clear()
+                self.world.leader = C
+                spares[announcer].say(f"L{C}:1\n".encode())
+                self.wait(SLACK)
+                self.assertHeld(hold)
+                probes = [frame for frame in self.world.sent("probe") if frame.link is spares[C]]
+                self.assertEqual(len(probes), 1)  # the one that outdoes the connection in doubt
+
     def test_a_holder_wastes_no_head_start_on_silent_spares(self) -> None:
         self.router = self.new_router(f"{A}:1,{B}:1,{C}:1")
         self.hold()
@@ -259,6 +288,17 @@ class MissedElections(DoubtCase):
                 self.world.cut(B)
                 self.wait(timers.SPARE_DELAY_MAX + GIVEN_UP_AFTER + timers.ANSWER_TIME_MIN + SLACK)
                 self.assertEqual(self.world.sent("X")[-1].link.ip, B)
+
+    def test_an_announcement_ends_a_grace_that_has_begun(self) -> None:
+        self.connect()
+        self.world.links[0].silent, self.world.leader = True, B
+        hold = self.ask("free", wait=0)
+        self.wait(timers.ANSWER_TIME)
+        self.assertEqual((self.world.links[0].is_open, self.world.sent("probe")[-1].link.ip), (True, B))
+        self.world.elect(B)
+        self.wait(SLACK)
+        self.assertFalse(self.world.links[0].is_open)
+        self.assertHeld(hold)
 
     def test_only_waiters_cause_a_probe_and_none_for_their_own_announcement(self) -> None:
         for has_waiter, announcer, probes in (True, B, 1), (True, A, 0), (False, B, 0):

@@ -1,5 +1,10 @@
 """A change of leader needs no handshake, on a simulated cluster."""
 
+import contextlib
+import itertools
+from collections.abc import Iterator
+from unittest import mock
+
 from simulated import A, B, C, SimulatedCase
 
 
@@ -181,3 +186,51 @@ class Election(SparesCase):
                 self.ask()
                 self.wait(0.5)
                 self.assertTrue(self.dials_since(began))
+
+
+class LongRoundTrips(SparesCase):
+    """The members name the leader by an address that the client does not know, so it has to try each."""
+
+    round_trips = range(200, 1001, 50)  # in milliseconds
+
+    @contextlib.contextmanager
+    def slow_network(self, round_trip: int, trips_per_dial: float) -> Iterator[None]:
+        self.world.leader_name = "unknown.test:1"
+        for member in self.world.members.values():
+            member.handshake_time = (trips_per_dial - 1) * round_trip / 1000
+        with mock.patch("simulated.TRIP", round_trip / 1000):
+            yield
+
+    def test_a_dial_to_a_follower_does_not_outrun_the_probe_of_the_leader_again_and_again(self) -> None:
+        for round_trip, successor in itertools.product(self.round_trips, (B, C)):
+            with self.subTest(round_trip=round_trip, successor=successor):
+                self.setUp()
+                self.hold_with_spares()
+                with self.slow_network(round_trip, trips_per_dial=1.5):
+                    self.world.elect(successor, self.world.leader_name)
+                    self.wait(round_trip / 1000 - 0.05)
+                    self.world.cut(A)
+                    caller = self.ask("other")
+                    self.wait(8)
+                self.assertHeld(caller)
+
+    def test_a_lane_does_not_keep_the_search_from_the_leader(self) -> None:
+        """Each redirect has the lanes probed, and each of those probes is late."""
+
+        def dials(round_trip: int, has_lane: bool) -> int:
+            self.setUp()
+            self.hold_with_spares()
+            self.hold("lane", lease=900, blocking=has_lane)
+            for link in self.world.links[:3]:
+                link.silent = True
+            began = self.world.time
+            with self.slow_network(round_trip, trips_per_dial=3.5):
+                caller = self.ask("other")
+                while not caller.token:
+                    self.assertLess(self.world.time, began + 60)
+                    self.wait(0.1)
+            return len(self.dials_since(began))
+
+        for round_trip in self.round_trips:
+            with self.subTest(round_trip=round_trip):
+                self.assertLessEqual(dials(round_trip, True), dials(round_trip, False) + 1)

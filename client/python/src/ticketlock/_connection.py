@@ -46,6 +46,7 @@ class Owner(Protocol):
     greetings: Greetings
     connections: list["Connection"]  # each adds and removes itself
 
+    def tick_by(self, time: float) -> None: ...
     def wants_reserve(self) -> bool: ...
     def on_ready(self, connection: "Connection") -> None: ...
     def on_decided(self, connection: "Connection", request: Request) -> None: ...
@@ -64,6 +65,7 @@ class Connection:
         self.decided_at = -math.inf  # when the server last answered a request
         self.progress_at = -math.inf  # when an answer last showed that the server is working through the requests
         self.checked_up_to = -1  # the tries up to this serial have arrived, or a probe that can be late follows them
+        self.ask_at = math.inf  # when to look for a silent acquire; they share it, so none costs a wake-up of its own
         self.has_connected = False  # by TCP
         self.ready = False  # the server has greeted, so requests can be sent
         self.retired = False  # it takes no more requests
@@ -79,7 +81,7 @@ class Connection:
         self.deposed = False  # another leader has been announced since the server last showed progress
         self.in_doubt = False
         self.doubt_at = math.inf  # when the doubt began, or will begin unless the server shows progress
-        self.late_sent_at = math.inf  # when the oldest request was sent that has been late since the last progress
+        self.late_sent_at = math.inf  # of the oldest that has been late since the last progress, except a hasty probe
         self.grace_from = math.inf  # in doubt: when the first open answer has had its full ANSWER_TIME
         self.reset_at = math.inf  # known once another connection has done better
         self.probe: Request | None = None  # the latest that checks on the connection, and can be late
@@ -139,9 +141,18 @@ class Connection:
         request.connection, request.max_lease = self, self.max_lease
         request.serial = next(self._serials)
         request.wait = wait
-        request.ask_at = request.sent_at + ASK_AFTER if wait > ASK_AFTER else math.inf
         request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
+        if wait > ASK_AFTER and request.sent_at + ASK_AFTER < self.ask_at:
+            self.ask_at = request.sent_at + ASK_AFTER
+            self._owner.tick_by(self.ask_at)
+
+    def next_ask_at(self) -> float:
+        """Return when the oldest acquire needs a probe that is not known to have arrived, and has none behind it."""
+        newest_first = (each for requests in reversed(self.pending.values()) for each in requests)
+        waiters = (each for each in newest_first if each.wait > ASK_AFTER)
+        unchecked = itertools.takewhile(lambda each: each.serial > self.checked_up_to, waiters)
+        return min((each.sent_at + ASK_AFTER for each in unchecked if each.is_open), default=math.inf)
 
     def has_open_probe(self) -> bool:
         return self.probe is not None and self.probe.is_open

@@ -42,8 +42,19 @@ class Doubts:
         connection.suspected = True
         self._router.tick_by(-math.inf)
 
+    def depose(self, connection: Connection) -> None:
+        """Another leader has been announced. Waiters would be passed there, so this connection gets no grace."""
+        connection.deposed = True
+        if connection.reset_at < math.inf:
+            connection.reset_at = -math.inf
+        self.suspect(connection)
+
     def on_late(self, connection: Connection, request: Request, time: float) -> None:
-        connection.late_sent_at = min(connection.late_sent_at, request.sent_at)
+        # The hasty probe of a suspect accuses no other connection. After an election, it would hit the busy new leader.
+        # And on a long round trip it is always late, so it would keep the search from those that have just opened.
+        accuses_others = request.origin is not Origin.PROBE or request.answer_time > ANSWER_TIME_MIN
+        if accuses_others:
+            connection.late_sent_at = min(connection.late_sent_at, request.sent_at)
         if connection.in_doubt:
             return
         # A server that is working through other requests is only busy. The doubt begins when those stop too.
@@ -51,8 +62,7 @@ class Doubts:
         if time < connection.doubt_at:
             self._router.tick_by(connection.doubt_at)
             return
-        # The hasty probe of a suspect accuses no others. After an election, it would hit the busy new leader.
-        if request.origin is not Origin.PROBE or request.answer_time > ANSWER_TIME_MIN:
+        if accuses_others:
             # Lanes and the current connection take the same way. Or callers would find them dead one after the other.
             for other in self._router.connections:
                 if other is not connection and (other is self._router.current or isinstance(other, Lane)):
@@ -64,10 +74,14 @@ class Doubts:
         if connection is self._router.current and not connection.has_open_probe():
             self._router.probe(connection, ANSWER_TIME)
 
-    def ask_after(self, connection: Connection, acquire: Request) -> None:
-        """Follow a silent acquire with a probe. Its key may be held, or it may never have arrived."""
-        if connection.checked_up_to < acquire.serial:
+    def ask_after_acquires(self, connection: Connection, time: float) -> float:
+        """Follow a silent acquire with a probe, since it may never have arrived. Return when to check again."""
+        if time >= connection.ask_at:
+            connection.ask_at = connection.next_ask_at()
+        if time >= connection.ask_at:
+            connection.ask_at = math.inf
             self._router.probe(connection, ANSWER_TIME)
+        return connection.ask_at
 
     def check_waiters(self, connection: Connection) -> None:
         """There may have been an election. Waiters have no answer that could be late, so give them one."""

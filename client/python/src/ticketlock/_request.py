@@ -58,7 +58,6 @@ class Request:
     serial: int = 0  # higher for each try that its connection sends
     sent_at: float = 0
     wait: float = 0  # for how long the server may queue it
-    ask_at: float = math.inf  # when a probe follows it, if it is an acquire that is still waiting
     late_at: float = math.inf
 
     @property
@@ -72,7 +71,7 @@ class Request:
 
     @property
     def due_at(self) -> float:
-        return min(self.deadline, self.ask_at, self.late_at) if self.is_open else math.inf
+        return min(self.deadline, self.late_at) if self.is_open else math.inf
 
 
 def new_probe(frame: wire.Frame, answer_time: float = ANSWER_TIME) -> Request:

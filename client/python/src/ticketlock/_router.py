@@ -121,9 +121,9 @@ class Router:
             lane.read()
 
     def watch(self, request: Request) -> None:
-        """Look at the request when it needs a probe, when it is late, and at its deadline."""
+        """Look at the request when it is late, and at its deadline."""
         self._alarms.changed.add(request)
-        self.tick_by(min(request.deadline, request.ask_at, request.late_at))
+        self.tick_by(min(request.deadline, request.late_at))
 
     def drop(self, request: Request) -> None:
         request.over = True
@@ -255,8 +255,7 @@ class Router:
         for other in self.connections:
             in_use = other is self.current or isinstance(other, Lane) or any(other.calls())
             if in_use and not leads_there(other):
-                other.deposed = True
-                self._doubts.suspect(other)
+                self._doubts.depose(other)
             elif other is not connection:  # its relay may have vanished, or the leader's machine may have restarted
                 self._doubts.check_waiters(other)
         self.tick_by(-math.inf)
@@ -462,19 +461,16 @@ class Router:
             connection.close(_NOT_NEEDED)  # this frees no lock: --release-on-disconnect rules out relays
         elif not connection.retired:
             self.tick_by(min(self._doubts.check(connection, time), connection.silent_at))
-            if is_lane and not connection.ended:
-                connection.watch()  # this lets callers have it again
+            if not connection.ended:
+                self.tick_by(self._doubts.ask_after_acquires(connection, time))
+                if is_lane:
+                    connection.watch()  # this lets callers have it again
 
     def _on_due(self, request: Request, time: float) -> None:
         if time >= request.deadline:
             self._fail(request, self._error())
             if isinstance(request.connection, Connection) and time < request.late_at:
                 self._doubts.on_given_up(request.connection)
-        elif time >= request.ask_at:
-            request.ask_at = math.inf
-            self._alarms.changed.add(request)
-            if isinstance(request.connection, Connection):
-                self._doubts.ask_after(request.connection, request)
         elif isinstance(connection := request.connection, Connection):
             request.late_at = time + request.answer_time
             self._alarms.changed.add(request)

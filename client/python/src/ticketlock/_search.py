@@ -170,6 +170,7 @@ class Search:
     def on_announcement(self, address: str, announcer: Endpoint) -> None:
         self._begin_anew(address)
         self._hint, self._announcer = address, announcer
+        self._heard_since = -math.inf  # an election explains the late answer
 
     def replace_relay(self, leader: str, time: float) -> None:
         """Ask for another relay at once. Finding out again that the leader is out of reach would cost a short lease."""
@@ -191,10 +192,14 @@ class Search:
     def needs_probe(self, connection: Connection, choice: Choice) -> bool:
         """Report whether an open connection must answer a probe before it gets the requests.
 
-        A probe keeps a spare open if its member does not lead. And after a late answer, any connection may be dead that
-        has shown no progress since, even if keep-alives arrive on it. A probe then costs only a head start.
+        After a late answer, any connection may be dead that has shown no progress since, even if keep-alives arrive on
+        it. A probe then costs only a head start.
+
+        A probe also keeps a spare open if its member does not lead. But one that has answered in this search gets no
+        second probe. A dial to a follower has outrun the first, and another might outrun each further one.
         """
-        return connection.progress_at < self._heard_since or (connection.is_spare and not choice.is_leader)
+        may_follow = connection.is_spare and not choice.is_leader and connection.progress_at < self._began_at
+        return connection.progress_at < self._heard_since or may_follow
 
     def needs_new_dial(self, why: Disconnected, connections: list[Connection], time: float) -> bool:
         """Report whether to close a spare after this refusal. Behind a balancer, only a new dial leads elsewhere."""
@@ -208,7 +213,8 @@ class Search:
 
     def on_doubt(self, connection: Connection, time: float) -> None:
         self._left_at[connection.endpoint] = time
-        if not connection.deposed:  # a firewall that has forgotten one connection has often forgotten all
+        # A firewall that has forgotten one connection has often forgotten all.
+        if not connection.deposed and connection.late_sent_at < math.inf:
             self._heard_since = max(self._heard_since, connection.late_sent_at)
 
     def on_failure(self, endpoint: Endpoint, why: Disconnected, connections: list[Connection], time: float) -> None:

@@ -44,10 +44,8 @@ export class Search {
   private ahead: Connection | undefined;
   private headStartFrom = 0;
   private currentSince = 0;
-  /** When the latest request was sent whose answer has been late. */
+  /** When the latest request was sent whose answer has been late, until a leader has been found or announced. */
   private lateSince = -Infinity;
-  /** Set from a late answer until a leader has been found or announced. */
-  private followsLateAnswer = false;
   /** Set if the search began because a relay fell silent. */
   private replacesRelay = false;
   private readonly alarm = new Reminder((time) => {
@@ -170,12 +168,16 @@ export class Search {
   }
 
   /**
-   * A probe keeps a spare open if its member does not lead. And after a late answer any connection may be dead, even if keep-alives
-   * arrive on it. A probe then costs only a head start, while a request would have to be late too.
+   * After a late answer any connection may be dead, even if keep-alives arrive on it. A probe then costs only a head start, while a
+   * request would have to be late too.
+   *
+   * A probe also keeps a spare open if its member does not lead. But one that has answered in this search gets no second probe.
+   * A dial to a follower has outrun the first, and another might outrun each further one.
    */
   private needsProbe(open: Connection): boolean {
-    const mayBeDead = this.followsLateAnswer && open.progressAt < this.lateSince;
-    return mayBeDead || (!open.wasCurrent && !this.cluster.endpointsOf(this.named).includes(open.endpoint));
+    const mayBeDead = open.progressAt < this.lateSince;
+    const seemsToLead = open.progressAt >= (this.beganAt ?? Infinity) || this.cluster.endpointsOf(this.named).includes(open.endpoint);
+    return mayBeDead || (!open.wasCurrent && !seemsToLead);
   }
 
   private headStartEnd(pace: Pace): number {
@@ -262,7 +264,6 @@ export class Search {
   /** Takes note that the answer to a request of this time is late. `drop` must follow. */
   answerIsLate(connection: Connection, sentAt: number): void {
     this.lateSince = Math.max(this.lateSince, sentAt);
-    this.followsLateAnswer = true;
     if (connection === this.current && connection.relayedTo !== undefined) {
       this.replaceRelay(connection.relayedTo);
     }
@@ -343,7 +344,8 @@ export class Search {
   /** Ends the search if this is the current connection, whose server has shown that it leads. */
   found(connection: Connection): void {
     if (this.hasBegun && connection === this.current) {
-      this.hasBegun = this.followsLateAnswer = false;
+      this.hasBegun = false;
+      this.lateSince = -Infinity;
       this.named = this.leader = this.sought = this.waitingSince = undefined;
       this.presumed = connection.endpoint;
       this.startAnew();
@@ -404,7 +406,7 @@ export class Search {
   /** Takes note that a member has announced a leader. */
   announced(member: Endpoint, leader: string): void {
     this.hasBegun = true;
-    this.followsLateAnswer = false;
+    this.lateSince = -Infinity; // an election explains the late answer
     this.presumed = member;
     this.name(leader);
     this.startAnew();

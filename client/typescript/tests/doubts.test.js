@@ -288,6 +288,19 @@ describe("After a late answer", () => {
     });
   }
 
+  test("a silent spare gets the requests once another member has announced its own", async (t) => {
+    const { world, client, first } = await quietHolder(t, 3);
+    await world.pass(61_000);
+    const [announcer, spare] = world.links.slice(1);
+    first.silent = true;
+    world.members.forEach((member) => (member.handshakeMs = HOUR));
+    const call = client.acquire("free", { waitMs: 0 });
+    await world.pass(3000 + STEPS);
+    world.leader = spare.member;
+    announcer.say(`L${spare.member.address}\n`);
+    await world.within(STEPS, call);
+  });
+
   test("silent spares are passed over", async (t) => {
     const { world, client } = await quietHolder(t, 3);
     await world.pass(61_000);

@@ -105,6 +105,18 @@ describe("An election", () => {
     assert.deepEqual(operations(spares[1]), ["probe", "renew", "acquire"]);
   });
 
+  // Otherwise a dial to a follower could outrun each further probe as well.
+  test("a spare that has answered its probe while a follower had the requests gets no second probe", async (t) => {
+    const { world, client, leader, spares } = await holderWithSpares(t);
+    world.members.forEach((member) => (member.answerMs = 900));
+    leader.handshakeMs = 600;
+    world.leader = Object.assign(spares[1].member, { address: "198.51.100.1:1" });
+    world.cut(leader);
+    await world.within(4000, client.acquire("other"));
+    assert.deepEqual(operations(world.links[3]), ["renew", "acquire"]);
+    assert.deepEqual(operations(spares[1]), ["probe", "renew", "acquire"]);
+  });
+
   test("a caller learns that there is no leader", async (t) => {
     const { world, client } = await holderWithSpares(t);
     loseLeader(world);

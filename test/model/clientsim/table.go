@@ -77,6 +77,9 @@ func (j *judge) readTable(from node.TableReader, last *consensus.Chosen) {
 	if uint64(last.Slot) <= t.slot {
 		return
 	}
+	if last.Origin != t.ballot {
+		j.surveyWays() // a new leader may grant keys before the next sample
+	}
 	before := *t
 	t.slot, t.ballot = uint64(last.Slot), last.Origin
 	t.grants = j.readGrants(from)

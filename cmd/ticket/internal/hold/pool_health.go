@@ -12,7 +12,10 @@ import (
 const (
 	// rebootTime is how long a job keeps a device that has failed, so that a board which reboots after each job stays
 	// with the first one. Only time tells such a board from a dead one.
-	rebootTime = 20 * time.Second
+	rebootTime = 22 * time.Second
+	// patientCheckTime is how long a single check must take to fail to be the device's whole chance. Such a check has
+	// waited for the boot itself, and a second one would only keep later jobs waiting for as long again.
+	patientCheckTime = 20 * time.Second
 	// rebootPauseMin is the least pause before a job keeps the same device again. With a short one, the jobs that have
 	// found a device dead would hold it in turn, and a later job could not find that out.
 	rebootPauseMin = 5 * time.Minute
@@ -72,7 +75,22 @@ func (l *deviceList) allowReboot(key string, began time.Time, contended bool) {
 	}
 	if h.keepUntil.IsZero() || contended && began.Sub(h.keepUntil) > max(h.keepUntil.Sub(h.since), rebootPauseMin) {
 		h.keepUntil = began.Add(rebootTime)
+		if h.failure.at.Sub(began) >= patientCheckTime {
+			h.keepUntil = h.failure.at
+		}
 	}
+}
+
+// nextCheckAt says when a job that keeps these devices checks them again. The last pause ends with rebootTime, so that
+// a board gets all of that time, and later jobs wait for no more than one check beyond it.
+func (l *deviceList) nextCheckAt(keys []string) time.Time {
+	at := time.Now().Add(rereadEvery)
+	for _, key := range keys {
+		if h := l.healthOf(key); h.isInDoubt() && h.keepUntil.Before(at) {
+			at = h.keepUntil
+		}
+	}
+	return at
 }
 
 // giveUpUnlessInDoubt follows allowReboot. If rechecks had the job's own stamp, they would pass all later jobs, again
@@ -89,7 +107,7 @@ func (l *deviceList) giveUpUnlessInDoubt(key string) {
 // mayBeRebooting reports whether it is worth keeping the failed ones among these devices.
 //
 // A job that depends on devices in doubt keeps them even after rebootTime, until it has checked them again. On a busy
-// host each grant has a board that is rebooting, so a large job whose checks take 20 s together would never start.
+// host each grant has a board that is rebooting, so a large job whose checks take 22 s together would never start.
 func (l *deviceList) mayBeRebooting(keys []string) (isWorth bool) {
 	dependsOnDoubt := l.dependsOnDoubt()
 	for _, key := range keys {

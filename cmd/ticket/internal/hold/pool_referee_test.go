@@ -35,7 +35,7 @@ func (job *labJob) isHopeless() bool { return job.check != nil }
 func (job *labJob) cameBefore(other *labJob) bool { return other.came.Sub(job.came) > sameMoment }
 
 // mostDelay is how long a hopeless job may keep a later one from the devices. It has one chance at each, and may be
-// in the middle of a recheck. A chance is 20 s, the pause of 2 s that may begin at their end, and a last check.
+// in the middle of a recheck. A chance is 22 s and a last check.
 func (job *labJob) mostDelay(devices int) time.Duration {
 	check := max(job.checkTime, job.checkWaits)
 	return time.Duration(devices)*(22*time.Second+check) + check

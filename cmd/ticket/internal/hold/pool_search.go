@@ -376,7 +376,6 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 	}
 	began := time.Now()
 	failures, err := s.check(ctx, c, toCheck)
-	c.dueAt = time.Now().Add(rereadEvery)
 	for _, key := range toCheck {
 		if failure := failures[key]; err == nil || failure != nil && failure.isStuck {
 			s.devices.record(key, failure)
@@ -386,6 +385,7 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 			}
 		}
 	}
+	c.dueAt = s.devices.nextCheckAt(keys)
 	switch {
 	case errors.Is(err, errMainEnded):
 		return c.outcomeWithoutCheck(), nil

@@ -175,6 +175,21 @@ func TestChecksOfOtherBoardsDoNotCostALargeJobItsGrant(t *testing.T) {
 	})
 }
 
+// Whether a board is served must not depend on where in the last pause the checks happen to fall.
+func TestAJobWaitsOutABootOf22SecondsWhateverItsCheckTakes(t *testing.T) {
+	t.Parallel()
+	for checkTime := 50 * time.Millisecond; checkTime < patientCheckTime; checkTime += checkTime / 4 {
+		for take := 1; take <= 2; take++ {
+			inLab(t, take, nil, func(l *lab) {
+				l.devices["0"].upAt = time.Now().Add(22 * time.Second)
+				first := l.start(labJob{name: fmt.Sprint("with a check of ", checkTime), take: take, checkTime: checkTime})
+				later := l.start(labJob{name: "later", length: 10 * time.Minute})
+				l.wantToRunInOrder([]*labJob{first, later})
+			})
+		}
+	}
+}
+
 func TestRechecksOfDeadDevicesDoNotProlongAKeptGrant(t *testing.T) {
 	t.Parallel()
 	inLab(t, 6, nil, func(l *lab) {
@@ -391,7 +406,7 @@ func TestJobsThatCannotRunDoNotProlongEachOthersWait(t *testing.T) {
 			jobs = append(jobs, l.queue(small, length)...)
 		}
 		l.wantToRun(jobs...)
-		if took := time.Since(l.began); took > hopeless*(length+rebootTime+rereadEvery) {
+		if took := time.Since(l.began); took > hopeless*(length+rebootTime) {
 			l.Errorf("the jobs that can run have needed %v", took)
 		}
 	})

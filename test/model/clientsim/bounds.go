@@ -11,6 +11,7 @@ const (
 	patientHeadStartMax  = 3 * second
 	patientPauseMax      = 2 * second
 	keepAliveMissed      = 12 * second
+	silenceLimit         = 25 * second
 	relayAfter           = 500 * millisecond
 )
 

@@ -108,6 +108,7 @@ func TestTheBoundsFollowFromTheTimersOfTheClients(t *testing.T) {
 		"PATIENT_HEAD_START_MAX":  patientHeadStartMax,
 		"PATIENT_PAUSE_MAX":       patientPauseMax,
 		"KEEP_ALIVE_MISSED":       keepAliveMissed,
+		"SILENCE_LIMIT":           silenceLimit,
 		"RELAY_AFTER":             relayAfter,
 	} {
 		if !regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%d$`, name, value.Milliseconds())).Match(timers) {

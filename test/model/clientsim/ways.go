@@ -18,17 +18,32 @@ type ways struct {
 	noneUntil time.Duration        // when there last was no way
 	lostAt    [2]time.Duration     // the last two changes that have broken a way, the latest first
 	heard     []time.Duration      // when members have greeted the client, or announced a leader to it
+
+	reachedAt [memberCount]time.Duration // when its links with each member were last open
+	// misledAt is when a member was last elected from which the client had been cut, so recently that it still trusts its spare.
+	misledAt time.Duration
 }
 
 func (w *ways) isOpen() bool { return w.through != [memberCount]bool{} }
 
 // steadySince returns from when the bounds count. If a way has broken before the client could notice that an earlier one
-// had, it may first move from the one to the other, and must then notice again.
+// had, it may first move from the one to the other, and must then notice again. A dead spare at a new leader is the same trap.
 func (w *ways) steadySince() time.Duration {
+	trappedAt := w.misledAt
 	if w.lostAt[1] != 0 && w.lostAt[0] < w.lostAt[1]+answerTime {
-		return max(w.changedAt, w.lostAt[0]+answerTime)
+		trappedAt = max(trappedAt, w.lostAt[0])
 	}
-	return w.changedAt
+	if trappedAt == 0 {
+		return w.changedAt
+	}
+	return max(w.changedAt, trappedAt+answerTime)
+}
+
+func (w *ways) noteElection(leader machine, now time.Duration) {
+	w.changedAt = now
+	if w.links[leader] != [2]bool{true, true} && now < w.reachedAt[leader]+silenceLimit {
+		w.misledAt = now
+	}
 }
 
 func (j *judge) waysOf(client machine) *ways { return &j.ways[client-memberCount] }
@@ -41,18 +56,21 @@ func (j *judge) surveyWays() {
 			j.term = term{leader.machine, ballot, j.w.now()}
 			j.w.noteFault("%v leads", leader.machine)
 			for _, h := range j.w.hosts {
-				j.waysOf(h.machine).changedAt = j.w.now()
+				j.waysOf(h.machine).noteElection(leader.machine, j.w.now())
 			}
 		}
 	}
 	for _, h := range j.w.hosts {
+		ways := j.waysOf(h.machine)
 		var through [memberCount]bool
 		var links [memberCount][2]bool
 		for i, m := range j.w.members {
 			links[i] = [2]bool{j.w.network.links[h.machine][i].isOpen(), j.w.network.links[i][h.machine].isOpen()}
 			through[i] = leader != nil && m.leadsTo(leader) && !m.server.isDraining && j.w.network.connects(h.machine, m.machine)
+			if j.w.network.connects(h.machine, m.machine) {
+				ways.reachedAt[i] = j.w.now()
+			}
 		}
-		ways := j.waysOf(h.machine)
 		if through != ways.through || links != ways.links {
 			ways.changedAt = j.w.now()
 		}

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.lang.reflect.Field;
+import java.net.BindException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -19,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.logging.Logger;
@@ -37,6 +39,12 @@ abstract class Scene {
     static final long MILLISECOND = Limits.MILLISECOND;
     static final long SECOND = Limits.SECOND;
     static final Duration HOUR = Duration.ofHours(1);
+
+    // The system hands out none of these ports, and test/kit/cluster/ports.go avoids those that are taken on b's address.
+    // So nobody takes a member's place while a test has closed it.
+    private static final int FIRST_PORT = 20_000;
+    private static final int LAST_PORT = 32_000;
+    private static final int PORT_TRIES = 1000;
 
     final TestClock clock = new TestClock();
     final Map<String, List<FakeServer>> hosts = new ConcurrentHashMap<>();
@@ -79,11 +87,34 @@ abstract class Scene {
     @BeforeEach
     void start() throws Exception {
         logger.setFilter(record -> !warnings.add(record.getMessage()));
-        a = new FakeServer(".d.q", InetAddress.getLoopbackAddress(), 0, sockets());
-        b = new FakeServer(".d.q", InetAddress.getByName("127.0.0.2"), a.port(), sockets());
-        c = new FakeServer(".d.q", InetAddress.getByName("127.0.0.3"), a.port(), sockets());
+        startMembers();
         hosts.putAll(Map.of(NAME, List.of(a), "a.test", List.of(a), "b.test", List.of(b), "c.test", List.of(c), "all.test", List.of(a, b)));
         client = newClient(address(NAME));
+    }
+
+    /** Tries ports until one is free on all three addresses. */
+    private void startMembers() throws Exception {
+        for (int tries = 1; c == null; tries++) {
+            int port = ThreadLocalRandom.current().nextInt(FIRST_PORT, LAST_PORT);
+            try {
+                b = new FakeServer(".d.q", InetAddress.getByName("127.0.0.2"), port, sockets());
+                a = new FakeServer(".d.q", InetAddress.getLoopbackAddress(), port, sockets());
+                c = new FakeServer(".d.q", InetAddress.getByName("127.0.0.3"), port, sockets());
+            } catch (BindException e) {
+                closeMembers();
+                if (tries == PORT_TRIES) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private void closeMembers() throws IOException {
+        for (FakeServer member : Arrays.asList(a, b, c)) {
+            if (member != null) {
+                member.close();
+            }
+        }
     }
 
     Client newClient(String... addresses) throws Exception {
@@ -96,9 +127,7 @@ abstract class Scene {
         if (client != null) {
             clock.close(client);
         }
-        for (FakeServer member : List.of(a, b, c)) {
-            member.close();
-        }
+        closeMembers();
         logger.setFilter(null);
     }
 

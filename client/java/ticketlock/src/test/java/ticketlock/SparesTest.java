@@ -124,8 +124,8 @@ class SparesTest extends Scene {
         c.expectNothing();
         pass(1);
         c.expect('R');
+        setName(b); // before the refusal, which starts a lookup: c would otherwise get another probe, and a head start
         c.send(NO_LEADER);
-        setName(b);
         pass(Timers.SECOND_DIAL_TIME);
         b.another().expect('P');
         b.expectNothing();

@@ -85,8 +85,6 @@ final class Connection {
     long doubtedAt = NEVER;
     /** The earliest time at which its grace can begin, if it is in doubt. */
     long graceFrom;
-    /** Whether a member has announced a leader that may be another machine, and the probe for that is unanswered. */
-    boolean deposed;
     /** Until this is set, the connection is a spare: it has carried nothing but probes. */
     boolean wasCurrent;
     /** Whether it has refused a probe as a spare, which shows that it does not lead to the leader. */
@@ -112,7 +110,7 @@ final class Connection {
     private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private long nextSerial;
-    /** The calls with a lower serial have arrived, or a probe follows them. */
+    /** The calls with a lower serial have arrived, or a probe that can be late follows them. */
     private long checkedBelow;
     private int unanswered;
     /** Whether it has had too many grants to remember, and so is never idle. */
@@ -124,6 +122,8 @@ final class Connection {
     /** The latest of the connection's own probes while it is unanswered, or null. */
     private Call probe;
     private long probeLateAt = NEVER;
+    /** The one among them that has followed the announcement of another leader, while it is unanswered, or null. */
+    private Call challenge;
     /** The unanswered probe that asks whether it leads to the leader, or null. That one is never late. */
     private Call leaderProbe;
     /** When it is reset because another connection has done better, if requests still wait here. */
@@ -169,6 +169,11 @@ final class Connection {
 
     boolean isOutdone() {
         return losesAt != NEVER;
+    }
+
+    /** Reports whether a member has announced a leader that may be another machine, and the probe for that is unanswered. */
+    boolean isDeposed() {
+        return challenge != null;
     }
 
     boolean isRelayed() {
@@ -306,6 +311,7 @@ final class Connection {
         }
         if (needsNewOne) {
             probe = sendUnrouted(Request.probe(keys), now);
+            checkedBelow = nextSerial;
         }
         probeLateAt = Math.min(probeLateAt, now + answerTime);
         watchdog.setNoLaterThan(probeLateAt);
@@ -320,7 +326,6 @@ final class Connection {
         request.ended = true; // the router has nothing to do for it
         Call call = new Call(request, this, now, 0, 0);
         send(call);
-        checkedBelow = nextSerial;
         return call;
     }
 
@@ -338,11 +343,14 @@ final class Connection {
         return Long.MAX_VALUE;
     }
 
-    /** Probes a server whose successor seems to have been announced. */
+    /** Probes a server whose successor seems to have been announced, and takes away its grace. */
     void probeAsDeposed(long now) {
-        if (lastKeys != null) {
-            deposed = true;
-            probe(lastKeys, Timers.ANSWER_TIME_MIN, now);
+        if (lastKeys != null && !isDeposed()) { // an ordinary probe will not do: its answer may have left before the election
+            probe(lastKeys, Timers.ANSWER_TIME_MIN, true, now);
+            challenge = probe;
+        }
+        if (isOutdone()) {
+            outdone(now);
         }
     }
 
@@ -533,7 +541,7 @@ final class Connection {
         }
         if (call.showsProgress(arrivedAt)) {
             progressed(call);
-        } else if (isOutdone() && !deposed) { // an overloaded server may still be granting acquires that came before the late request
+        } else if (isOutdone() && !isDeposed()) { // an overloaded server may still be granting acquires that came before the late request
             losesAt = Math.max(losesAt, arrivedAt + Timers.ANSWER_TIME_AFTER_STALL);
         }
         router.answered(call, reply, arrivedAt);
@@ -547,12 +555,14 @@ final class Connection {
         progressAt = arrivedAt;
         doubtedAt = NEVER;
         losesAt = NEVER;
+        if (answered == challenge || answered == probe) {
+            challenge = null;
+        }
         if (answered == probe) {
             probe = null;
             probeLateAt = NEVER;
-            deposed = false;
         } else if (probe != null) {
-            probeLateAt = arrivedAt + (deposed ? Timers.ANSWER_TIME_MIN : Timers.ANSWER_TIME);
+            probeLateAt = arrivedAt + (isDeposed() ? Timers.ANSWER_TIME_MIN : Timers.ANSWER_TIME);
             watchdog.setNoLaterThan(probeLateAt);
         }
     }

@@ -256,7 +256,7 @@ final class Pool {
         for (int i = 0; i < connections.size(); i++) { // an iterator would cost each answer an allocation
             Connection other = connections.get(i);
             if (other != connection && other.doubtedAt <= call.sentAt) {
-                other.outdone(other.deposed ? now : Math.max(now, other.graceFrom) + Timers.ANSWER_TIME_AFTER_STALL);
+                other.outdone(other.isDeposed() ? now : Math.max(now, other.graceFrom) + Timers.ANSWER_TIME_AFTER_STALL);
             }
         }
     }
@@ -295,10 +295,10 @@ final class Pool {
             connection.doubtedAt = now;
             // A renewal of a short lease is late soon, which must not cost the waiters their positions.
             connection.graceFrom = connection.firstDueAt(now) + Timers.ANSWER_TIME;
-            if (!connection.deposed) { // a firewall that has forgotten one connection has often forgotten all
+            leave(connection, new Connection.Silence(), now); // first, because it may end the previous search
+            if (!connection.isDeposed()) { // a firewall that has forgotten one connection has often forgotten all
                 search.distrustSilentSince(late.sentAt);
             }
-            leave(connection, new Connection.Silence(), now);
         }
     }
 

@@ -55,7 +55,7 @@ final class Search {
     private long headStartBeganAt;
     /** It is on a clock that stands still during the set-up, or the warning would blame the servers for that. */
     private long warnAt = Long.MAX_VALUE;
-    /** When the latest request was sent that has put a connection in doubt, or NONE. */
+    /** When the latest request was sent that has put a connection in doubt, or NONE once a leader has been found or announced. */
     private long lateSince = NONE;
 
     Search(Pool pool, Directory directory, Log log, SetUpTime setUpTime) {
@@ -82,6 +82,7 @@ final class Search {
         lastNamed = null;
         sought = null;
         replacesRelay = false;
+        lateSince = NONE;
         first = leader;
         previous = leader;
     }
@@ -299,12 +300,16 @@ final class Search {
     }
 
     /**
-     * A probe keeps a spare open if its member does not lead. And after a late answer any connection may be dead, even if keep-alives
-     * arrive on it. The search gives a probe only a head start, while a request would have to be late too.
+     * After a late answer any connection may be dead, even if keep-alives arrive on it. The search gives a probe only a head start, while
+     * a request would have to be late too.
+     *
+     * <p>A probe also keeps a spare open if its member does not lead. But one that has answered in this search gets no second probe. A dial
+     * to a follower has outrun the first, and another might outrun each further one.
      */
     private boolean needsProbe(Connection open, List<Endpoint> leaders) {
         boolean mayBeDead = open.progressAt < lateSince && open.features != Features.BASIC;
-        return mayBeDead || !open.wasCurrent && !leaders.contains(open.endpoint);
+        boolean seemsToLead = open.progressAt >= beganAt || leaders.contains(open.endpoint);
+        return mayBeDead || !open.wasCurrent && !seemsToLead;
     }
 
     private void tryEndpoint(Endpoint endpoint, List<Endpoint> leaders, boolean mustDial, long now) {

@@ -225,6 +225,31 @@ class ProgressTest extends Scene {
     }
 
     @Test
+    void aSpareThatARedirectNamesNeedsNoProbeOnceALaterSearchHasBegun() throws Exception {
+        holdWithSpare(shortLease());
+        Frame late = expectRenewal();
+        passAlive(Timers.ANSWER_TIME, b);
+        b.expect('R');
+        a.answer(late, 'K');
+        settle();
+        b.send("M" + address("a.test") + "\n");
+        settle();
+        a.send("M" + address("b.test") + "\n");
+        b.expect('P');
+    }
+
+    @Test
+    void anAnnouncementEndsAGraceThatHasBegun() throws Exception {
+        holdWithSpare(request());
+        send(request().tryOnce());
+        passAlive(Timers.ANSWER_TIME, b);
+        b.answer(b.expect('R'), 'N');
+        settle();
+        announce(b, address("b.test"));
+        a.expectReset();
+    }
+
+    @Test
     void aConnectionThatHasCarriedRequestsIsNotAskedForARelay() throws Exception {
         a.nonceSuffix = ".r.d.q";
         holdWithSpare(shortLease());

@@ -91,6 +91,55 @@ class SilentAcquireTest extends Scene {
         expectDialAfter(Timers.ANSWER_TIME);
     }
 
+    /** That one is never late, so it would not notice a cut. */
+    @Test
+    void theProbeOfASearchDoesNotEither() throws Exception {
+        long third = 400 * MILLISECOND;
+        hold(request().lease(Duration.ofNanos(3 * third)), a);
+        pass(third);
+        Frame late = a.expect('P');
+        pass(third - MILLISECOND);
+        startWaiter();
+        pass(MILLISECOND);
+        FakeServer second = a.another();
+        second.answer(second.expect('P'), 'K');
+        settle();
+        a.answer(late, 'K');
+        pass(third);
+        pass(third); // the renewal on the second connection is late too
+        a.expect('R');
+        expectProbeAfter(Timers.ASK_AFTER - MILLISECOND - 2 * third);
+    }
+
+    /** The probe for an announcement is late after 200 ms, and leaves no grace. */
+    @Test
+    void theProbeDoesNotInheritTheHurryOfAnAnnouncement() throws Exception {
+        startWaiter();
+        pass(Timers.ASK_AFTER - MILLISECOND);
+        announce(a, "unknown.test:1");
+        Frame challenge = a.expect('R');
+        startWaiter();
+        pass(Timers.ASK_AFTER);
+        a.expect('R');
+        FakeServer second = a.another();
+        second.expect('R');
+        a.answer(challenge, 'N');
+        settle();
+        second.hangUp();
+        awaitConnections(1);
+        expectDialAfter(Timers.ANSWER_TIME);
+    }
+
+    /** The answer to the earlier probe may have left the former leader before the election. */
+    @Test
+    void anAnnouncementGetsAProbeOfItsOwn() throws Exception {
+        startWaiter();
+        Frame earlier = expectProbeAfter(Timers.ASK_AFTER);
+        announce(a, "unknown.test:1");
+        a.answer(earlier, 'N');
+        expectDialAfter(Timers.ANSWER_TIME_MIN);
+    }
+
     @Test
     void theProbeOutlastsAnErrorInTheLoop() throws Exception {
         startWaiter();

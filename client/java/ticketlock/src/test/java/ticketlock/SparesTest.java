@@ -102,6 +102,24 @@ class SparesTest extends Scene {
         awaitConnections(2);
     }
 
+    /** Otherwise a dial to a follower could outrun each further probe as well. */
+    @Test
+    void oneThatHasAnsweredWhileAFollowerHadTheRequestsGetsNoSecondProbe() throws Exception {
+        holdWithSpare(request());
+        new Caller<>(client.lock("other").tryOnce()::acquire);
+        a.expect('X');
+        a.hangUp();
+        await(() -> count("dial") == 3);
+        pass(Timers.DIAL_HEAD_START);
+        Frame probe = b.expect('R');
+        a.expect('P');
+        b.answer(probe, 'N');
+        settle();
+        a.send("Munknown.test:1\n");
+        pass(Timers.DIAL_HEAD_START);
+        b.expect('P');
+    }
+
     @Test
     void aCallerLearnsThatThereIsNoLeader() throws Exception {
         holdWithSpare(request());

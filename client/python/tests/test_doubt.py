@@ -1,5 +1,6 @@
 """What counts as a sign of life, and what the client does without one, on a simulated cluster."""
 
+import collections
 import itertools
 from typing import Any
 from unittest import mock
@@ -25,6 +26,10 @@ class DoubtCase(SimulatedCase):
     def lose_requests(self) -> None:
         for link in self.world.links:
             link.deaf = True
+
+    def start_acquire(self, key: str, wait: float | None = None) -> None:
+        """Unlike ask, it lets no time pass."""
+        copy._hold.Hold(copy._claim.make_claim((key,), wait, note="", lease=LONG_LEASE), self.router).start(False)
 
     def assertGrantedAfter(self, hold: Any, seconds: float) -> None:
         self.wait(seconds + 1)
@@ -94,6 +99,17 @@ class SilentAcquires(DoubtCase):
                 self.wait(300)
                 self.assertEqual((len(self.world.sent("probe")), len(self.world.links)), (probes, 1))
 
+    def test_a_burst_has_a_probe_behind_every_256th_acquire_that_may_wait(self) -> None:
+        for wait, positions in (None, [256, 513]), (0.5, [256, 513]), (0, []):
+            with self.subTest(wait=wait):
+                self.setUp()
+                self.connect()
+                self.world.frames.clear()
+                for number in range(600):
+                    self.start_acquire(f"k{number}", wait)
+                self.wait(SLACK)
+                self.assertEqual([i for i, frame in enumerate(self.world.frames) if frame.op == "probe"], positions)
+
     def test_a_stream_of_waiters_causes_a_probe_a_second(self) -> None:
         self.queue_up()
         for _ in range(250):
@@ -123,6 +139,17 @@ class SilentAcquires(DoubtCase):
 
 
 class SignsOfLife(DoubtCase):
+    def serve_in_rounds(self, round_time: float, per_round: int) -> None:
+        """Overload the leader, whose connections take turns."""
+        serve = self.world.serve
+        read: collections.Counter[Link] = collections.Counter()
+
+        def serve_later(link: Link, *request: object) -> None:
+            self.world.after((1 + read[link] // per_round) * round_time, lambda: serve(link, *request))
+            read[link] += 1
+
+        self.world.serve = serve_later
+
     def test_the_end_of_a_wait_does_not_hide_a_cut_of_the_requests(self) -> None:
         for is_granted, after in itertools.product((True, False), (1, 2.9, 3.1)):
             with self.subTest(is_granted=is_granted, after=after):
@@ -147,11 +174,24 @@ class SignsOfLife(DoubtCase):
                 first, delays = self.connect(), itertools.count(0.1, 0.1)
                 first.say = lambda data, _=0, say=first.say, delays=delays: say(data, next(delays))
                 for number in range(50):
-                    claim = copy._claim.make_claim((f"k{number}",), wait, note="", lease=LONG_LEASE)
-                    copy._hold.Hold(claim, self.router).start(False)
+                    self.start_acquire(f"k{number}", wait)
                 last = self.ask("last", wait=0, lease=LONG_LEASE)
                 self.assertGrantedAfter(last, 5.1)
                 self.assertEqual((len(self.world.links), first.is_open), (links, True))
+
+    def test_a_burst_of_acquires_is_not_repeated_at_an_overloaded_server(self) -> None:
+        """A new connection would be answered sooner, but only until the same acquires were repeated there."""
+        slow_round = 2 * timers.ANSWER_TIME_AFTER_STALL
+        for are_taken, round_time, per_round in (True, 0.1, 20), (False, slow_round, 200):
+            with self.subTest(are_taken=are_taken):
+                self.setUp()
+                self.serve_in_rounds(round_time, per_round)
+                for number in range(2000):
+                    if are_taken:
+                        self.world.holders[b"k%d" % number] = b"rival's!", b""
+                    self.start_acquire(f"k{number}")
+                self.wait(60)
+                self.assertEqual((len(self.world.links), len(self.world.sent("X"))), (1, 2000))
 
     def test_a_server_that_answers_in_turn_gets_no_renewal_twice(self) -> None:
         holds = [self.ask(key) for key in "abcdef"]

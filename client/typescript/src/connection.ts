@@ -13,6 +13,8 @@ import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js
 const KEEP_ALIVE_EVERY = 6250;
 /** How often a slow TCP connect checks whether it is all that keeps the process alive. */
 const EXIT_CHECK_EVERY = 100;
+/** How many requests of a burst a server must get through in ANSWER_TIME. */
+const REQUESTS_PER_PROBE = 256;
 
 /** A request, as its connection sees it. */
 export interface Sender extends RequestFrame {
@@ -39,7 +41,7 @@ export interface Owner {
   decided(connection: Connection, sentAt: number, showsProgress: boolean): void;
   keptAlive(connection: Connection): void;
   missedKeepAlive(connection: Connection): void;
-  /** An acquire has waited for ASK_AFTER, and nothing shows that it has arrived. */
+  /** An acquire has waited for ASK_AFTER, or ends a long run of unanswered requests, and nothing shows that it has arrived. */
   waitsInSilence(connection: Connection): void;
   announced(connection: Connection, leader: string): void;
   /** The server has refused the probe of a spare. Returns whether the spare stays open. */
@@ -265,6 +267,11 @@ export class Connection extends Alarm implements Receiver {
     }
     if (!this.askAlarm.isSet && request.wait > ASK_AFTER && this.level > Level.Basic) {
       this.owner.alarms.set(this.askAlarm, request.sentAt + ASK_AFTER);
+    }
+    // An overloaded server may take minutes for a burst of waiters, and answers none of them. A single probe behind them all would
+    // be late, and again on each connection that they are repeated on. These probes show the progress.
+    if (serial - this.checkedUpTo >= REQUESTS_PER_PROBE && request.wait > 0 && this.level > Level.Basic) {
+      this.owner.waitsInSilence(this);
     }
     return call;
   }

@@ -83,12 +83,12 @@ describe("A silent acquire", () => {
       world.elect(leader);
     }],
   ]) {
-    test(`and a thousand others ${name}`, async (t) => {
+    test(`and 250 others ${name}`, async (t) => {
       const scene = await quietHolder(t, 2);
       const { world, client } = scene;
-      for (let i = 0; i < 1000; i++) {
+      for (let i = 0; i <= 250; i++) {
         client.acquire("taken");
-        await world.pass(0.5);
+        await world.pass(2);
       }
       goOn(scene);
       await world.pass(300_000);
@@ -187,6 +187,37 @@ describe("The grace of a silent connection", () => {
     await world.pass(200 + STEPS);
     assert.equal(first.wasReset, true);
   });
+});
+
+describe("A burst of acquires", () => {
+  for (const [name, greeting, waitMs, positions] of [
+    ["has a probe behind every 256th", "sha256 nonce.i.d.q\n", Infinity, [256, 513]],
+    ["with short waits has them too", "sha256 nonce.i.d.q\n", 500, [256, 513]],
+    ["that are single tries has no probe", "sha256 nonce.i.d.q\n", 0, []],
+    ["has no probe on a basic connection", "sha256 basic\n", Infinity, []],
+  ]) {
+    test(name, async (t) => {
+      const world = new World(t, 1);
+      world.leader.greeting = greeting;
+      const client = world.client();
+      await world.within(STEPS, Promise.all(Array.from({ length: 600 }, (_, i) => client.acquire(`k${i}`, { waitMs }))));
+      assert.deepEqual(world.sent("probe").map((probe) => world.requests.indexOf(probe)), positions);
+    });
+  }
+
+  // A new connection would be answered sooner, but only until the same acquires were repeated there.
+  for (const [name, key] of [["join a queue", "taken"], ["are granted slowly", "free"]]) {
+    test(`that ${name} is not repeated at an overloaded server`, async (t) => {
+      const world = new World(t, 1);
+      world.leader.workMs = 5;
+      const client = world.client();
+      for (let i = 0; i < 2000; i++) {
+        client.acquire(key, { leaseMs: HOUR });
+      }
+      await world.pass(60_000);
+      assert.deepEqual([world.links.length, world.sent("acquire").length], [1, 2000]);
+    });
+  }
 });
 
 describe("After a late answer", () => {

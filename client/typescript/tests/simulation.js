@@ -88,8 +88,11 @@ class Link {
     this.requests.push(request);
     world.requests.push(request);
     const answer = this.#answer(request, terms);
-    if (answer && !this.silent && !this.deaf) {
-      this.#busyUntil = Math.max(this.#busyUntil, world.time) + member.workMs;
+    if (this.silent || this.deaf) {
+      return;
+    }
+    this.#busyUntil = Math.max(this.#busyUntil, world.time) + member.workMs;
+    if (answer) {
       world.after(Math.max(member.answerMs, world.stalledUntil - world.time, this.#busyUntil - world.time), () => this.say(answer));
     }
   }

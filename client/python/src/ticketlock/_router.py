@@ -99,10 +99,14 @@ class Router:
         time = now()
         # After a freeze of the process, the tick first has to find out whether the connection is alive.
         if connection and connection.rules >= request.rules and time < connection.heard_at + SILENCE_LIMIT:
-            connection.send(request, time)
-            self.watch(request)
+            self._send(connection, request, time)
         else:
             self._put_aside(request)
+
+    def _send(self, connection: Connection, request: Request, time: float) -> None:
+        connection.send(request, time)
+        self.watch(request)
+        self._doubts.probe_within_burst(connection, request)
 
     def take_over(self, lane: Lane, request: Request, tag: wire.Tag, wait: float) -> None:
         """Carry on with a request that a caller has sent on a lane."""
@@ -388,8 +392,7 @@ class Router:
         for request in sorted(self._unsent, key=operator.attrgetter("rank", "renew_by")):
             if connection.rules >= request.rules and (time := now()) < request.deadline:
                 del self._unsent[request]
-                connection.send(request, time)
-                self.watch(request)
+                self._send(connection, request, time)
         too_old = any(connection.rules < request.rules for request in self._unsent)
         asking = self._second_opinion or connection.has_open_probe()
         if too_old and not asking and now() >= self._next_opinion_at:

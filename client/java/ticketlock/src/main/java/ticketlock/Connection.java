@@ -27,6 +27,8 @@ final class Connection {
     private static final long NEVER = Long.MAX_VALUE;
     /** Bounds the grants that were detached or left to expire. Usually no server ever tells this client that they have ended. */
     private static final int LEFT_GRANTS_MAX = 10_000;
+    /** How many requests of a burst a server must get through in ANSWER_TIME. */
+    private static final int REQUESTS_PER_PROBE = 256;
 
     /** Says that the server does not lead, and who does. */
     static final class Redirect extends IOException {
@@ -292,6 +294,17 @@ final class Connection {
             watchdog.setNow();
         }
         unfinished--;
+        probeWithinBurst(call);
+    }
+
+    /**
+     * An overloaded server may take minutes for a burst of waiters, and answers none of them. A single probe behind them all would be late,
+     * and again on each connection that they are repeated on. These probes show the progress.
+     */
+    private void probeWithinBurst(Call sent) {
+        if (nextSerial - checkedBelow >= REQUESTS_PER_PROBE && sent.wait > 0 && features != Features.BASIC) {
+            probe(lastKeys, Timers.ANSWER_TIME, true, sent.sentAt);
+        }
     }
 
     private void markUsed(Call call, long now) {
@@ -532,7 +545,7 @@ final class Connection {
         }
         unanswered--;
         markUsed(call, arrivedAt);
-        checkedBelow = Math.max(checkedBelow, call.serial);
+        checkedBelow = Math.max(checkedBelow, call.serial + 1);
         if (!hasAnswered()) {
             firstDecidedAt = arrivedAt;
         }

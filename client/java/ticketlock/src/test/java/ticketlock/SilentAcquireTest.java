@@ -1,8 +1,11 @@
 package ticketlock;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -12,9 +15,18 @@ import ticketlock.FakeServer.Frame;
 
 /** The silence of an acquire may mean that its key is held, or that nobody hears it. A probe tells these apart. */
 class SilentAcquireTest extends Scene {
+    private static final int REQUESTS_PER_PROBE = 256;
+
     private void startWaiter() throws Exception {
         new Caller<>(request()::acquire);
         a.expect('X');
+    }
+
+    private void sendBurst(LockRequest request) throws Exception {
+        for (int i = 0; i < REQUESTS_PER_PROBE; i++) {
+            new Caller<>(request::acquire);
+            a.expect('X');
+        }
     }
 
     private Frame expectProbeAfter(long time) throws Exception {
@@ -59,6 +71,38 @@ class SilentAcquireTest extends Scene {
         pass(SECOND);
         a.answer(probe, 'N');
         passAlive(60 * SECOND, a);
+        a.expectNothing();
+    }
+
+    /** A new connection would be answered sooner, but only until the same acquires were repeated there. */
+    @Test
+    void aBurstOfAcquiresIsNotRepeatedAtAnOverloadedServer() throws Exception {
+        List<Frame> probes = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            sendBurst(request());
+            probes.add(a.expect('R'));
+        }
+        for (Frame probe : probes) {
+            pass(Timers.ANSWER_TIME - 1);
+            a.answer(probe, 'N');
+        }
+        passAlive(60 * SECOND, a);
+        a.expectNothing();
+        assertEquals(1, count("dial"));
+    }
+
+    @Test
+    void theProbeWithinABurstCanBeLate() throws Exception {
+        hold();
+        sendBurst(request().waitAtMost(Duration.ofMillis(500)));
+        a.expect('R');
+        expectDialAfter(Timers.ANSWER_TIME);
+    }
+
+    @Test
+    void aBurstOfSingleTriesGetsNoProbe() throws Exception {
+        sendBurst(request().tryOnce());
+        settle();
         a.expectNothing();
     }
 

@@ -36,6 +36,7 @@ class Member:
         self.unreachable = False  # the client's dials get no TCP connection
         self.refuses_secret = False
         self.rejection = b""  # the line that it sends in place of a challenge
+        self.connect_time = 0
         self.handshake_time = 0
         self.answer_time = 0
         self.max_lease_ms = None
@@ -59,15 +60,22 @@ class Link:
         self.member = self.world.members[self.ip]
         if self.member.down:
             return errno.ECONNREFUSED
-        self.connects = not self.member.unreachable
-        if not self.connects:
+        self.connects = False
+        if self.member.unreachable:
             return errno.EINPROGRESS
+        if self.member.connect_time:
+            self.world.after(self.member.connect_time, self.connect)
+        else:
+            self.connect()
+        return errno.EINPROGRESS
+
+    def connect(self):
+        self.connects = True
         letters = b"r" if self.world.offers_relays else b""
         letters += b"m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
         challenge = b"sha256 nonce%b.d.q\n" % (letters and b"." + letters)
         self.say(self.member.rejection or challenge, self.member.handshake_time)
         self.world.after(10, self.keep_alive)
-        return errno.EINPROGRESS
 
     def keep_alive(self):
         if self.is_open:

@@ -121,6 +121,19 @@ class Asking(RelayCase):
                 self.failure()
                 self.assertEqual(self.world.sent("Y"), [])
 
+    def test_a_leader_that_is_slow_and_distant_gets_no_relayed_clients(self):
+        """The second dial to it takes a while to connect, which is no sign of a cut."""
+        for round_trip in 0.3, 1:
+            with self.subTest(round_trip=round_trip):
+                self.setUp(B, A, C)
+                for member in self.world.members.values():
+                    member.connect_time = member.handshake_time = round_trip
+                self.world.members[A].handshake_time += 8
+                caller = self.ask()
+                self.wait(15)
+                self.assertHeld(caller)
+                self.assertEqual(self.world.sent("Y"), [])
+
     def test_a_leader_whose_handshakes_hang_is_reached_through_a_relay(self):
         """Its port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial connected."""
         for is_cut_later, patience in (False, timers.DIAL_LIMIT), (True, timers.SECOND_DIAL_TIME):

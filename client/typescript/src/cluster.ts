@@ -101,12 +101,20 @@ export class Cluster {
   }
 
   /**
-   * Whether the endpoint has turned the client away, or its latest dial waits only for the handshakes. An earlier dial may have
-   * connected just before a cut. And once a handshake has hung, the next may too, as at a port that drops large packets.
+   * Whether the endpoint has turned the client away, or a dial to it waits only for the handshakes. Once a handshake has hung,
+   * the next may too, as at a port that drops large packets.
    */
   isFullOrSlow(endpoint: Endpoint): boolean {
-    const isInHandshake = this.dialsTo(endpoint).at(-1)?.isConnecting === false;
-    return endpoint.failure instanceof TurnedAway || (isInHandshake && !endpoint.handshakeHung);
+    return endpoint.failure instanceof TurnedAway || (this.isInHandshake(endpoint) && !endpoint.handshakeHung);
+  }
+
+  /**
+   * Goes by the latest dials, because an earlier one may have connected just before a cut. But the dial after a connected one
+   * shows a cut only once it has had twice as long to connect, since the server may be far away.
+   */
+  private isInHandshake(endpoint: Endpoint): boolean {
+    const dials = this.dialsTo(endpoint);
+    return dials.some(({ connectTime }, i) => connectTime !== undefined && now() < (dials[i + 1]?.dialledAt ?? Infinity) + 2 * connectTime);
   }
 
   /** Whether a connection is known to lead to the server that has this address. */

@@ -107,6 +107,8 @@ export class Connection extends Alarm implements Receiver {
   /** Set if it has refused a probe as a spare, which shows that it does not lead to the leader. */
   hasRefusedProbe = false;
   readonly dialledAt = now();
+  /** How long the other end took to accept the TCP connection. It is undefined until then. */
+  connectTime: number | undefined;
   /** When the latest bytes arrived. */
   heardAt = this.dialledAt;
   /** When the server last decided a request here; -Infinity if it has not. */
@@ -147,8 +149,6 @@ export class Connection extends Alarm implements Receiver {
   private jumpsWhenHeard = 0;
   private lastUsedAt = this.dialledAt;
   private keepAliveAt = 0;
-  /** The other end has accepted the TCP connection. */
-  private wasAccepted = false;
   /** A full server has the digest, and will send a keep-alive or close. */
   private awaitsAdmission = false;
   /** The server has rejected the connection as full, and may still send a challenge for its reserve. */
@@ -410,7 +410,7 @@ export class Connection extends Alarm implements Receiver {
   }
 
   connected(): void {
-    this.wasAccepted = true;
+    this.connectTime = now() - this.dialledAt;
     this.owner.greetings.wasAccepted = true;
   }
 
@@ -601,7 +601,7 @@ export class Connection extends Alarm implements Receiver {
       return;
     }
     if (this.phase === "dialling" && cause) {
-      this.endpoint.handshakeHung = this.wasAccepted && now() - this.dialledAt >= HANDSHAKE_STALL_MIN;
+      this.endpoint.handshakeHung = this.connectTime !== undefined && now() - this.dialledAt >= HANDSHAKE_STALL_MIN;
     }
     this.phase = "ended";
     this.owner.alarms.cancel(this);

@@ -144,6 +144,17 @@ describe("Asking for a relay", () => {
     }
   }
 
+  // The second dial to a distant leader takes a while to connect, which is no sign of a cut.
+  for (const roundTrip of [300, 1000]) {
+    test(`a leader that is slow and a round trip of ${roundTrip} ms away gets no relayed clients`, async (t) => {
+      const world = new RelayingWorld(t);
+      world.members.forEach((member) => (member.connectMs = member.handshakeMs = roundTrip));
+      world.leader.handshakeMs += 8000;
+      await world.within(15_000, world.clientOf(1, 0, 2).acquire("free"));
+      assert.equal(world.sent("relay").length, 0);
+    });
+  }
+
   // The leader's port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial had connected.
   for (const [name, state, limit] of [
     ["every handshake", "up", DIAL_LIMIT],

@@ -38,7 +38,7 @@ class Link {
     Object.assign(this, { world, member, receiver, dialledAt: world.time });
     this.number = world.links.push(this) - 1;
     if (member.state !== "vanished") {
-      world.after(1, () => this.#connect());
+      world.after(member.connectMs, () => this.#connect());
     }
   }
 
@@ -182,8 +182,9 @@ class World {
   constructor(t, size) {
     // The state of a member is "up", "down", "vanished", "refusing" or "isolated" from the other members.
     // Each request holds up the next on its connection for `workMs`.
+    const times = { connectMs: 1, handshakeMs: 1, answerMs: 1, workMs: 0 };
     this.members = Array.from({ length: size }, (_, i) => `192.0.2.${i + 1}`)
-      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", handshakeMs: 1, answerMs: 1, workMs: 0, greeting: "sha256 nonce.i.d.q\n" }));
+      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", ...times, greeting: "sha256 nonce.i.d.q\n" }));
     this.leader = this.members[0];
     const world = this;
     replace(t, clock, "now", () => this.time);

@@ -66,7 +66,7 @@ class Connection:
         self.progress_at = -math.inf  # when an answer last showed that the server is working through the requests
         self.checked_up_to = -1  # the tries up to this serial have arrived, or a probe that can be late follows them
         self.ask_at = math.inf  # when to look for a silent acquire; they share it, so none costs a wake-up of its own
-        self.has_connected = False  # by TCP
+        self.connect_time = math.inf  # how long it took to connect by TCP
         self.ready = False  # the server has greeted, so requests can be sent
         self.retired = False  # it takes no more requests
         self.ended = False
@@ -104,6 +104,10 @@ class Connection:
             self._dial()
         except Exception as error:
             self._keeper.soon(self.close, _explain(error))
+
+    @property
+    def has_connected(self) -> bool:
+        return self.connect_time < math.inf
 
     @property
     def proven(self) -> bool:
@@ -259,7 +263,7 @@ class Connection:
         except OSError as error:
             self.close(_explain(error))
         else:
-            self.has_connected = True
+            self.connect_time = now() - self.dialled_at
             self._owner.greetings.was_accepted = True
             self._flush()
 

@@ -1,5 +1,6 @@
 """The search for the leader: whom to try next, and when. It does no I/O."""
 
+import itertools
 import math
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -150,7 +151,7 @@ class Search:
         is_due = self._replaces_relay or time >= self._began_at + RELAY_AFTER
         if not self._sought or follower in sought or not is_due:
             return False
-        reached = _in_handshakes(connections) - self._directory.hung
+        reached = (_in_handshakes(connections) | _still_connecting(connections, time)) - self._directory.hung
         reached |= {endpoint for endpoint, why in self._failures.items() if why.turned_away}
         # One that has named this leader is a follower, and must not stand in the way if it freezes.
         may_lead = [each for each in self._directory.endpoints() if self._directory.follows.get(each) != self._sought]
@@ -315,6 +316,20 @@ def _in_handshakes(connections: list[Connection]) -> set[Endpoint]:
     """Return the endpoints whose latest dial has connected. An earlier one may have done so just before a cut."""
     latest = {each.endpoint: each for each in connections if not each.ready}
     return {endpoint for endpoint, dial in latest.items() if dial.has_connected}
+
+
+def _still_connecting(connections: list[Connection], time: float) -> set[Endpoint]:
+    """Return the endpoints where a dial has connected, and the next has not yet had twice as long to do the same.
+
+    Until then the next one shows no cut, since the server may be far away.
+    """
+    dials = [each for each in connections if not each.ready]
+    return {
+        endpoint
+        for endpoint in {each.endpoint for each in dials}
+        for earlier, later in itertools.pairwise(each for each in dials if each.endpoint == endpoint)
+        if earlier.has_connected and time < later.dialled_at + 2 * earlier.connect_time
+    }
 
 
 def _clamp(value: float, least: float, most: float) -> float:

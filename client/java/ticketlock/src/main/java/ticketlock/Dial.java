@@ -53,6 +53,7 @@ final class Dial {
     /** The server has rejected the connection as full, and may still send a challenge for its reserve. */
     private boolean awaitsReserve;
     private volatile SocketChannel channel;
+    private volatile long connectTime;
     private volatile Throwable error;
     private volatile boolean ended;
 
@@ -115,6 +116,11 @@ final class Dial {
         return channel != null && channel.isConnected();
     }
 
+    /** Returns how long a dial that has its TCP connection took to get it. */
+    long connectTime() {
+        return connectTime;
+    }
+
     /** Describes a dial that has not ended. */
     static IOException silence() {
         return new IOException("could not connect: no answer so far");
@@ -165,6 +171,7 @@ final class Dial {
         String nonce;
         try {
             if (transport == null) {
+                connectTime = loop.clock.now() - beganAt;
                 greetings.accepted();
                 transport = newTransport();
             }

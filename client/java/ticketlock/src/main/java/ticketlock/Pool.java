@@ -74,13 +74,24 @@ final class Pool {
         return dials.stream().anyMatch(each -> each.endpoint.equals(endpoint) && each.hasConnected());
     }
 
+    /** Once a handshake has hung, the next may hang for the same reason, such as a port that drops large packets. */
+    boolean isFullOrSlow(Endpoint endpoint, long now) {
+        return failures.hasTurnedAway(endpoint) || isInHandshake(endpoint, now) && !hung.contains(endpoint);
+    }
+
     /**
-     * Only the latest dial counts, since an earlier one may have connected just before a cut. And once a handshake has hung, the next may
-     * hang for the same reason, such as a port that drops large packets.
+     * Goes by the latest dials, because an earlier one may have connected just before a cut. But the dial after a connected one shows a
+     * cut only once it has had twice as long to connect, since the server may be far away.
      */
-    boolean isFullOrSlow(Endpoint endpoint) {
-        Dial latest = dialTo(endpoint);
-        return failures.hasTurnedAway(endpoint) || latest != null && latest.hasConnected() && !hung.contains(endpoint);
+    private boolean isInHandshake(Endpoint endpoint, long now) {
+        List<Dial> own = dials.stream().filter(each -> each.endpoint.equals(endpoint)).toList();
+        for (int i = 0; i < own.size(); i++) {
+            Dial dial = own.get(i);
+            if (dial.hasConnected() && (i == own.size() - 1 || now < own.get(i + 1).beganAt + 2 * dial.connectTime())) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns why requests get no answer. */

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Predicate;
 
 /**
  * Decides which endpoint to try next, and when, while there is no current connection. docs/internals/RECOVERY.md has its rules. The
@@ -152,10 +153,11 @@ final class Search {
             return false;
         }
         List<Endpoint> leaders = directory.endpointsOf(sought);
+        Predicate<Endpoint> isFullOrSlow = each -> pool.isFullOrSlow(each, now);
         if (leaders.isEmpty()) { // one that has named this leader is a follower, and must not stand in the way if it freezes
-            return directory.endpoints().stream().filter(each -> !sought.equals(follows.get(each))).noneMatch(pool::isFullOrSlow);
+            return directory.endpoints().stream().filter(each -> !sought.equals(follows.get(each))).noneMatch(isFullOrSlow);
         }
-        return !leaders.contains(member) && leaders.stream().noneMatch(pool::isFullOrSlow);
+        return !leaders.contains(member) && leaders.stream().noneMatch(isFullOrSlow);
     }
 
     /** Reports whether to close a spare after this refusal. Behind a load balancer, only a new dial leads elsewhere. */

@@ -251,6 +251,30 @@ class RelayTest extends Scene {
         assertTrue(caller.get().isValid());
     }
 
+    /** The second dial to a distant leader takes a while to connect, which is no sign of a cut until it has had twice as long. */
+    @ParameterizedTest
+    @ValueSource(longs = {300 * MILLISECOND, SECOND})
+    void aLeaderThatIsSlowAndDistantGetsNoRelayedClients(long roundTrip) throws Exception {
+        first.greeting = Greeting.NONE;
+        long connectsAt = clock.now + roundTrip;
+        clock.onReading = () -> { // a dial on the loopback takes no time of its own
+            if (count("dial") > 0) {
+                clock.now = connectsAt;
+            }
+        };
+        call(request()::acquire);
+        exchange();
+        clock.onReading = () -> { };
+        assertEquals(first, cluster.sessions.get(0).member);
+        first.cut();
+        run(Timers.SECOND_DIAL_TIME - roundTrip - 1);
+        int dials = count("dial");
+        assertTrue(runUntil(() -> count("dial") > dials, 2 * Timers.BACKOFF_MAX));
+        run(2 * roundTrip - 1);
+        assertEquals(List.of(), cluster.asked);
+        assertTrue(runUntil(() -> cluster.grants > 0, 2 * Timers.BACKOFF_MAX));
+    }
+
     @Test
     void aLeaderCountsAsSlowAgainOnceADialHasEndedOtherwise() throws Exception {
         first.greeting = Greeting.NONE;

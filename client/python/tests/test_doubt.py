@@ -5,7 +5,7 @@ import itertools
 from typing import Any
 from unittest import mock
 
-from simulated import A, B, C, Link, SimulatedCase, copy
+from simulated import PROBE_TOKEN, A, B, C, Link, SimulatedCase, copy
 
 timers = copy._timers
 LONG_LEASE = 10_000  # no renewal gets in the way
@@ -339,6 +339,21 @@ class MissedElections(DoubtCase):
         self.wait(SLACK)
         self.assertFalse(self.world.links[0].is_open)
         self.assertHeld(hold)
+
+    def test_the_answer_to_an_earlier_probe_gives_a_deposed_leader_no_grace(self) -> None:
+        """It may have left the former leader before the election."""
+        for answer_after in 0, 0.1:  # so it arrives before the probe for the announcement leaves, or after
+            with self.subTest(answer_after=answer_after):
+                self.setUp()
+                first = self.connect()
+                first.deaf = True
+                caller = self.ask("free")
+                self.wait(timers.ASK_AFTER)
+                self.world.leader = B
+                first.say(f"L{B}:1\n".encode())
+                first.say(b"N" + PROBE_TOKEN + b"free\n", answer_after)
+                self.wait(answer_after + timers.ANSWER_TIME_MIN + SLACK)
+                self.assertHeld(caller)
 
     def test_only_waiters_cause_a_probe_and_none_for_their_own_announcement(self) -> None:
         for has_waiter, announcer, probes in (True, B, 1), (True, A, 0), (False, B, 0):

@@ -78,7 +78,7 @@ class Connection:
         self.asked_for_relay = False  # its latest search probe has done so
         self.relayed_to: str | None = None  # the leader's address, once a follower passes the connection on
         self.suspected = False  # it is to get a probe
-        self.deposed = False  # another leader has been announced since the server last showed progress
+        self.deposed = False  # another leader has been announced, and the server has yet to show that it leads
         self.in_doubt = False
         self.doubt_at = math.inf  # when the doubt began, or will begin unless the server shows progress
         self.late_sent_at = math.inf  # of the oldest that has been late since the last progress, except a hasty probe
@@ -160,6 +160,11 @@ class Connection:
 
     def has_open_probe(self) -> bool:
         return self.probe is not None and self.probe.is_open
+
+    def awaits_hasty_probe(self) -> bool:
+        """Report whether the probe of a suspect has yet to be sent or answered."""
+        probes = self.pending.get(wire.PROBE_TAG, [])
+        return self.suspected or any(each.answer_time == ANSWER_TIME_MIN for each in probes)
 
     def has_open_search_probe(self) -> bool:
         return self.search_probe is not None and self.search_probe.is_open

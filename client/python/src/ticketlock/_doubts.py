@@ -102,7 +102,8 @@ class Doubts:
     def on_decided(self, connection: Connection, request: Request, time: float) -> None:
         if connection.progress_at == time:
             connection.doubt_at = connection.late_sent_at = connection.reset_at = math.inf
-            connection.deposed = False
+            # The answer to an earlier request may have left the former leader before the election.
+            connection.deposed = connection.deposed and connection.awaits_hasty_probe()
             self.forget(connection)
         elif not connection.deposed:  # an overloaded server may still be granting acquires that came earlier
             connection.reset_at = max(connection.reset_at, time + ANSWER_TIME_AFTER_STALL)

@@ -485,7 +485,7 @@ describe("Survives its host", () => {
     await world.pass(100);
     leader.state = "up";
     await world.pass(1000);
-    const { requests } = world.links.at(-1);
+    const requests = world.links.at(-1).requests.filter(({ operation }) => operation !== "probe");
     assert.deepEqual([requests[0].operation, requests.length], ["renew", 5001]);
   });
 });

@@ -19,7 +19,7 @@ class VirtualThreadsTest {
     /** More than the scheduler ever has carrier threads. */
     private static final int CALLERS = 1000;
 
-    /** The server answers only once all callers wait, which they could not if each kept its carrier. */
+    /** The server grants only once all callers wait, which they could not if each kept its carrier. */
     @Test
     void waitingCallersLetGoOfTheirCarriers() throws Exception {
         var threads = (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
@@ -29,8 +29,13 @@ class VirtualThreadsTest {
             for (int i = 0; i < CALLERS; i++) {
                 calls.add(threads.submit(client.lock("k").lease(Duration.ofDays(1))::acquire));
             }
-            for (int i = 0; i < CALLERS; i++) {
-                requests.add(server.expect('X'));
+            while (requests.size() < CALLERS) {
+                FakeServer.Frame request = server.next();
+                if (request.op() == 'X') {
+                    requests.add(request);
+                } else { // a burst has probes among its acquires
+                    server.answer(request, 'N');
+                }
             }
             for (FakeServer.Frame request : requests) {
                 server.answer(request, 'A');

@@ -201,14 +201,19 @@ func (p *pool) step(now time.Duration, pace pace) (retryAt time.Duration) {
 	return now
 }
 
-// needsProbe reports whether the open connection cn must answer a probe before it gets the requests. A probe keeps a spare
-// open if its member does not lead. And after a late answer any connection may be dead that has shown no progress since,
-// even if keep-alives arrive on it. The search gives a probe only a head start, while a request would have to be late too.
+// needsProbe reports whether the open connection cn must answer a probe before it gets the requests.
+//
+// After a late answer any connection may be dead that has shown no progress since, even if keep-alives arrive on it. The
+// search gives a probe only a head start, while a request would have to be late too.
+//
+// A probe also keeps a spare open if its member does not lead. But one that has answered in this search gets no second
+// probe. A dial to a follower has outrun the first, and another might outrun each further one.
 func (s *search) needsProbe(cn *conn) bool {
-	if time.Duration(cn.provenAt.Load()) < s.silentSince {
+	provenAt := time.Duration(cn.provenAt.Load())
+	if provenAt < s.silentSince {
 		return cn.features.extended && len(s.keys) > 0
 	}
-	return !s.hint.hasJustNamed(cn.endpoint) && cn.takesProbe(s.keys)
+	return provenAt <= s.beganAt && !s.hint.hasJustNamed(cn.endpoint) && cn.takesProbe(s.keys)
 }
 
 // headStart returns how long the search waits for its latest dial or probe. A dial that is in its handshakes gets

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -316,4 +317,54 @@ func TestASpareThatABalancerHasTiedToAFormerLeaderIsGivenUp(t *testing.T) {
 		defer env.holdInBackground()()
 		pass(time.Minute)
 	})
+}
+
+// The members name the leader by an address that the client does not know, so it has to try each. On a long round trip,
+// the head start of a probe ends before its answer comes, and a dial to the former leader may open first.
+func TestADialToAFollowerDoesNotOutrunTheProbeOfTheLeaderAgainAndAgain(t *testing.T) {
+	for _, tripsPerDial := range []float64{0.7, 1.5, 3.5} {
+		for roundTrip := 200 * time.Millisecond; roundTrip <= time.Second; roundTrip += 50 * time.Millisecond {
+			for _, successor := range memberAddrs[1:] {
+				withExtendedEnv(t, memberAddrs, func(t *testing.T, env *testEnv) {
+					var isElected atomic.Bool
+					var firstSession atomic.Pointer[session]
+					env.greet = func(s *session, _ string) bool {
+						if isElected.Load() {
+							pass(time.Duration(tripsPerDial * float64(roundTrip)))
+						}
+						s.detailed = true
+						return s.handshake()
+					}
+					for _, addr := range memberAddrs {
+						env.serve(addr, func(s *session) {
+							firstSession.CompareAndSwap(nil, s)
+							s.sendKeepAlives()
+							for r, ok := s.next(); ok; r, ok = s.next() {
+								leader, delay := memberAddrs[0], time.Duration(0)
+								if isElected.Load() {
+									leader, delay = successor, roundTrip
+								}
+								answer := map[proto.Op][]byte{opX: granted(r, 5), proto.OpRelease: notHeld(r), proto.OpWithdraw: withdrawn(r)}[r.Op]
+								if addr != leader {
+									answer = proto.AppendMoved(nil, "198.51.100.1:9")
+								}
+								time.AfterFunc(delay, func() { s.send(answer) })
+							}
+						})
+					}
+					_, err := env.client.Acquire(t.Context(), "k", WithLease(time.Hour))
+					wantErrors(t, err)
+					pass(allConnected)
+					isElected.Store(true)
+					_ = firstSession.Load().nc.Close()
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+					defer cancel()
+					if _, err := env.client.Acquire(ctx, "other", WithLease(time.Hour)); err != nil {
+						t.Errorf("with a round trip of %v, %v of them for a dial, and the leader %s: %v", roundTrip, tripsPerDial, successor, err)
+					}
+					pass(5 * time.Second)
+				})
+			}
+		}
+	}
 }

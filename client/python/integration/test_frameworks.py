@@ -173,6 +173,13 @@ def test_one_of_gunicorns_workers_runs_the_scheduler(trial: Trial, worker: str) 
     def leader() -> int:
         return int(trial.journal()[-1][0])
 
+    def terminate_repeatedly(pid: int) -> None:
+        """Gunicorn does so to a worker that it no longer needs, and in version 23 also at each reload."""
+        for _ in range(5):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGTERM)
+            time.sleep(0.25)
+
     @contextlib.contextmanager
     def handing_over(within: float) -> Iterator[None]:
         token = trial.journal()[-1][1]
@@ -184,7 +191,7 @@ def test_one_of_gunicorns_workers_runs_the_scheduler(trial: Trial, worker: str) 
     with trial.running(command) as master:
         until(trial.journal)
         with handing_over(HANDOVER_TIME):
-            os.kill(leader(), signal.SIGTERM)
+            terminate_repeatedly(leader())
         with handing_over(HANDOVER_TIME):
             master.send_signal(signal.SIGHUP)
         with handing_over(PATIENCE):

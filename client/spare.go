@@ -56,7 +56,8 @@ func (p *pool) ring() {
 
 func (p *pool) closeIdle(now time.Duration) {
 	conns := p.openConns()
-	if p.client.alarms.watchesLocks() || p.hasSearchedLately(now) || slices.ContainsFunc(conns, func(cn *conn) bool { return cn.isBusy(now) }) {
+	// The search is asked last, because a busy connection may break meanwhile and leave its requests to it.
+	if p.client.alarms.watchesLocks() || slices.ContainsFunc(conns, func(cn *conn) bool { return cn.isBusy(now) }) || p.hasSearchedLately(now) {
 		p.mu.Lock()
 		current := p.current.Load()
 		if current == nil { // the search may want any of them, and a member's announcement

@@ -43,7 +43,7 @@ type pool struct {
 	conns         map[*conn]bool
 	doubts        map[*doubt]struct{} // those that compare is looking into
 	search        search
-	searchedAt    time.Duration // when a request last advanced the search, or a failure made one necessary
+	searchedAt    time.Duration // when a request last advanced the search, or a failure or an election made one necessary
 	spare         spareState
 	lookedUpAt    time.Duration // when the latest lookups began
 	lookupAwaited bool          // lookUp has last told its caller to wait for them

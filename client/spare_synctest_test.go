@@ -372,20 +372,25 @@ func TestADialToAFollowerDoesNotOutrunTheProbeOfTheLeaderAgainAndAgain(t *testin
 // Only the leader's connection shows that the client is in use, and the spares must outlast it. On a busy machine, a
 // waiter is also between two tries for a while, and a fleet of them would begin their handshakes all at once.
 func TestSparesOutlastTheLeaderOfAClientThatIsBetweenTwoRequests(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *playedCluster) {
-		call := func() {
-			lock, err := c.env.client.TryAcquire(t.Context(), "k")
-			wantErrors(t, err)
-			wantErrors(t, lock.Release(t.Context()))
-		}
-		for c.env.elapsed() < allConnected+2*idleTime {
-			call()
-			pass(idleTime / 4)
-		}
-		c.kill(0)
-		pass(time.Second)
-		c.elect(1)
-		call()
-		c.wantDials(-1, 1, 1)
-	})
+	for event, change := range map[string]func(*playedCluster){
+		"it dies":       func(c *playedCluster) { c.kill(0); pass(time.Second); c.elect(1) },
+		"it hands over": func(c *playedCluster) { c.elect(1); pass(time.Millisecond); c.kill(0); pass(time.Second) },
+	} {
+		t.Run(event, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *playedCluster) {
+				call := func() {
+					lock, err := c.env.client.TryAcquire(t.Context(), "k")
+					wantErrors(t, err)
+					wantErrors(t, lock.Release(t.Context()))
+				}
+				for c.env.elapsed() < allConnected+2*idleTime {
+					call()
+					pass(idleTime / 4)
+				}
+				change(c)
+				call()
+				c.wantDials(-1, 1, 1)
+			})
+		})
+	}
 }

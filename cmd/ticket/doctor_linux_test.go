@@ -512,6 +512,7 @@ func TestDoctorFailsIfNobodyCanBeAsked(t *testing.T) {
 		}
 	}
 	fails("1h", "--admin-token-file") // waiting would not help
-	s.stop(1)
+	// The port of a stopped server may still accept, while a child that another test has forked holds a copy of its socket.
+	s.flags = []string{"--http", refusingAddr(t)}
 	fails("0", "refused")
 }

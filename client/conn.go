@@ -92,6 +92,7 @@ type conn struct {
 	lastNumber    uint64
 	lastKeys      []string
 	lastRequestAt time.Duration
+	lastCallAt    time.Duration // when a request other than a probe was last sent or answered, or 0
 	// probedAt is when the latest answered probe, a request without effect, was sent. Every
 	// later answer was decided after that. It stays 0 if the protocol can renew a lease.
 	probedAt time.Duration
@@ -176,6 +177,9 @@ func (c *conn) queue(cl *call, offersToRead bool) error {
 		return abortedError{cause: cmp.Or(c.cause, errRetired)}
 	}
 	c.lastNumber, c.lastRequestAt = c.lastNumber+1, now
+	if !cl.request.isProbe() {
+		c.lastCallAt = now
+	}
 	if !cl.request.isOnSpare() {
 		c.lastKeys = cl.request.keys
 	}
@@ -201,6 +205,7 @@ func (c *conn) end(cause error) {
 		c.linger.Stop()
 		cause = errRetired // we closed first, so whatever followed is no fault of the server
 	}
+	c.pool.noteUse(c.usedAt())
 	c.retire(cause)
 	if c.doubt != nil {
 		c.endDoubt()
@@ -310,6 +315,9 @@ func (c *conn) deliver(f *serverFrame) error {
 			if c.provenAt.Store(int64(c.lastAnswerAt)); c.doubt != nil {
 				c.endDoubt()
 			}
+		}
+		if !cl.request.isProbe() {
+			c.lastCallAt = max(c.lastCallAt, c.lastAnswerAt)
 		}
 		if c.pool.hasDoubts.Load() {
 			c.pool.outdo(cl.sentAt)

@@ -140,9 +140,6 @@ func (p *pool) followLeader(from *conn, addr string) {
 		return named != nil && cn.endpoint.server == named.server
 	}
 	if cn := p.current.Load(); cn == nil || named != nil && !isNamed(cn) {
-		if cn != nil { // the spares must outlast cn, as in setAside
-			p.searchedAt = p.client.now()
-		}
 		p.current.Store(nil)
 		p.search.restart()
 		p.search.hint.guess(from.endpoint)

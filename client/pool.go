@@ -43,7 +43,7 @@ type pool struct {
 	conns         map[*conn]bool
 	doubts        map[*doubt]struct{} // those that compare is looking into
 	search        search
-	searchedAt    time.Duration // when a request last advanced the search, or a failure or an election made one necessary
+	neededAt      time.Duration // when a request last advanced the search, or used a connection that has ended since
 	spare         spareState
 	lookedUpAt    time.Duration // when the latest lookups began
 	lookupAwaited bool          // lookUp has last told its caller to wait for them
@@ -121,9 +121,6 @@ func (p *pool) setAside(cn *conn, cause error, answered bool) {
 			p.spare.refusedUntil = p.client.now() + spareDelayAfterRefusal
 		}
 		return
-	}
-	if cause != errRetired { // cn no longer shows that the client is in use, and its requests have yet to reach the search
-		p.searchedAt = p.client.now()
 	}
 	// A waiter gets no answer for as long as it waits, so a connection that has lasted has worked too.
 	if answered || cause == errRetired || p.client.now()-p.search.usedAt >= answerTime {

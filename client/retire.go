@@ -97,6 +97,15 @@ func (c *conn) isIdle(now time.Duration) bool {
 	return c.wanted == 0 && c.grants.Load() == 0 && now-max(c.lastRequestAt, c.lastAnswerAt) >= idleTime
 }
 
+// usedAt returns when the connection last had a call or a grant. Probes do not count, because a change of leader
+// causes one in an idle client too. The caller holds mu.
+func (c *conn) usedAt() time.Duration {
+	if c.wanted > 0 || c.grants.Load() > 0 {
+		return c.pool.client.now()
+	}
+	return c.lastCallAt
+}
+
 func (c *conn) closeIfIdle(now time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -83,7 +83,7 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 	for {
 		p.mu.Lock()
 		now := p.client.now()
-		p.search.keys, p.searchedAt = r.keys, now
+		p.search.keys, p.neededAt = r.keys, now
 		wakeAt := p.advance(now, p.paceOf(r, now))
 		cn, news := p.current.Load(), p.search.news
 		warn := cn == nil && p.shouldWarn(r, now)

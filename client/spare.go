@@ -56,8 +56,8 @@ func (p *pool) ring() {
 
 func (p *pool) closeIdle(now time.Duration) {
 	conns := p.openConns()
-	// The search is asked last, because a busy connection may break meanwhile and leave its requests to it.
-	if p.client.alarms.watchesLocks() || slices.ContainsFunc(conns, func(cn *conn) bool { return cn.isBusy(now) }) || p.hasSearchedLately(now) {
+	// wasNeededLately comes last, because a busy connection may end meanwhile and leave its requests to the search.
+	if p.client.alarms.watchesLocks() || slices.ContainsFunc(conns, func(cn *conn) bool { return cn.isBusy(now) }) || p.wasNeededLately(now) {
 		p.mu.Lock()
 		current := p.current.Load()
 		if current == nil { // the search may want any of them, and a member's announcement
@@ -76,12 +76,20 @@ func (p *pool) closeIdle(now time.Duration) {
 	}
 }
 
-// hasSearchedLately reports whether a request may still need the search. Counting the requests that wait for it would
-// miss those that are between two tries. No step of the search takes longer than dialLimit, which is less than idleTime.
-func (p *pool) hasSearchedLately(now time.Duration) bool {
+// noteUse keeps the spares for as long as a connection that ends would have kept them. Often only the leader's
+// connection shows that the client is in use, and the spares are needed most when that one is gone.
+func (p *pool) noteUse(at time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return now-p.searchedAt < idleTime
+	p.neededAt = max(p.neededAt, at)
+}
+
+// wasNeededLately reports whether the client is in use although no connection shows it. Counting the requests that wait for
+// the search would miss those that are between two tries. No step of it takes longer than dialLimit, which is less than idleTime.
+func (p *pool) wasNeededLately(now time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return now-p.neededAt < idleTime
 }
 
 // tendSpares dials a spare if one is missing and due. It returns when to call it again. keys are those of

@@ -16,6 +16,9 @@ import (
 // allConnected is when a client has had the time to connect to three members.
 const allConnected = firstSpareDelay + furtherSpareDelayMax + time.Second
 
+// takenWait is when a playedCluster ends the wait for the key "taken".
+const takenWait = allConnected + 2*idleTime
+
 var threeIPs = []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
 
 // playedCluster answers like the members of a cluster, which are numbered from 0.
@@ -73,6 +76,9 @@ func (c *playedCluster) serve(s *session, member int) {
 			s.send(proto.AppendError(nil, proto.NoLeader))
 		case leader != member:
 			s.send(proto.AppendMoved(nil, c.names[leader]))
+		case r.Op == opX && string(r.Key) == "taken":
+			answer := timedOut(r)
+			time.AfterFunc(takenWait, func() { s.send(answer) })
 		default:
 			s.send(map[proto.Op][]byte{opX: granted(r, 5), proto.OpRenew: kept(r), proto.OpRelease: released(r)}[r.Op])
 		}
@@ -369,13 +375,15 @@ func TestADialToAFollowerDoesNotOutrunTheProbeOfTheLeaderAgainAndAgain(t *testin
 	}
 }
 
+var changesOfLeader = map[string]func(*playedCluster){
+	"it dies":       func(c *playedCluster) { c.kill(0); pass(time.Second); c.elect(1) },
+	"it hands over": func(c *playedCluster) { c.elect(1); pass(time.Millisecond); c.kill(0); pass(time.Second) },
+}
+
 // Only the leader's connection shows that the client is in use, and the spares must outlast it. On a busy machine, a
 // waiter is also between two tries for a while, and a fleet of them would begin their handshakes all at once.
 func TestSparesOutlastTheLeaderOfAClientThatIsBetweenTwoRequests(t *testing.T) {
-	for event, change := range map[string]func(*playedCluster){
-		"it dies":       func(c *playedCluster) { c.kill(0); pass(time.Second); c.elect(1) },
-		"it hands over": func(c *playedCluster) { c.elect(1); pass(time.Millisecond); c.kill(0); pass(time.Second) },
-	} {
+	for event, change := range changesOfLeader {
 		t.Run(event, func(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *playedCluster) {
 				call := func() {
@@ -390,6 +398,36 @@ func TestSparesOutlastTheLeaderOfAClientThatIsBetweenTwoRequests(t *testing.T) {
 				change(c)
 				call()
 				c.wantDials(-1, 1, 1)
+			})
+		})
+	}
+}
+
+func TestSparesOutlastTheLeaderOfAClientWhoseLongWaitHasJustEnded(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *playedCluster) {
+		_, err := c.env.acquire(t.Context(), "taken", takenWait, time.Minute)
+		wantErrors(t, err, ErrTimeout)
+		c.kill(0)
+		if pass(idleTime / 2); len(c.open()) != 2 {
+			t.Errorf("the client has %d spares, want 2", len(c.open()))
+		}
+	})
+}
+
+// The 30 s of "Idle is free" count from the last call, and a change of leader does not begin them anew.
+func TestAChangeOfLeaderDoesNotKeepAnIdleClientConnected(t *testing.T) {
+	for event, change := range changesOfLeader {
+		t.Run(event, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *playedCluster) {
+				lock := c.env.mustAcquire()
+				pass(allConnected)
+				wantErrors(t, lock.Release(t.Context()))
+				releasedAt := c.env.elapsed()
+				pass(idleTime - 2*time.Second)
+				change(c)
+				if pass(releasedAt + 30*time.Second - c.env.elapsed()); len(c.open()) != 0 {
+					t.Errorf("an idle client has %d connections", len(c.open()))
+				}
 			})
 		})
 	}

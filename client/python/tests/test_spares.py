@@ -100,6 +100,31 @@ class Election(SparesCase):
                     self.assertEqual([link for link in self.world.links if link.ip != A], self.world.open_links())
                     self.assertEqual(len(self.world.open_links()), 2)
 
+    def test_the_spares_outlast_the_leader_between_two_calls_until_the_client_is_idle(self):
+        def call():
+            hold = self.ask()
+            self.assertHeld(hold)
+            hold.stop()
+
+        changes = {"it dies": self.lose_the_leader, "it hands over": lambda: self.world.elect(B)}
+        for event, calls_again in itertools.product(changes, (True, False)):
+            with self.subTest(event=event, calls_again=calls_again):
+                self.setUp()
+                self.hold_with_spares().stop()
+                for _ in range(8):
+                    call()
+                    self.wait(5)
+                changes[event]()
+                self.wait(14)
+                self.assertEqual(self.world.open_links(), list(self.spares.values()))
+                if calls_again:
+                    self.world.elect(B)
+                    call()
+                    self.assertIs(self.world.sent("X")[-1].link, self.spares[B])
+                else:
+                    self.wait(3)
+                    self.assertEqual((self.world.open_links(), self.keeper.ticking), ([], set()))
+
     def test_an_announced_leader_gets_the_requests_without_a_probe(self):
         self.hold_with_spares()
         before = self.ops_on(self.spares[C])

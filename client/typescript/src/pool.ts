@@ -188,12 +188,12 @@ export class Pool implements Dispatcher, Owner {
   }
 
   neededAt(connection: Connection, time: number): number {
-    const { current } = this.search;
+    const { current, formerUsedAt } = this.search;
     if (connection !== current && !this.spares.kept.includes(connection)) {
       return connection.usedAt(time);
     }
-    // Between two calls, a spare stays for as long as the current connection.
-    return this.alarms.keepsAlive || connection.isInUse ? time : (current ?? connection).usedAt(time);
+    // Between two calls, a spare stays for as long as the current connection does, or would have if its leader had not gone.
+    return this.alarms.keepsAlive || connection.isInUse ? time : Math.max(formerUsedAt, (current ?? connection).usedAt(time));
   }
 
   ended(connection: Connection, cause: Error | undefined): void {

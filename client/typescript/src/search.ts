@@ -19,6 +19,8 @@ export class Search {
   current: Connection | undefined;
   /** The requests that wait for one. */
   readonly waiting = new Set<Request>();
+  /** When the client last used a current connection that it has left since. */
+  formerUsedAt = -Infinity;
 
   /** The address of the leader that a server has named. */
   private named: string | undefined;
@@ -360,7 +362,7 @@ export class Search {
       if (now() - this.currentSince > ANSWER_TIME && !(failure instanceof NoService)) {
         this.found(connection); // a waiter may get no answer for hours
       }
-      this.current = undefined;
+      this.leave(connection);
     }
     if (failure) {
       this.hasBegun = true;
@@ -368,6 +370,11 @@ export class Search {
       this.learnFrom(endpoint, failure);
     }
     this.goOn();
+  }
+
+  private leave(current: Connection): void {
+    this.formerUsedAt = Math.max(this.formerUsedAt, current.usedAt(now()));
+    this.current = undefined;
   }
 
   private learnFrom(endpoint: Endpoint, failure: Error): void {
@@ -411,7 +418,7 @@ export class Search {
     this.name(leader);
     this.startAnew();
     if (this.current && this.cluster.endpointsOf(leader).length > 0 && !this.cluster.leadsTo(this.current, leader)) {
-      this.current = undefined;
+      this.leave(this.current);
     }
     this.goOn();
   }

@@ -88,6 +88,39 @@ describe("An election", () => {
     });
   }
 
+  for (const [event, change] of Object.entries({
+    "dies": loseLeader,
+    "hands over": (world) => world.elect(world.links[1].member),
+  })) {
+    /** Returns a client without a lock, whose leader has gone a moment ago and 5 s after the latest call. */
+    async function betweenTwoCalls(t) {
+      const { world, client, held, spares } = await holderWithSpares(t);
+      await world.within(10, held.release());
+      const call = async () => world.within(100, (await world.within(100, client.acquire("k"))).release());
+      for (let i = 0; i < 8; i++) {
+        await call();
+        await world.pass(5000);
+      }
+      change(world);
+      return { world, spares, call };
+    }
+
+    // Only the leader's connection shows that the client is in use.
+    test(`the spares outlast a leader that ${event} between two calls`, async (t) => {
+      const { world, spares, call } = await betweenTwoCalls(t);
+      await world.pass(14_000);
+      world.elect(spares[0].member);
+      await call();
+      assert.deepEqual([world.links.length, spares.map(isOpen)], [3, [true, true]]);
+    });
+
+    test(`a leader that ${event} keeps neither an idle client connected nor the process alive`, async (t) => {
+      const { world } = await betweenTwoCalls(t);
+      await world.pass(15_100, () => world.clientTimer.hasRef);
+      assert.deepEqual([world.links.length, world.open, world.clientTimer.isOver], [3, [], true]);
+    });
+  }
+
   test("an announced leader gets the requests without a probe", async (t) => {
     const { world, spares } = await holderWithSpares(t);
     loseLeader(world);

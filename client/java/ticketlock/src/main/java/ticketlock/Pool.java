@@ -324,7 +324,7 @@ final class Pool {
         router.routeSoon();
         boolean wasCurrent = connection == current;
         if (wasCurrent) {
-            current = null;
+            dropCurrent();
             if (now - currentSince > Timers.ANSWER_TIME && search.isUnderWay()) { // a waiter can go without an answer for hours
                 found(connection);
             }
@@ -343,6 +343,12 @@ final class Pool {
                 search.avoidLastLeader();
             }
         }
+    }
+
+    /** Between two calls, only the current connection shows that the client is in use, and the spares must outlast it. */
+    private void dropCurrent() {
+        busyAt = Math.max(busyAt, current.usedAt);
+        current = null;
     }
 
     /** Forgets a connection that has been closed. Cause is null if the client chose that. */
@@ -377,8 +383,8 @@ final class Pool {
         if (current != null && leadsThere.test(current)) {
             return;
         }
-        if (!named.isEmpty()) {
-            current = null;
+        if (!named.isEmpty() && current != null) {
+            dropCurrent();
         }
         search.announced(address, member.endpoint, now);
         router.routeSoon();

@@ -91,6 +91,45 @@ class SparesTest extends Scene {
         awaitConnections(2);
     }
 
+    /** Returns a second before the client has been idle for IDLE_TIME. Meanwhile a has died, or has handed over to b. */
+    private void loseLeaderAfterCalls(boolean handsOver) throws Exception {
+        client = newClient(address("a.test"), address("b.test"));
+        release(holdWithSpare(request()), a);
+        for (int i = 0; i < 6; i++) {
+            passAlive(Timers.IDLE_TIME / 4, a, b);
+            release(hold(), a);
+        }
+        pass(SECOND);
+        if (handsOver) {
+            announce(b, address("b.test"));
+            a.expect('R');
+        }
+        a.close();
+        awaitConnections(1);
+        passAlive(Timers.IDLE_TIME - 2 * SECOND, b);
+    }
+
+    /** Only the leader's connection shows that the client is in use. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void theyOutlastTheLeaderOfAClientThatIsBetweenTwoCalls(boolean handsOver) throws Exception {
+        loseLeaderAfterCalls(handsOver);
+        Pool pool = pool();
+        assertEquals(1, router().loop.getLocked(() -> pool.connections().size()));
+        announce(b, address("b.test"));
+        settle();
+        hold(request(), b);
+        assertEquals(2, count("dial"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void theLossOfTheLeaderDoesNotKeepAnIdleClientConnected(boolean handsOver) throws Exception {
+        loseLeaderAfterCalls(handsOver);
+        pass(SECOND);
+        b.expectEnd();
+    }
+
     @Test
     void aProbeFindsALeaderWhoseAddressTheClientDoesNotKnow() throws Exception {
         holdWithTwoSpares();

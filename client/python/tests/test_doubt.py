@@ -355,6 +355,23 @@ class MissedElections(DoubtCase):
                 self.wait(answer_after + timers.ANSWER_TIME_MIN + SLACK)
                 self.assertHeld(caller)
 
+    def test_a_waiter_leaves_a_deposed_leader_whose_late_answer_has_ended_a_doubt(self) -> None:
+        """That answer may have left the former leader before the election."""
+        first = self.wait_since_long(on_lane=False)
+        self.world.members[A].answer_time = timers.ANSWER_TIME + 0.5
+        doubted = self.router.current
+        self.ask("free", wait=0, lease=LONG_LEASE)
+        first.deaf = True
+        self.wait(timers.ANSWER_TIME + 0.45)
+        self.assertTrue(doubted.in_doubt)
+        self.world.members[B].answer_time = 0.05
+        self.world.elect(B)
+        self.wait(SLACK)
+        self.assertEqual((doubted.in_doubt, first.is_open), (False, True))
+        self.world.members[A].silent = True
+        self.wait(timers.ANSWER_TIME_MIN + 0.1 + SLACK)
+        self.assertEqual([link.ip for link, _ in self.world.queues[b"taken"]], [B])
+
     def test_only_waiters_cause_a_probe_and_none_for_their_own_announcement(self) -> None:
         for has_waiter, announcer, probes in (True, B, 1), (True, A, 0), (False, B, 0):
             with self.subTest(has_waiter=has_waiter, announcer=announcer):

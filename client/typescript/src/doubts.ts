@@ -11,21 +11,30 @@ const CHECK_EVERY = 1000;
 /** Tells a slow server from a dead connection. See "Doubt" in docs/internals/RECOVERY.md. */
 export class Doubts {
   private readonly doubts = new Map<Connection, Doubt>();
-  /** The latest probe that each connection has got from `test`. */
+  /** The latest probe that each connection has got from `probeOnce`. */
   private readonly ownProbes = new WeakMap<Connection, Request | undefined>();
 
   constructor(private readonly dispatcher: Dispatcher) {}
 
-  /** A member has announced a leader that may be another machine. */
+  /**
+   * A member has announced a leader that may be another machine. A connection in doubt gets the probe too, because an answer
+   * from before the election may yet end that doubt.
+   */
   challenge(connection: Connection): void {
     this.doubts.get(connection)?.depose();
-    this.test(connection, ANSWER_TIME_MIN);
+    this.probeOnce(connection, ANSWER_TIME_MIN);
   }
 
   /** Probes a connection, unless a doubt or an earlier test is about to show whether it works. */
-  test(connection: Connection, answerTime = ANSWER_TIME): void {
+  test(connection: Connection): void {
+    if (!connection.inDoubt) {
+      this.probeOnce(connection, ANSWER_TIME);
+    }
+  }
+
+  private probeOnce(connection: Connection, answerTime: number): void {
     const earlier = this.ownProbes.get(connection);
-    const isBeingTested = connection.inDoubt || (earlier?.isSent && earlier.answerTime <= answerTime);
+    const isBeingTested = earlier?.isSent && earlier.answerTime <= answerTime;
     if (!isBeingTested) {
       this.ownProbes.set(connection, this.probe(connection, answerTime));
     }

@@ -187,6 +187,24 @@ describe("The grace of a silent connection", () => {
     await world.pass(200 + STEPS);
     assert.equal(first.wasReset, true);
   });
+
+  // That answer may have left the former leader before the election.
+  test("is not regained by a late answer that ends its doubt after another leader has been announced", async (t) => {
+    const scene = await quietHolder(t, 2);
+    const { world, client, first, leader } = scene;
+    const successor = world.members[1];
+    await addWaiter(scene);
+    leader.answerMs = 3500;
+    const ping = client.ping();
+    first.deaf = true;
+    await world.pass(3490);
+    successor.answerMs = 50;
+    world.elect(successor);
+    await world.within(STEPS, ping);
+    leader.state = "vanished";
+    await world.pass(300 + STEPS);
+    assert.equal(world.sent("acquire").at(-1).link.member, successor);
+  });
 });
 
 describe("A burst of acquires", () => {

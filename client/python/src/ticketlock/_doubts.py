@@ -125,6 +125,8 @@ class Doubts:
             self._begin(connection, time)
         if connection.in_doubt:
             if time < connection.reset_at:
+                if suspected and connection.deposed:  # an answer from before the election may yet end the doubt
+                    self._router.probe(connection, ANSWER_TIME_MIN)
                 return connection.reset_at
             if any(connection.calls()):  # otherwise it stays: closing it could free keys
                 connection.close(_OUTDONE)

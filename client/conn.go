@@ -300,6 +300,9 @@ func (c *conn) deliver(f *serverFrame) error {
 	c.count(cl, -1)
 	cl.removed = true
 	c.checkedUpTo = max(c.checkedUpTo, cl.number)
+	if !cl.request.isProbe() {
+		c.lastCallAt = max(c.lastCallAt, time.Duration(c.lastReadAt.Load()))
+	}
 	if f.rejected != nil {
 		c.retire(f.rejected) // first, or the caller's next try would come back to this server
 		cl.err = abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true}
@@ -315,9 +318,6 @@ func (c *conn) deliver(f *serverFrame) error {
 			if c.provenAt.Store(int64(c.lastAnswerAt)); c.doubt != nil {
 				c.endDoubt()
 			}
-		}
-		if !cl.request.isProbe() {
-			c.lastCallAt = max(c.lastCallAt, c.lastAnswerAt)
 		}
 		if c.pool.hasDoubts.Load() {
 			c.pool.outdo(cl.sentAt)

@@ -235,8 +235,9 @@ func (c *conn) probeSoon(why purpose) {
 	client.workers.Go(func() {
 		cl := c.send(r)
 		lateAt := cl.sentAt + answerTimeOf(&r)
-		for doubted := false; !doubted && !client.await(client.online, cl, lateAt, false) && client.online.Err() == nil; {
-			doubted, lateAt = c.answerIsLate(cl, answerTimeOf(&r))
+		// This goes on during a doubt, because the answer to an earlier request may end that.
+		for !client.await(client.online, cl, lateAt, false) && client.online.Err() == nil {
+			_, lateAt = c.answerIsLate(cl, answerTimeOf(&r))
 		}
 	})
 }

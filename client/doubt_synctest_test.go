@@ -197,6 +197,32 @@ func TestOnlyALaterRequestShowsThatAnAcquireHasArrived(t *testing.T) {
 	})
 }
 
+// The answer to an earlier request ends the doubt. It does not show that the waiter behind that request has arrived.
+func TestALateProbeIsStillAwaitedWhenItsDoubtHasEnded(t *testing.T) {
+	const answeredAt = askAfter + answerTime + time.Second
+	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		var hasMoved atomic.Bool
+		env.serveInTurn("a:1", func(s *session) {
+			s.sendKeepAlives()
+			for r, ok := s.next(); ok; r, ok = s.next() {
+				if r.Op == opQ && string(r.Key) == "free" && env.elapsed() == 0 {
+					answer := granted(r, 5)
+					time.AfterFunc(answeredAt, func() { s.send(answer) })
+				}
+			}
+		}, func(s *session) {
+			pass(answeredAt + time.Millisecond - env.elapsed())
+			env.answerUntil(forever, func(*session, proto.Request) { hasMoved.Store(true) })(s)
+		})
+		go env.client.TryAcquire(context.Background(), "free", WithLease(time.Hour))
+		pass(time.Millisecond)
+		env.waitInBackground()
+		if pass(answeredAt + answerTime + 2*answerTimeAfterStall); !hasMoved.Load() {
+			t.Error("the waiter has not moved")
+		}
+	})
+}
+
 func TestWaitersShareOneProbeAndABusyConnectionNeedsNone(t *testing.T) {
 	for name, trial := range map[string]struct {
 		isBusy bool

@@ -87,6 +87,22 @@ class SilentAcquires(DoubtCase):
         self.lose_requests()
         self.assertGrantedAfter(self.ask("free"), timers.ASK_AFTER + GIVEN_UP_AFTER)
 
+    def test_a_late_probe_is_still_awaited_when_its_doubt_has_ended(self) -> None:
+        """The answer to an earlier request ends the doubt. It does not show that the waiter behind it has arrived."""
+        first, leader = self.connect(), self.world.members[A]
+        doubted = self.router.current
+        leader.answer_time = leader.handshake_time = timers.ASK_AFTER + timers.ANSWER_TIME + 1
+        earlier = self.ask("free", wait=0, lease=LONG_LEASE)
+        leader.answer_time, first.deaf = 0, True
+        self.queue_up()
+        self.wait(timers.ASK_AFTER + timers.ANSWER_TIME)
+        self.assertTrue(doubted.in_doubt)
+        self.wait(1)
+        self.assertHeld(earlier)
+        self.assertEqual((doubted.in_doubt, first.is_open), (False, True))
+        self.wait(GIVEN_UP_AFTER)
+        self.assertEqual([link for link, _ in self.world.queues[b"taken"]], [self.world.links[1]])
+
     def test_waiters_share_one_probe_and_a_busy_connection_needs_none(self) -> None:
         for is_busy, probes in (False, 1), (True, 0):
             with self.subTest(is_busy=is_busy):

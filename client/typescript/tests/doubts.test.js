@@ -75,6 +75,22 @@ describe("A silent acquire", () => {
     });
   }
 
+  // The answer to an earlier request ends the doubt. It does not show that the waiter behind that request has arrived.
+  test("has its late probe still awaited when the doubt has ended", async (t) => {
+    const scene = await quietHolder(t);
+    const { world, client, first, leader } = scene;
+    leader.answerMs = 5000;
+    leader.handshakeMs = 2000 + STEPS; // so no other connection does better before that answer
+    const earlier = client.tryAcquire("free", { leaseMs: HOUR });
+    leader.answerMs = 1;
+    first.deaf = true;
+    await addWaiter(scene);
+    await world.within(3900, earlier);
+    assert.deepEqual([world.links.length, first.closedAt], [2, undefined]);
+    await world.pass(REPEATED_WITHIN);
+    assert.deepEqual([first.wasReset, world.sent("acquire").at(-1).link.number], [true, 1]);
+  });
+
   for (const [name, probes, goOn] of [
     ["share one probe", 1, () => {}],
     ["need no probe if a later request is answered", 0, ({ client }) => client.tryAcquire("free", { leaseMs: HOUR })],

@@ -135,6 +135,28 @@ class SilentAcquireTest extends Scene {
         expectDialAfter(Timers.ANSWER_TIME);
     }
 
+    /** The answer to an earlier request ends the doubt. It does not show that the waiter behind that request has arrived. */
+    @Test
+    void aLateProbeIsStillAwaitedWhenItsDoubtHasEnded() throws Exception {
+        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
+        Frame earlier = a.expect('X');
+        startWaiter();
+        expectProbeAfter(Timers.ASK_AFTER);
+        pass(Timers.ANSWER_TIME);
+        FakeServer second = a.another();
+        second.expect('R');
+        pass(SECOND);
+        a.answer(earlier, 'A');
+        assertTrue(caller.get().isValid());
+        second.hangUp();
+        awaitConnections(1);
+        expectDialAfter(Timers.ANSWER_TIME);
+        FakeServer third = a.another();
+        third.answer(third.expect('R'), 'N');
+        pass(Timers.ANSWER_TIME_AFTER_STALL);
+        a.expectReset();
+    }
+
     /** That one is never late, so it would not notice a cut. */
     @Test
     void theProbeOfASearchDoesNotEither() throws Exception {

@@ -21,6 +21,9 @@ type Release struct {
 	Rules  int // the newest version of the rules that it knows
 }
 
+// LastRelease is the one whose programs and clusters today's programs must work with.
+var LastRelease = Release{"1.9.0", "c52d6382eda0e2d29ae542e8f77b160526be9830", 6}
+
 // The releases that today's programs must stay compatible with.
 var (
 	Release100 = Release{"1.0.0", "8f22b58191e8248ab2e5d86bf919f2978923cfa3", 2}

@@ -75,7 +75,7 @@ from ._lock import Lock, current_lock
 from ._names import key_for
 from ._receipt import Receipt
 
-__version__ = "1.9.0"  # deploy/packaging/wheel puts the version of its build here
+__version__ = "1.10.0"  # deploy/packaging/wheel puts the version of its build here
 
 # inspect is public too. It is left out so that `from ticketlock import *` does not hide the standard module.
 __all__ = [

@@ -1,0 +1,2 @@
+// Package stores archives the stores of every release.
+package stores

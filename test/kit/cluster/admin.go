@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/kit/testhttp"
 )
 
 const (
@@ -54,7 +53,7 @@ func (n *node) request(ctx context.Context, method, path string) (code int, body
 
 // httpClient keeps no idle connection, which would not survive a restart of the node.
 func (n *node) httpClient() api.HTTPClient {
-	client := http.Client{Timeout: requestTimeout, Transport: testhttp.Repeating(&http.Transport{DialContext: n.dial, DisableKeepAlives: true})}
+	client := http.Client{Timeout: requestTimeout, Transport: &http.Transport{DialContext: n.dial, DisableKeepAlives: true}}
 	return api.HTTPClient{Do: client.Do, Secret: n.adminSecret}
 }
 

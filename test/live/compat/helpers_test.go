@@ -16,7 +16,6 @@ import (
 
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
-	"ticketing/test/kit/testhttp"
 )
 
 const (
@@ -64,7 +63,7 @@ func requestWithBody(t *testing.T, addr, route, body string, headers ...string) 
 		name, value, _ := strings.Cut(header, ": ")
 		req.Header.Set(name, value)
 	}
-	resp, err := testhttp.Client.Do(req)
+	resp, err := http.DefaultClient.Do(req)
 	require.NoError(t, err)
 	defer resp.Body.Close()
 	r := response{code: resp.StatusCode}

@@ -14,7 +14,6 @@ import (
 
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
-	"ticketing/test/kit/testhttp"
 )
 
 const (
@@ -112,7 +111,7 @@ func observeInspection(t *testing.T, v version, f *facts) {
 func watch(t *testing.T, s *cluster.Server, key string, f *facts) (next func()) {
 	req, err := http.NewRequestWithContext(patiently(t), http.MethodGet, "http://"+s.HTTP+"/locks/watch?key="+key, nil)
 	require.NoError(t, err)
-	resp, err := testhttp.Client.Do(req)
+	resp, err := http.DefaultClient.Do(req)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = resp.Body.Close() })
 	f.add("GET /locks/watch?key="+key, fmt.Sprint(resp.StatusCode, " ", resp.Header.Get("Content-Type")))

@@ -45,7 +45,7 @@ func startLoad(d *deployment) *load {
 	const clients, keys, hold = 3, 1, 40 * time.Millisecond
 	t := d.t
 	l := &load{deployment: d, c: d.client(), done: map[string]uint64{}}
-	addrs, _ := d.addrs()
+	addrs := d.addrs()
 	var err error
 	require.Eventually(t, "the workers to connect", func() bool {
 		l.workers, err = fencing.StartLoad(t.Context(), addrs, clients, keys, hold)

@@ -50,7 +50,7 @@ func TestFromRules4UnderLoad(t *testing.T) {
 
 // ticketFor is a command line of ticket that knows all nodes.
 func (v version) ticketFor(d *deployment, args ...string) *exec.Cmd {
-	addrs, _ := d.addrs()
+	addrs := d.addrs()
 	cmd := v.ticket(d.t, d.leader().Server, args...)
 	cmd.Env = append(cmd.Env, "TICKET_ADDR="+strings.Join(addrs, ","))
 	return cmd

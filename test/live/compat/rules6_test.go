@@ -44,7 +44,7 @@ func TestFromRules5UnderLoad(t *testing.T) {
 // jobKeepsItsPosition lets a job ask again after a later one has begun to wait, and reports whether it comes first.
 func jobKeepsItsPosition(l *load) bool {
 	t := l.t
-	addrs, _ := l.addrs()
+	addrs := l.addrs()
 	c := require.Value(client.Dial(patiently(t), addrs)) // a new connection learns of the newest rules
 	defer c.Close()
 	held := l.hold(l.newKey)

@@ -15,7 +15,6 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/sleep"
-	"ticketing/test/kit/testhttp"
 	"ticketing/test/model/history"
 )
 
@@ -157,7 +156,7 @@ type httpLocker struct {
 	token     json.Number
 }
 
-var withoutKeepAlives = testhttp.Repeating(&http.Transport{DisableKeepAlives: true})
+var withoutKeepAlives = &http.Transport{DisableKeepAlives: true}
 
 func (h *httpLocker) acquire(ctx context.Context, key string) (uint64, error) {
 	h.key = key

@@ -12,14 +12,11 @@ import (
 )
 
 const guardUsage = `usage: benchmarks/run guard [-build VERSION] [-against VERSION,...] [-seed N] [-lossless] [LOAD...]
-A VERSION is a release such as 1.3.0, or a commit. The cliffs and the neighbours run only without -build and LOAD.
+A VERSION is the number of the last release, or a commit. The cliffs and the neighbours run only without -build and LOAD.
   -build     the build to judge; by default that of the working tree
-  -against   the builds to compare it with; by default the last two releases
+  -against   the builds to compare it with; by default the last release
   -seed      draws the loads drawn-1 and drawn-2; by default 1
   -lossless  instead of comparing, require three runs without a lost lock. A run counts if another build loses none`
-
-// comparedReleases is how many of the newest releases the guard compares with.
-const comparedReleases = 2
 
 // build is a ticketd and the Go client of the same source.
 type build struct {
@@ -37,17 +34,15 @@ func (b build) program(name string) string {
 	return name + "-" + b.commit
 }
 
-// buildNamed finds a release or a commit in this clone.
+// buildNamed finds the last release or a commit in this clone.
 func buildNamed(name string) (build, error) {
 	revision := name
-	for _, release := range cluster.Releases {
-		if release.Name == name {
-			revision = release.Commit
-		}
+	if name == cluster.LastRelease.Name {
+		revision = cluster.LastRelease.Commit
 	}
 	commit, err := output("git", "rev-parse", "--quiet", "--verify", "--short=12", "--end-of-options", revision+"^{commit}")
 	if err != nil {
-		return build{}, fmt.Errorf("%q is neither a release nor a commit of this clone. If the clone is shallow, run `git fetch --unshallow`", name)
+		return build{}, fmt.Errorf("%q is neither the last release nor a commit of this clone. If the clone is shallow, run `git fetch --unshallow`", name)
 	}
 	return build{name: name, commit: commit}, nil
 }
@@ -72,14 +67,10 @@ type guardPlan struct {
 
 // planGuard reads the arguments that follow "guard". find is buildNamed, except in tests.
 func planGuard(args []string, find func(name string) (build, error)) (plan guardPlan, err error) {
-	var lastReleases []string
-	for _, release := range cluster.Releases[len(cluster.Releases)-comparedReleases:] {
-		lastReleases = append(lastReleases, release.Name)
-	}
 	flags := flag.NewFlagSet("guard", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	judged := flags.String("build", "", "")
-	against := flags.String("against", strings.Join(lastReleases, ","), "")
+	against := flags.String("against", cluster.LastRelease.Name, "")
 	flags.Uint64Var(&plan.seed, "seed", 1, "")
 	flags.BoolVar(&plan.lossless, "lossless", false, "")
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {

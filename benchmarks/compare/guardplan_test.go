@@ -25,10 +25,9 @@ func mustPlan(t *testing.T, args string) guardPlan {
 	return plan
 }
 
-func TestTheGuardComparesWithTheLastTwoReleases(t *testing.T) {
+func TestTheGuardComparesWithTheLastRelease(t *testing.T) {
 	plan := mustPlan(t, "")
-	last := cluster.Releases[len(cluster.Releases)-2:]
-	if plan.judged != thisBuild || buildNames(plan.against) != last[0].Name+","+last[1].Name {
+	if plan.judged != thisBuild || buildNames(plan.against) != cluster.LastRelease.Name {
 		t.Errorf("it compares %v with %v", plan.judged, plan.against)
 	}
 	if len(plan.scenarios) != 8 || !plan.withBounds {

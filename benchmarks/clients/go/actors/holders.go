@@ -50,7 +50,7 @@ func (h *holders) acquire(n int) (*client.Lock, error) {
 		var lock *client.Lock
 		var err error
 		if h.Renewed {
-			lock, err = acquireRenewed(c, key, h.Lease)
+			lock, err = c.Acquire(context.Background(), key, client.WithLease(h.Lease), client.AutoRenew())
 		} else {
 			lock, err = c.Acquire(context.Background(), key, client.WithLease(h.Lease))
 		}

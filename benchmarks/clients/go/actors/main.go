@@ -1,5 +1,5 @@
 // Command actors plays one group of clients in a load of the guard. Package group describes its input and its
-// answers. It is also built against the clients of releases from 1.2.0 on, so it may use only what they have.
+// answers. It is also built against the client of the last release, so it may use only what that has.
 package main
 
 import (

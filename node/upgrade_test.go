@@ -59,18 +59,29 @@ func TestANewStoreStartsWithTheNewestRulesThatAllKnow(t *testing.T) {
 
 // A cluster in memory gets a new store at each repair, and the previous release must be able to take over afterwards.
 func TestANewStoreStaysOnTheRulesOfThePreviousReleaseIfAMemberSaysSo(t *testing.T) {
-	upgradable := func(c *Config) { c.Upgrade = UpgradeConfig{From: lock.BaseVersion, Delay: testDelay} }
-	r := newReplica(t, upgradable, func(c *Config) { c.Upgrade.Stay = true })
-	r.expectRules(lock.ReleaseLaterVersion, "--stay-on-version")
-	if r.edge.Jobs() || !r.edge.Detailed() {
-		t.Error("the edge does not offer the requests of rules 4")
-	}
+	newReplica(t, staying).expectRules(previousRules, "--stay-on-version")
 
-	tr := newTrio(t, upgradable)
+	tr := newTrio(t, thisRelease)
 	tr.introduce(Program{Rules: lock.Version}, 1, 2, 3)
 	tr.introduce(Program{Rules: lock.Version, Stay: true}, 2, 3)
-	if got := tr.leader(nil).node.Rules(); got.Active != lock.ReleaseLaterVersion {
+	if got := tr.leader(nil).node.Rules(); got.Active != previousRules {
 		t.Errorf("a new cluster has %+v", got)
+	}
+}
+
+func TestALeadersFirstEntryLeavesOlderRulesThanFromAndKeepsTheLocks(t *testing.T) {
+	for rules := uint32(1); rules < lock.OldestLedVersion; rules++ {
+		r := newReplica(t, func(c *Config) { c.Settings.Version = rules })
+		r.acquire(r.open(edge.V2{}), "k", 0, 60, 1)
+		r.settle()
+		r.reopen(func(c *Config) {
+			c.Settings.Version, c.Upgrade = lock.OldestLedVersion, UpgradeConfig{From: lock.OldestLedVersion, Delay: testDelay, Stay: true}
+		})
+		r.expectRules(lock.OldestLedVersion, "")
+		c := r.open(edge.V2{})
+		r.release(c, "k", 1001)
+		r.settle()
+		r.expect(c, "R 1001 k")
 	}
 }
 

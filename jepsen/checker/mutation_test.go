@@ -98,10 +98,6 @@ func (g *generated) op(wanted func(o *record.Op) bool) *record.Op {
 	return nil
 }
 
-func (g *generated) fact(kind string, wanted func(i int, f *record.Fact) bool) int {
-	return g.some(len(g.Facts), func(i int) bool { return g.Facts[i].Kind == kind && wanted(i, &g.Facts[i]) })
-}
-
 // after returns the next grant of the same key, or nil.
 func (g *generated) after(grant *record.Op) *record.Op {
 	var next *record.Op
@@ -142,8 +138,6 @@ func (g *generated) isQueuedBefore(w, o *record.Op) bool {
 func (g *generated) isCalmAfter(t int64) bool {
 	return slices.ContainsFunc(g.Events, func(e record.Event) bool { return e.From <= t && t+int64(slack) <= e.Until })
 }
-
-func (g *generated) add(o record.Op) { g.Ops = append(g.Ops, o) }
 
 // violated returns which checks are, all others being ok.
 func (g *generated) violated(t *testing.T, seed uint64) (checks []string) {

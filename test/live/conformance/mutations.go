@@ -52,7 +52,7 @@ func checkMutations(w *world) error {
 			if !slices.Contains(mutants, mutant) {
 				mutants = append(mutants, mutant)
 			}
-			jobs = append(jobs, slices.Repeat([]job{{mutant, s, s.topologies(false)[0]}}, int(bug.Seed))...)
+			jobs = append(jobs, job{mutant, s, s.topologies(false)[0]})
 		}
 	}
 	if len(mutants) == 0 {
@@ -89,7 +89,7 @@ func listCatches(mutants []*client, results []result) (text string, allCaught bo
 		if slices.Sort(catches); catches == nil {
 			text, allCaught = text+"NOT CAUGHT "+mutant.name+"\n", false
 		} else {
-			text += "caught " + mutant.name + "\n" + strings.Join(slices.Compact(catches), "")
+			text += "caught " + mutant.name + "\n" + strings.Join(catches, "")
 		}
 	}
 	return text, allCaught

@@ -9,7 +9,7 @@ import (
 
 // FuzzBugFile: an error names its line, and neither indentation nor Windows line ends change a bug.
 func FuzzBugFile(f *testing.F) {
-	text, err := fs.ReadFile(bugFiles, "bugs/regressions.txt")
+	text, err := fs.ReadFile(bugFiles, "bugs/leadership.txt")
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -16,14 +16,12 @@ import (
 
 const (
 	adaptersDir = "test/live/conformance/adapters"
-	// releasedAdaptersDir is where the releases up to 1.7.0 have them. Tests run this driver in the source of those.
-	releasedAdaptersDir = "test/conformance/adapters"
 	// nightlyMarker is a file in the folder of an adapter that costs too much time for CI.
 	nightlyMarker = "nightly"
 	// sampleFile is in the folder of an adapter that is a variant of another. Its lines are regular
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
-	// adapterVersion is the version of the commands in README.md. Those of release 1.2.0 had no number.
+	// adapterVersion is the version of the commands in README.md.
 	adapterVersion = 9
 )
 
@@ -34,7 +32,6 @@ type client struct {
 	env        []string
 	prepare    string            // a program that builds the adapter; empty if there is none
 	sample     *regexp.Regexp    // the only scenarios that it gets; nil for all
-	upToDate   bool              // its adapter must have the newest version
 	version    int               // from its ready event
 	cannot     map[string]string // likewise
 	stopsEarly float64           // likewise: the part of a lease that its work does not get
@@ -42,15 +39,14 @@ type client struct {
 
 // findClients returns the clients that the command line asks for.
 func findClients(o options) (clients []*client, err error) {
-	adapters, err := findAdapters()
-	if err != nil {
-		return nil, err
+	if _, err := os.Stat(adaptersDir); err != nil {
+		return nil, fmt.Errorf("run this in the root of the repository: %w", err)
 	}
 	names := o.clients
 	if len(o.command) > 0 {
 		clients = append(clients, &client{name: "adapter", command: o.command})
 	} else if len(names) == 0 && !o.mutations {
-		programs, _ := filepath.Glob(filepath.Join(adapters, "*", "run")) // the pattern is valid
+		programs, _ := filepath.Glob(filepath.Join(adaptersDir, "*", "run")) // the pattern is valid
 		for _, program := range programs {
 			dir := filepath.Dir(program)
 			if _, err := os.Stat(filepath.Join(dir, nightlyMarker)); err != nil || o.both {
@@ -59,35 +55,22 @@ func findClients(o options) (clients []*client, err error) {
 		}
 	}
 	for _, name := range names {
-		c := &client{name: name, command: []string{filepath.Join(adapters, name, "run")}}
+		c := &client{name: name, command: []string{filepath.Join(adaptersDir, name, "run")}}
 		if _, err := exec.LookPath(c.command[0]); err != nil {
 			return nil, fmt.Errorf("no adapter %q: %w", name, err)
 		}
-		prepare := filepath.Join(adapters, name, "prepare")
+		prepare := filepath.Join(adaptersDir, name, "prepare")
 		if _, err := os.Stat(prepare); !errors.Is(err, fs.ErrNotExist) {
 			c.prepare = prepare
 		}
-		c.upToDate = len(o.clients) == 0 // so that CI cannot skip scenarios unnoticed
 		if len(o.clients) == 0 && !o.both {
-			if c.sample, err = readSample(filepath.Join(adapters, name, sampleFile)); err != nil {
+			if c.sample, err = readSample(filepath.Join(adaptersDir, name, sampleFile)); err != nil {
 				return nil, err
 			}
 		}
 		clients = append(clients, c)
 	}
 	return clients, nil
-}
-
-// findAdapters returns the folder of the adapters in the working directory.
-func findAdapters() (string, error) {
-	_, err := os.Stat(adaptersDir)
-	if err == nil {
-		return adaptersDir, nil
-	}
-	if _, err := os.Stat(releasedAdaptersDir); err == nil {
-		return releasedAdaptersDir, nil
-	}
-	return "", fmt.Errorf("run this in the root of the repository: %w", err)
 }
 
 // readSample returns nil if there is no such file.
@@ -136,8 +119,9 @@ func rehearse(s *scene) {
 
 // checkDeclarations keeps a misspelt or outdated declaration from going unnoticed.
 func (c *client) checkDeclarations() error {
-	if c.version > adapterVersion || c.upToDate && c.version != adapterVersion {
-		return fmt.Errorf("%s has an adapter of version %d, but this suite has version %d", c.name, c.version, adapterVersion)
+	if c.version != adapterVersion {
+		return fmt.Errorf("%s has an adapter of version %d, but this suite has version %d: see test/live/conformance/README.md",
+			c.name, c.version, adapterVersion)
 	}
 	known := map[string]bool{randomSchedules: true}
 	for _, s := range allScenarios() {
@@ -163,31 +147,7 @@ func (c *client) excuse(s scenario) string {
 			return key + ": " + reason
 		}
 	}
-	if c.version < s.version() {
-		return "the adapter was written for release " + c.release()
-	}
 	return ""
-}
-
-// release returns the last release whose commands an outdated adapter knows.
-func (c *client) release() string {
-	switch c.version {
-	case 8:
-		return "1.8.0"
-	case 7:
-		return "1.7.0"
-	case 6:
-		return "1.6.0"
-	case 5:
-		return "1.6.0, before that had pools and holder IDs"
-	case 4:
-		return "1.5.0"
-	case 3:
-		return "1.4.0"
-	case 2:
-		return "1.3.0"
-	}
-	return "1.2.0"
 }
 
 // leaseFor returns the lease of which the client's work gets so much. With less, a client that stops its work early

@@ -95,7 +95,7 @@ func TestDeclarationsMustBeKnownAndGiveAReason(t *testing.T) {
 		{"blok", "one thread", "no ability, rule or scenario"},
 		{"block", "", "gives no reason"},
 	} {
-		err := (&client{cannot: map[string]string{c.key: c.reason}}).checkDeclarations()
+		err := (&client{version: adapterVersion, cannot: map[string]string{c.key: c.reason}}).checkDeclarations()
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: got %v, want %q", c.key, err, c.want)
 		}
@@ -132,104 +132,21 @@ func TestAScenarioThatDoesNotApplyIsShownWithItsReason(t *testing.T) {
 	}
 }
 
-func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
-	old, current := &client{name: "c"}, &client{version: adapterVersion}
-	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
-		r := worldForTests(t).runJob(job{client: old, scenario: s})
-		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":9.*"cannot"`).MatchString(got) {
-			t.Errorf("got %s", got)
-		}
-		if excuse := current.excuse(s); excuse != "" {
-			t.Errorf("a current adapter is excused: %s", excuse)
-		}
-	}
-	if excuse := old.excuse(scenario{group: "One call"}); excuse != "" {
-		t.Errorf("an old adapter is excused from what it knows: %s", excuse)
-	}
-	for _, refused := range []*client{{upToDate: true}, {version: adapterVersion + 1}} {
-		if err := refused.checkDeclarations(); err == nil {
-			t.Errorf("%+v is accepted", refused)
+func TestAnAdapterOfAnotherVersionIsRefused(t *testing.T) {
+	for _, version := range []int{0, adapterVersion - 1, adapterVersion + 1} {
+		if err := (&client{version: version}).checkDeclarations(); err == nil {
+			t.Errorf("version %d is accepted", version)
 		}
 	}
 }
 
-func TestAnAdapterOfRelease130MissesOnlyWhatCameLater(t *testing.T) {
-	old := &client{version: 2}
+func TestAClientOfTheHTTPAPINeedsNoRelaysPositionsOrProbes(t *testing.T) {
+	example := &client{cannot: map[string]string{string(lockProtocol): "it uses HTTP"}}
 	for _, s := range allScenarios() {
-		cameLater := slices.Contains(s.needs, canThrottle) || slices.Contains(s.needs, keepsAllMembers) || s.group == limitOnLeases ||
-			s.group == limitedDefault || cameAfterRelease150(s)
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != cameLater {
-			t.Errorf("%v has the excuse %q", s, excuse)
-		}
-	}
-}
-
-func TestAnAdapterOfRelease140MissesOnlyWhatCameLater(t *testing.T) {
-	old := &client{version: 3}
-	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.4.0") != (s.group == limitedDefault || cameAfterRelease150(s)) {
-			t.Errorf("%v has the excuse %q", s, excuse)
-		}
-	}
-}
-
-func TestAnAdapterOfRelease150MissesOnlyWhatCameLater(t *testing.T) {
-	old := &client{version: 4}
-	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.5.0") != cameAfterRelease150(s) {
-			t.Errorf("%v has the excuse %q", s, excuse)
-		}
-	}
-}
-
-func TestAnAdapterOfVersion5MissesOnlyWhatCameLater(t *testing.T) {
-	old := &client{version: 5}
-	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); (excuse != "") != (isAboutJobs(s) || cameAfterRelease170(s)) {
-			t.Errorf("%v has the excuse %q", s, excuse)
-		}
-	}
-}
-
-func TestOnlyNewAdaptersOfTheLockProtocolMustAskForRelays(t *testing.T) {
-	old, example := &client{version: 7}, &client{version: adapterVersion, cannot: map[string]string{string(lockProtocol): "it uses HTTP"}}
-	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.7.0") != cameAfterRelease170(s) {
-			t.Errorf("%v has the excuse %q", s, excuse)
-		}
-		if s.group == anyMemberServes && example.excuse(s) == "" {
+		if slices.Contains([]string{anyMemberServes, keepsItsPosition, noticesACut}, s.group) && example.excuse(s) == "" {
 			t.Errorf("%v is given to a client of the HTTP API", s)
 		}
 	}
-}
-
-func TestAnAdapterOfRelease180MissesOnlyWhatCameLater(t *testing.T) {
-	old, example := &client{version: 8}, &client{version: adapterVersion, cannot: map[string]string{string(lockProtocol): "it uses HTTP"}}
-	for _, s := range allScenarios() {
-		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.8.0") != cameAfterRelease180(s) {
-			t.Errorf("%v has the excuse %q", s, excuse)
-		}
-		if cameAfterRelease180(s) && example.excuse(s) == "" {
-			t.Errorf("%v is given to a client of the HTTP API", s)
-		}
-	}
-}
-
-func cameAfterRelease150(s scenario) bool {
-	return s.group == namesTheCause || s.group == noSilentChange || isAboutJobs(s) || cameAfterRelease170(s)
-}
-
-func cameAfterRelease170(s scenario) bool {
-	return s.group == anyMemberServes || cameAfterRelease180(s)
-}
-
-func cameAfterRelease180(s scenario) bool {
-	return s.group == keepsItsPosition || s.group == noticesACut || s.since > 8
-}
-
-func isAboutJobs(s scenario) bool {
-	return s.isOf(jobRules) || s.group == "Pools" || s.group == "Holder IDs"
 }
 
 func TestWhatASampleLeavesOutIsShown(t *testing.T) {

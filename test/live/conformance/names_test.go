@@ -37,7 +37,7 @@ type grant struct {
 }
 
 // Each locker holds each name of the test vectors in turn, while all the others try to get it.
-func TestNamesAreTheSameLockEverywhereAndInShedLockOfRelease120(t *testing.T) {
+func TestNamesAreTheSameLockEverywhereAndInShedLockOfTheLastRelease(t *testing.T) {
 	need.Nightly(t)
 	job := shedLockJob(t)
 	t.Chdir("../../..")
@@ -147,11 +147,11 @@ func httpLocker(s *scene) locker {
 	}}
 }
 
-// shedLockJob compiles testdata/ShedLockJob.java with the client and the provider of release 1.2.0.
+// shedLockJob compiles testdata/ShedLockJob.java with the client and the provider of the last release.
 func shedLockJob(t *testing.T) *client {
 	libraries, err := exec.Command("../../../client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1", "com.google.code.gson:gson:2.13.2").Output()
 	require.NoError(t, err)
-	released := filepath.Join(cluster.Release120.Source(t), "client/java")
+	released := filepath.Join(cluster.LastRelease.Source(t), "client/java")
 	provider, err := filepath.Glob(released + "/ticketlock-shedlock/src/main/java/ticketlock/shedlock/*.java")
 	require.NoError(t, err)
 	program, err := filepath.Abs("testdata/ShedLockJob.java")

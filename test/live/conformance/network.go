@@ -68,15 +68,6 @@ func (s *scene) startProxy(config proxy.Config, targets []string) {
 	s.giveAddresses(s.proxy.Addrs()...)
 }
 
-// poseAs starts a proxy behind which all servers look like those of an earlier release.
-func (s *scene) poseAs(version *proxy.Version) {
-	targets, older := s.targets(), map[int]*proxy.Version{}
-	for front := range targets {
-		older[front] = version
-	}
-	s.startProxy(proxy.Config{Older: older, Secret: clientSecret}, targets)
-}
-
 // useProxy returns the scene's proxy, which has one front for each server unless the scenario
 // has started another.
 func (s *scene) useProxy() *proxy.Proxy {

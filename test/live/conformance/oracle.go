@@ -49,17 +49,9 @@ type oracle struct {
 	schedule
 	starts []time.Duration
 	slack  time.Duration // for the machine
-	waiter pace          // of a call that waits without limit
 }
 
-// newOracle judges a client whose adapter has this version.
-func newOracle(s schedule, slack time.Duration, version int) oracle {
-	o := oracle{s, s.starts(), slack, waiterPace}
-	if version < 9 { // no probe follows its acquire
-		o.waiter.unnoticed = keepAliveMissing
-	}
-	return o
-}
+func newOracle(s schedule, slack time.Duration) oracle { return oracle{s, s.starts(), slack} }
 
 func (o oracle) end(i int) time.Duration {
 	if i == len(o.phases)-1 {
@@ -139,7 +131,7 @@ func steady(p pace) func(time.Duration) pace { return func(time.Duration) pace {
 // workBy returns when the work of a call for a free key must have started, or never if the call may fail.
 func (o oracle) workBy(called time.Duration, once bool) time.Duration {
 	if !once {
-		return o.servedBy(called, steady(o.waiter))
+		return o.servedBy(called, steady(waiterPace))
 	}
 	return within(o.servedBy(called, steady(singleTryPace)), called+leaderAllowance)
 }

@@ -34,7 +34,7 @@ func ledBy(leader int, p phase) phase {
 
 // oracleOf has a slack of one second.
 func oracleOf(phases ...phase) oracle {
-	return newOracle(schedule{phases: append(phases, ledBy(phases[len(phases)-1].leader, calm(0)))}, time.Second, adapterVersion)
+	return newOracle(schedule{phases: append(phases, ledBy(phases[len(phases)-1].leader, calm(0)))}, time.Second)
 }
 
 func TestARequestIsDueOneMarginIntoTheFirstStretchThatIsLongEnough(t *testing.T) {
@@ -68,13 +68,6 @@ func TestARequestIsDueOneMarginIntoTheFirstStretchThatIsLongEnough(t *testing.T)
 		if got := c.oracle.servedBy(seconds(c.asked), steady(c.pace)); got != seconds(c.want) {
 			t.Errorf("%s: got %v, want %v s", name, got, c.want)
 		}
-	}
-}
-
-func TestAWaiterOfRelease180MayRestOnADeadConnectionUntilAKeepAliveIsMissing(t *testing.T) {
-	o := newOracle(oracleOf(during(0, member{condition: silent}, 1), calm(40)).schedule, time.Second, 8)
-	if got := o.workBy(seconds(2), false); got != seconds(17.5) {
-		t.Errorf("got %v, want 17.5 s", got)
 	}
 }
 
@@ -118,7 +111,7 @@ func TestSchedulesDemandMuchButNotEverything(t *testing.T) {
 	need.Slow(t)
 	var uses, served, kept, released int
 	for seed := range uint64(200) {
-		o := newOracle(drawSchedule(seed), time.Second, adapterVersion)
+		o := newOracle(drawSchedule(seed), time.Second)
 		for _, u := range o.uses {
 			uses++
 			if o.workBy(u.call, u.once) != never {

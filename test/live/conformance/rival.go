@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/test/kit/testhttp"
 )
 
 // The driver judges a client from outside, by competing for its key. It does so over the
@@ -20,7 +19,7 @@ import (
 
 const rivalNote = "nightly backup"
 
-var rivalClient = api.HTTPClient{Do: testhttp.Repeating(&http.Transport{DisableKeepAlives: true}).RoundTrip, Secret: rivalSecret}
+var rivalClient = api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip, Secret: rivalSecret}
 
 // rival is the driver's own request for a key.
 type rival struct {

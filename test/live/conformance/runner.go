@@ -147,11 +147,6 @@ func summarize(clients []*client, results []result) (text string, passed bool) {
 		}
 		fmt.Fprintf(&counts, "%s: %d passed, %d failed, %d do not apply; %.0f s of CPU time\n",
 			c.name, ok, failed, excused, cost.Seconds())
-		if c.version < adapterVersion {
-			fmt.Fprintf(&counts, "%s: the adapter was written for release %s, so it got no scenario that needs newer commands. "+
-				"Send \"version\":%d in its ready event, and list what the client lacks in \"cannot\"; see test/live/conformance/README.md\n",
-				c.name, c.release(), adapterVersion)
-		}
 		if leftOut > 0 {
 			fmt.Fprintf(&counts, "%s: %d more are not in its sample; -clients %[1]s or -both runs them\n", c.name, leftOut)
 		}

@@ -31,8 +31,8 @@ var recovery = []group{
 	{"Idle is free", idleIsFree},
 	{"Survives its host", survivesItsHost},
 	{"Never silent", neverSilent},
-	{namesTheCause, namingTheCause},
-	{noSilentChange, changingNothingInSilence},
+	{"Names the cause", namingTheCause},
+	{"No silent change", changingNothingInSilence},
 }
 
 // everydayCalls are the rules that let code move over from another lock, in any of the languages.
@@ -52,7 +52,7 @@ var everydayCalls = []group{
 var features = []group{
 	{"Wait", waiting},
 	{"Lease", leases},
-	{limitedDefault, limitedDefaults},
+	{"Default lease", limitedDefaults},
 	{"Try once", tryingOnce},
 	{"Note", notes},
 	{"Limit and place", limitAndPlace},
@@ -61,7 +61,7 @@ var features = []group{
 	{"Pools", pools},
 	{"Holder IDs", holderIDs},
 	{"Release later", releasingLater},
-	{limitOnLeases, limitedLeases},
+	{"Limit on leases", limitedLeases},
 	{"Environment", environment},
 	{"Secrets folder", secretsFolder},
 	{"TLS", certificates},
@@ -71,8 +71,8 @@ var features = []group{
 var jobRules = []group{
 	{"A receipt is true", aReceiptIsTrue},
 	{"Undone without harm", undoneWithoutHarm},
-	{noSilentLeftover, leavingNothingInSilence},
-	{noSilentTypo, warningOfTypos},
+	{"No silent leftover", leavingNothingInSilence},
+	{"No silent typo", warningOfTypos},
 	{"No late release", noLateRelease},
 	{"Superseded is final", supersededIsFinal},
 	{"Bad input takes nothing", badInputTakesNothing},
@@ -90,7 +90,6 @@ type scenario struct {
 	name  string
 	needs []ability
 	only  topology // empty if it fits both
-	since int      // the version of the adapters that brought it, if its rule is older and earlier clients would fail it
 	play  func(*scene)
 }
 
@@ -110,7 +109,6 @@ const (
 	canThrottle        ability = "throttle"
 	hasDefaultLog      ability = "default_log"
 	knowsCaller        ability = "know_caller"
-	canUseOldestServer ability = "oldest_server"
 	canReportBoth      ability = "both_errors"
 	livesLong          ability = "long_life"
 	keepsAllMembers    ability = "all_members"
@@ -122,7 +120,6 @@ const (
 	hasHolderIDs       ability = "holder_ids"
 	hasAtLeast         ability = "at_least"
 	hasTLS             ability = "tls"
-	canRefuseAtLeast   ability = "refuse_at_least"
 )
 
 func needs(abilities ...ability) []ability { return abilities }
@@ -147,35 +144,6 @@ func (s scenario) excuses() []string {
 		keys = append(keys, string(a))
 	}
 	return keys
-}
-
-func (s scenario) isOf(groups []group) bool {
-	return slices.ContainsFunc(groups, func(g group) bool { return g.name == s.group })
-}
-
-// version returns the oldest version of the adapters' commands that has all that the scenario needs.
-func (s scenario) version() int {
-	switch {
-	case s.since != 0:
-		return s.since
-	case s.group == keepsItsPosition, s.group == noticesACut:
-		return 9
-	case s.group == anyMemberServes:
-		return 8
-	case s.group == noSilentLeftover, s.group == noSilentTypo:
-		return 7
-	case slices.Contains(s.needs, hasPools), slices.Contains(s.needs, hasHolderIDs):
-		return 6
-	case s.group == namesTheCause, s.group == noSilentChange:
-		return 5
-	case s.group == limitedDefault:
-		return 4
-	case slices.Contains(s.needs, canThrottle), slices.Contains(s.needs, keepsAllMembers), s.group == limitOnLeases:
-		return 3
-	case s.isOf(everydayCalls), slices.Contains(s.needs, canExit), slices.Contains(s.needs, hasDefaultLog):
-		return 2
-	}
-	return 0
 }
 
 func (s scenario) topologies(both bool) []topology {

@@ -185,8 +185,6 @@ func inspect(name string) command { return command{Do: "inspect", Keys: []string
 
 var ping = command{Do: "ping"}
 
-const tooOldToInspect = "a server of release 1.2.0 is too old for it, and for nothing else"
-
 var whoHoldsIt = []scenario{
 	{name: "counts holders and waiters, describes one, and takes nothing", needs: needs(lockProtocol), play: func(s *scene) {
 		name := s.key + " of March"
@@ -206,23 +204,11 @@ var whoHoldsIt = []scenario{
 		s.require(time.Second/2 <= held && held <= atMost, "the answer says that the key was held for %v, want 1s to %v", held, atMost)
 		s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client asked for the key")
 	}},
-	{name: "a newer leader answers behind an older follower, within the caller's rights", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "answers within the caller's rights", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.limitRights()
-		s.startProxy(proxy.Config{Older: map[int]*proxy.Version{0: proxy.Version120}, Secret: limitedSecret}, slices.Repeat(s.targets(), 2))
-		leader := s.proxy.Addrs()[1]
-		s.setRule(func(f proxy.Frame) proxy.Action {
-			switch {
-			case f.Front == 0 && f.IsRequest():
-				return proxy.Action{Fate: proxy.TurnAway, Leader: leader}
-			case f.Front == 1 && f.Kind == proxy.Challenge: // so that the client meets the follower first
-				return proxy.Action{Delay: slowAnswer}
-			}
-			return proxy.Action{}
-		})
 		a := s.start()
 		s.take(limitedKey)
 		expectInspection(s, a.answer(inspect(limitedKey)), limitedKey, 1, 0)
-		s.forbid(slices.ContainsFunc(s.frames(proxy.Inspect), func(f frame) bool { return f.Front == 0 }), "the client sent inspect to the older server")
 
 		denied := a.answer(inspect(s.key))
 		s.forbid(len(denied.Errors) == 0, "the client reports a key as free that the caller may not see")
@@ -251,26 +237,13 @@ var whoHoldsIt = []scenario{
 		}},
 	// The members of a cluster that has just been founded offer no features until they have applied its first entry.
 	{name: "a handshake from before the election does not make the leader too old", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
-		s.startProxy(proxy.Config{Older: map[int]*proxy.Version{0: proxy.Version100}, OlderAtFirst: true, Secret: clientSecret}, s.targets())
+		s.startProxy(proxy.Config{FreshAtFirst: true, Secret: clientSecret}, s.targets())
 		a := s.start()
 		holder := a.hold(ask{lease: longLease})
 		expectInspection(s, a.answer(inspect(s.key)), s.key, 1, 0)
+		s.forbid(slices.ContainsFunc(s.frames(proxy.Inspect), func(f frame) bool { return f.Conn == 1 }),
+			"the client sent inspect on a connection that has not announced it")
 		holder.succeed()
-	}},
-	{name: tooOldToInspect, needs: needs(lockProtocol), play: func(s *scene) {
-		s.poseAs(proxy.Version120)
-		name := s.key + " of March"
-		a := s.start()
-		s.expect(a.answer(inspect(name)), "unsupported")
-		s.expect(a.answer(ping))
-		c := a.holdHandle(ask{keys: []string{name}, lease: longLease})
-		s.expect(a.answer(inspect(name)), "unsupported")
-		s.forbid(len(s.frames(proxy.Inspect)) > 0, "the client sent inspect to a server that has not announced it")
-		s.forbid(s.holder(s.keyFor(name), c).Note == "", "the holder has no note")
-		c.detach()
-		s.expect(a.answer(renewToken(c.token, longLease, name)))
-		s.expect(a.answer(releaseToken(c.token, name)))
-		s.take(s.keyFor(name))
 	}},
 }
 

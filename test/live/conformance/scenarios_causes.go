@@ -13,9 +13,6 @@ import (
 // The rules by which a user learns the real reason for what has happened to a call.
 
 const (
-	namesTheCause  = "Names the cause"
-	noSilentChange = "No silent change"
-
 	// refusedKeysMax is how many keys a client logs in ten seconds as refused in a waiting period.
 	refusedKeysMax = 20
 )

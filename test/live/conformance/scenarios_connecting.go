@@ -122,7 +122,7 @@ var findsTheCluster = []scenario{
 		s.ownCluster()
 		loseLeader(s, s.servers.nodes.Kill)
 	}},
-	{name: restartedInMemory, needs: needs(lockProtocol), only: threeNodes, play: restartMembersInMemory},
+	{name: "the members of a cluster in memory restart in turn", needs: needs(lockProtocol), only: threeNodes, play: restartMembersInMemory},
 	{name: "the leader vanishes behind mapped ports", only: threeNodes, play: func(s *scene) {
 		s.ownCluster()
 		s.startProxy(proxy.Config{MappedPorts: true, NoRelays: true}, s.targets())
@@ -137,7 +137,7 @@ var findsTheCluster = []scenario{
 	}},
 	{name: "a slow leader is announced by its own name", needs: needs(lockProtocol), only: standalone, play: announceSlowLeader},
 	{name: "a full server asks who it is", needs: needs(lockProtocol), only: standalone, play: meetFullServer},
-	{name: refusedBesideHolders, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "a full server refuses a call although its host holds locks", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.ownFullServer()
 		s.expectFullServer(s.start())
 	}},
@@ -146,8 +146,6 @@ var findsTheCluster = []scenario{
 	{name: "a holder gets back into a server that other hosts have filled", needs: needs(lockProtocol), only: standalone,
 		play: func(s *scene) { returnToFullServer(s, 2, 2, 3, 3) }},
 }
-
-const refusedBesideHolders = "a full server refuses a call although its host holds locks"
 
 // ownFullServer gives the scene a server whose connections are all taken by holders on the client's host.
 func (s *scene) ownFullServer() {
@@ -286,8 +284,6 @@ func loseLeader(s *scene, lose func(node int) error) {
 	waiter.succeed()
 }
 
-const restartedInMemory = "the members of a cluster in memory restart in turn"
-
 func restartMembersInMemory(s *scene) {
 	lease := 3 * s.lease
 	s.own(startNodes(s.world, cluster.Options{Nodes: 3, MaxLeaseInMemory: lease}, s.lease/4))
@@ -310,8 +306,6 @@ func restartMembersInMemory(s *scene) {
 	waiter.succeed()
 }
 
-const rotatedWithRights = "a new secret at a server with a rights file"
-
 var followsRotation = []scenario{
 	{name: "a new secret", only: standalone, play: func(s *scene) {
 		const next = "the-secret-after-the-rotation"
@@ -322,7 +316,7 @@ var followsRotation = []scenario{
 		c.surviveCut()
 		c.succeed()
 	}},
-	{name: rotatedWithRights, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "a new secret at a server with a rights file", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		// With any rights file, the server stops honouring a removed secret on the connections that are open.
 		const next = "the-secret-after-the-rotation"
 		s.ownServer("--rights-file", s.file("rights.toml", "[others]\nsecrets = ['another-teams-secret']\nread = ['']\n"))

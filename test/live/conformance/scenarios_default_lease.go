@@ -14,8 +14,6 @@ import (
 // none. That server keeps the key for just as long as each try has asked, so the rival finds a client that counts on more.
 
 const (
-	limitedDefault = "Default lease"
-
 	defaultLease = 30 * time.Second
 	noLimit      = 0
 )

@@ -350,7 +350,7 @@ var checkAfterABreak = []scenario{
 		s.poll("the client to notice the loss", func() bool { return !c.valid() })
 		s.expectLoss(c.finish(), "not_held")
 	}},
-	{name: "notices a release on disconnect that its own reset has caused", needs: needs(lockProtocol, livesLong), only: standalone, since: 9, play: resetOwnLock},
+	{name: "notices a release on disconnect that its own reset has caused", needs: needs(lockProtocol, livesLong), only: standalone, play: resetOwnLock},
 }
 
 // resetOwnLock has a client give up a silent connection for the sake of a waiter. That frees a lock, whose check must not come

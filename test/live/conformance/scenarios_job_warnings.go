@@ -8,11 +8,6 @@ import (
 
 // The rules about what a client tells the users of pools and holder IDs.
 
-const (
-	noSilentLeftover = "No silent leftover"
-	noSilentTypo     = "No silent typo"
-)
-
 // These are parts of the messages that all clients share.
 const (
 	unknownOutcome = "outcome unknown"

@@ -86,13 +86,6 @@ var releasingLater = []scenario{
 		expectKeptFor(s, r, asked, 2*s.lease)
 		expectLastWord(s)
 	}},
-	{name: "at least is refused before acquiring from an older server", needs: needs(hasAtLeast, canRefuseAtLeast, lockProtocol), play: func(s *scene) {
-		s.poseAs(proxy.Version110)
-		a := s.start()
-		s.expectAmong(a.call(ask{atLeast: longLease}).expectRefusal(), "unsupported")
-		s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client asked for the key first")
-		a.hold(ask{lease: longLease}).succeed()
-	}},
 }
 
 // expectKeptFor checks that the rival gets the key, but not before d has passed since from.

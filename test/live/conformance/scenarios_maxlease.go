@@ -13,8 +13,6 @@ import (
 
 // A client's duties if the server has --max-lease.
 
-const limitOnLeases = "Limit on leases"
-
 var limitedLeases = []scenario{
 	{name: "a longer lease is refused, and never shortened", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		limit := s.ownLimitedServer()

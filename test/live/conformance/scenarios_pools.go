@@ -141,7 +141,8 @@ var badInputTakesNothing = []scenario{
 
 var noRestart = []scenario{
 	{name: "older rules are an error, and the switch ends that", needs: needs(hasPools, hasHolderIDs, lockProtocol), play: func(s *scene) {
-		s.poseAs(proxy.Version150)
+		s.startProxy(proxy.Config{Secret: clientSecret}, s.targets())
+		s.proxy.WithholdJobs(true)
 		a, p := s.start(), s.newPool("host")
 		bystander := a.hold(ask{lease: longLease}) // its connection stays open
 		jobs, cleanedUp := s.key+"-job", s.key+"-cleaned-up"
@@ -158,8 +159,9 @@ var noRestart = []scenario{
 		for _, f := range s.frames(proxy.Acquire) {
 			s.forbid(f.Text != s.key, "the client asked a server with older rules for %s", f.Text)
 		}
+		s.forbid(len(s.frames(proxy.RenewByID))+len(s.frames(proxy.FindByID)) > 0, "the client sent a holder ID to a server with older rules")
 
-		s.proxy.Upgrade()
+		s.proxy.WithholdJobs(false)
 		fromPool := a.call(ask{keys: p.names, take: new(2), lease: longLease})
 		forJob := a.acquireAs(jobID, ask{keys: []string{jobs}, lease: longLease})
 		cleanUp := a.releaseAs(jobID, cleanedUp)

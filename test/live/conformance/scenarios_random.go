@@ -27,7 +27,7 @@ type performance struct {
 
 func playSchedule(s *scene, plan schedule) {
 	cluster := s.playCluster(plan.phases[0].leader)
-	p := &performance{scene: s, oracle: newOracle(plan, s.lease/3, s.client.version), adapter: s.start()}
+	p := &performance{scene: s, oracle: newOracle(plan, s.lease/3), adapter: s.start()}
 	p.adapter.hold(ask{lease: longLease}).succeed() // a runtime loads its code in the first call, which no margin covers
 	var stories []*story
 	for i, u := range plan.uses {

@@ -26,9 +26,6 @@ const (
 	extraHop = 200 * time.Millisecond
 	// dialMax is how long a dial may take, with its handshakes.
 	dialMax = 15 * time.Second
-
-	answersLostBeforeRelay = "a waiter keeps its position when the leader's answers are lost"
-	relayEndsInOrder       = "a forwarded port gets no reset when the leader is frozen"
 )
 
 var servedByAnyMember = []scenario{
@@ -43,9 +40,9 @@ var servedByAnyMember = []scenario{
 		s.require(took < relayedGrantMax+s.lease, "a free key took %v", took)
 		c.succeed()
 	}},
-	{name: answersLostBeforeRelay, needs: needs(lockProtocol, livesLong), only: threeNodes, play: loseAnswersToWaiter},
-	{name: relayEndsInOrder, needs: needs(lockProtocol), only: threeNodes, play: freezeLeaderBehindForwardedPort},
-	{name: "a holder whose relay falls silent keeps its lock", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
+	{name: "a waiter keeps its position when the leader's answers are lost", needs: needs(lockProtocol, livesLong), only: threeNodes, play: loseAnswersToWaiter},
+	{name: "a forwarded port gets no reset when the leader is frozen", needs: needs(lockProtocol), only: threeNodes, play: freezeLeaderBehindForwardedPort},
+	{name: "a holder whose relay falls silent keeps its lock", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
 		s.beginWithoutLeader()
 		c := s.start().hold(ask{lease: 5 * s.lease})
 		vanished := s.awaitFrame(proxy.Granted).Front
@@ -53,19 +50,19 @@ var servedByAnyMember = []scenario{
 		c.awaitRenewal("a renewal through the other follower", func(f frame) bool { return f.Front != vanished })
 		c.succeedUndisturbed()
 	}},
-	{name: "the leader's handshakes hang", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
+	{name: "the leader's handshakes hang", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
 		s.hangLeadersHandshakes()
 		c := s.start().call(ask{lease: longLease})
 		c.expectWorkWithin(dialMax+callerPause+relayAfter, s.awaitDialTo(leaderFront).At)
 	}},
-	{name: "the leader is cut off during a handshake", needs: needs(lockProtocol), only: threeNodes, since: 9, play: func(s *scene) {
+	{name: "the leader is cut off during a handshake", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
 		s.hangLeadersHandshakes()
 		c := s.start().call(ask{lease: longLease})
 		s.awaitDialTo(leaderFront)
 		s.makeUnreachable(leaderFront)
 		c.expectWorkWithin(callerSecondDial+2*callerPause+relayAfter, time.Now())
 	}},
-	{name: "a reply about a relay that nobody asked for", needs: needs(lockProtocol), only: threeNodes, since: 9, play: claimUnwantedRelay},
+	{name: "a reply about a relay that nobody asked for", needs: needs(lockProtocol), only: threeNodes, play: claimUnwantedRelay},
 	{name: "the error says why a relay is refused", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
 		const flag = "--release-on-disconnect"
 		s.own(startNodes(s.world, cluster.Options{Nodes: 3, Args: []string{flag}}, s.world.calmElectionTimeout()))

@@ -201,7 +201,7 @@ var noStampede = []scenario{
 		c.awaitWorking()
 		c.succeed()
 	}},
-	{name: "a busy server that answers in turn gets no request twice", needs: needs(lockProtocol, livesLong), only: standalone, since: 9, play: answerInTurn},
+	{name: "a busy server that answers in turn gets no request twice", needs: needs(lockProtocol, livesLong), only: standalone, play: answerInTurn},
 }
 
 // answerInTurn answers one renewal a second, so that the last ones take longer than lateAnswer.

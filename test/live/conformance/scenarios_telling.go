@@ -99,13 +99,6 @@ var namedByDefault = []scenario{
 		note = s.holder(unnamed.key, unnamed).Note
 		s.forbid(note != "", "the server lists the note %q, although the caller gave an empty one", note)
 	}},
-	{name: "a server that knows no notes keeps working", needs: needs(lockProtocol, canUseOldestServer), play: func(s *scene) {
-		s.poseAs(proxy.Version100)
-		c := s.start().hold(ask{})
-		r := s.queueRival(s.key)
-		c.outliveLease()
-		c.handOver(r)
-	}},
 }
 
 // startObserved starts an adapter whose observer takes this long for each event, and then fails.

@@ -48,7 +48,7 @@ def get_ready(sleep: Callable[[float], object] = time.sleep) -> None:
         options["leader_timeout"] = int(timeout) / 1000
     if options:  # otherwise the first call makes the default client
         ticketlock.set_default_client(ticketlock.Client(**options))
-    send("ready", version=9, cannot={"oldest_server": "the package needs the extended requests"})
+    send("ready", version=9)
 
 
 def options_of(command: Command) -> Command:

@@ -17,7 +17,6 @@ var cannot = map[string]string{
 	"hold_many":         "one ticket run holds one lock, with one timer",
 	"long_life":         "each call is a new process",
 	"release_later":     "a command cannot end its lock before it exits; scripts have ticket release --after",
-	"refuse_at_least":   "with an older server, ticket run waits instead",
 	"throttle":          otherCommands,
 	"By token":          otherCommands,
 	"Who holds it":      otherCommands,

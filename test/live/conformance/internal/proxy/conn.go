@@ -54,15 +54,11 @@ func (c *conn) serve(client net.Conn) {
 	if c.proxy.tls != nil {
 		client = tls.Server(client, c.proxy.tls)
 	}
-	limit := c.proxy.limit
-	upgraded := c.proxy.upgraded
+	var frames codec = &wire2{
+		proxy: c.proxy, fresh: c.proxy.config.FreshAtFirst && c.number == 1, withoutJobs: c.proxy.withoutJobs, limit: c.proxy.limit,
+	}
 	c.proxy.mu.Unlock()
 
-	older := c.proxy.config.Older[c.front]
-	if upgraded || c.proxy.config.OlderAtFirst && c.number > 1 {
-		older = nil
-	}
-	var frames codec = &wire2{proxy: c.proxy, older: older, limit: limit}
 	if c.proxy.config.HTTP {
 		frames = newHTTPCalls()
 	}

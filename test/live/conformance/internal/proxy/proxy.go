@@ -26,12 +26,11 @@ type Config struct {
 	// MappedPorts leaves redirects as they are, so that they name addresses that the client
 	// does not know. Otherwise they name the proxy's front for that server.
 	MappedPorts bool
-	// Older makes the servers behind these fronts look like those of earlier releases. That
-	// changes the challenge, so the proxy has to answer the real one with Secret.
-	Older  map[int]*Version
+	// FreshAtFirst makes the challenge of the first connection offer nothing, like that of a member that has
+	// yet to apply an entry. It needs Secret.
+	FreshAtFirst bool
+	// Secret answers the server's own challenge where the client has got a changed one.
 	Secret string
-	// OlderAtFirst limits Older to the first connection.
-	OlderAtFirst bool
 	// NoRelays turns each request for a relay into a plain probe. The client then meets followers
 	// whose leader takes no relays.
 	NoRelays bool
@@ -54,7 +53,7 @@ type Proxy struct {
 	conns   []*conn         // all so far
 	limit   time.Duration   // see AnnounceLimit
 
-	upgraded bool // see Upgrade
+	withoutJobs bool // see WithholdJobs
 }
 
 // codec splits the two directions of one connection into frames.
@@ -99,19 +98,19 @@ func (p *Proxy) SetRule(rule Rule) {
 }
 
 // AnnounceLimit makes new connections announce this limit on leases, or none if it is 0. The servers must have
-// none of their own, so nothing enforces it. Like Config.Older, it needs Config.Secret.
+// none of their own, so nothing enforces it. It needs Config.Secret.
 func (p *Proxy) AnnounceLimit(limit time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.limit = limit
 }
 
-// Upgrade ends Config.Older for new connections. Those that are open go on as before, as they do when a
-// cluster switches to newer rules.
-func (p *Proxy) Upgrade() {
+// WithholdJobs says whether new connections announce neither pools nor holder IDs, as under rules 4. Those that are open
+// go on as before, as they do when a cluster switches to newer rules. It needs Config.Secret.
+func (p *Proxy) WithholdJobs(withhold bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.upgraded = true
+	p.withoutJobs = withhold
 }
 
 // SetCertificate makes new connections use TLS. The proxy is the other end of it, so that

@@ -137,20 +137,18 @@ func TestAFrameIsReadWhileAnEarlierOneIsKeptBack(t *testing.T) {
 	}
 }
 
-func TestInspectPassesUnlessTheServerIsOlder(t *testing.T) {
+func TestInspectPasses(t *testing.T) {
 	request := proto.AppendInspect(nil, '\n', []byte("k"))
 	answer := proto.AppendInspected(nil, '\n', []byte("k"), &proto.Inspection{Waiters: '\n'})
-	for version, want := range map[*Version]string{nil: string(request), Version120: badFrame} {
-		_, frames, client, server := connect(t, Config{Older: map[int]*Version{0: version}})
-		require.Value(client.Write(request))
-		got := make([]byte, len(want))
-		if require.Value(io.ReadFull(server, got)); string(got) != want {
-			t.Errorf("the server got %q, want %q", got, want)
-		}
-		require.Value(server.Write(answer))
-		if asked, answered := next(frames, Inspect), next(frames, Inspected); asked.Text != "k" || answered.Text != "k" {
-			t.Errorf("got %v and %v", asked, answered)
-		}
+	_, frames, client, server := connect(t, Config{})
+	require.Value(client.Write(request))
+	got := make([]byte, len(request))
+	if require.Value(io.ReadFull(server, got)); string(got) != string(request) {
+		t.Errorf("the server got %q, want %q", got, request)
+	}
+	require.Value(server.Write(answer))
+	if asked, answered := next(frames, Inspect), next(frames, Inspected); asked.Text != "k" || answered.Text != "k" {
+		t.Errorf("got %v and %v", asked, answered)
 	}
 }
 
@@ -159,7 +157,6 @@ func TestARequestForARelayIsAProbe(t *testing.T) {
 	for want, config := range map[string]Config{
 		string(request): {},
 		string(proto.AppendRelease(nil, proto.ProbeToken, []byte("k"))): {NoRelays: true},
-		badFrame: {Older: map[int]*Version{0: Version150}},
 	} {
 		_, frames, client, server := connect(t, config)
 		require.Value(client.Write(request))

@@ -29,30 +29,14 @@ var replyKinds = map[byte]Kind{
 	proto.ReplyInspected: Inspected,
 }
 
-// Version is what sets the server of an earlier release apart on the wire.
-type Version struct {
-	nonceSuffix string
-	parse       func([]byte, *proto.Request) (int, proto.Reason)
-}
-
-// The earlier releases. Each closes a connection on which it gets a request that it does not know.
-var (
-	Version100 = &Version{"", proto.ParseRequest}
-	Version110 = &Version{".q", proto.ParseExtendedRequest}
-	Version120 = &Version{".d.q", proto.ParseDetailedRequest}
-	Version150 = &Version{".i.d.q", proto.ParseInspectRequest}
-)
-
-// badFrame is a request that no server knows.
-const badFrame = "?\n"
-
 // wire2 is the codec of the lock protocol.
 type wire2 struct {
 	proxy                *Proxy
-	older                *Version      // nil if the server appears as it is
+	fresh                bool          // see Config.FreshAtFirst
+	withoutJobs          bool          // see Proxy.WithholdJobs
 	limit                time.Duration // see Proxy.AnnounceLimit
 	challenged, answered bool
-	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.Older
+	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.Secret
 	receipts             sync.Map               // the Kind of the receipt for each request number
 }
 
@@ -85,11 +69,6 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	if kind, isJobRequest := receiptKinds[r.Op]; isJobRequest {
 		w.receipts.Store(r.Owner, kind)
 	}
-	if w.older != nil {
-		if _, reason := w.older.parse(raw, new(proto.Request)); reason == proto.BadFrame {
-			raw = []byte(badFrame)
-		}
-	}
 	return Frame{
 		Kind: kindOf(requestKinds, r.Op), Text: string(r.Key), Token: r.Token, bytes: raw,
 		Wait:  time.Duration(r.Wait)*time.Second + time.Duration(r.WaitMillis)*time.Millisecond,
@@ -104,10 +83,7 @@ func (w *wire2) readRelayRequest(in *bufio.Reader) (Frame, error) {
 		n, reason := proto.ParseRelayRequest(b, &r)
 		return n, reason != proto.BadFrame
 	})
-	switch {
-	case w.older != nil:
-		raw = []byte(badFrame)
-	case w.proxy.config.NoRelays && r.Key != nil:
+	if w.proxy.config.NoRelays && r.Key != nil {
 		raw = proto.AppendRelease(nil, proto.ProbeToken, r.Key)
 	}
 	return Frame{Kind: Probe, AsksForRelay: true, Text: string(r.Key), bytes: raw}, err
@@ -117,7 +93,7 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if !w.challenged {
 		line, err := in.ReadBytes('\n')
 		w.challenged = bytes.ContainsRune(line, ' ') // the challenge may follow a rejection
-		if w.older != nil || w.limit != 0 {
+		if w.fresh || w.withoutJobs || w.limit != 0 {
 			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 			w.realDigest.Store(new(append(proto.Digest([]byte(w.proxy.config.Secret), nonce), '\n')))
 			plain, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte("."))
@@ -173,8 +149,11 @@ func (w *wire2) addressForClient(server string) string {
 
 // nonceSuffix returns what the proxy announces in place of the server's own challenge.
 func (w *wire2) nonceSuffix(own *proto.Challenge) string {
-	if w.older != nil {
-		return w.older.nonceSuffix
+	switch {
+	case w.fresh:
+		return ""
+	case w.withoutJobs:
+		return ".i.d.q"
 	}
 	letters := "ij"
 	if own.Relays() {

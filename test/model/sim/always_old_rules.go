@@ -6,7 +6,8 @@ import (
 )
 
 // alwaysOldRules: nothing of the new rules is written until every member has had the
-// new program for the upgrade delay. The first entry of a log needs no delay.
+// new program for the upgrade delay. The first entry of a log needs no delay. With Params.SwitchAtOnce,
+// they are written exactly when the new program first leads.
 type alwaysOldRules struct {
 	newSince map[consensus.NodeID]Time // when each member first ran the new program
 	written  bool
@@ -28,15 +29,21 @@ func (a *alwaysOldRules) started(h *host) {
 func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 	rules := rulesOf(e)
 	a.allowLists = a.allowLists || rules >= lock.ReleaseLaterVersion
+	if h.sim.params.SwitchAtOnce && !h.program.Stay && h.isOwnStart(e) && rules < lock.OldestLedVersion {
+		checkRules.failf("%v runs the new program, and begins to lead under rules %d in slot %d", h, rules, e.Slot)
+	}
 	if a.written || rules <= h.sim.params.OldRules {
 		return
 	}
-	if h.sim.params.StayOnOldRules {
+	if h.program.Stay {
 		checkRules.failf("%v activated the new rules in slot %d, although it runs with --stay-on-version", h, e.Slot)
 	}
 	a.written = true
 	var delay Time
-	if e.Slot > 1 {
+	if e.Slot > 1 && h.sim.params.SwitchAtOnce {
+		h.sim.checks.stats.UpgradesAtOnce++
+		return
+	} else if e.Slot > 1 {
 		delay = Time(float64(h.sim.params.UpgradeDelay) * (1 - h.sim.params.Drift))
 		h.sim.checks.stats.Upgrades++
 		switch h.sim.params.OldRules {
@@ -59,6 +66,11 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 	}
 }
 
+// isOwnStart reports whether e is the first entry of h as a leader.
+func (h *host) isOwnStart(e *consensus.Entry) bool {
+	return e.Kind == consensus.KindLeaderStart && e.Origin.Node == h.id && e.Origin == h.node.Status().Consensus.Ballot
+}
+
 // rulesOf returns the version that e activates, or 0.
 func rulesOf(e *consensus.Entry) uint32 {
 	if e.Kind == consensus.KindLeaderStart {
@@ -71,11 +83,8 @@ func rulesOf(e *consensus.Entry) uint32 {
 
 // stuckUpgrade says what a switch waits for though all members run the new program.
 func stuckUpgrade(sim *Simulation) *Failure {
-	if sim.params.StayOnOldRules {
-		return nil
-	}
 	for _, h := range sim.members() {
-		if h.program.Rules == sim.params.OldRules {
+		if h.program.Rules == sim.params.OldRules || h.program.Stay {
 			return nil
 		}
 	}

@@ -27,6 +27,7 @@ var features = []feature{
 	{"pools and holder IDs", 0.5, drawJobs},
 	{"stamps", 0.5, drawStamps}, // of the runs with pools and holder IDs
 	{"absences", 0.3, drawAbsences},
+	{"switch at once", 0.4, drawSwitchAtOnce}, // of the runs with an upgrade
 }
 
 // drawFeatures adds the features that the seed has to p.

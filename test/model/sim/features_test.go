@@ -18,6 +18,7 @@ var hasFeature = map[string]func(*Params) bool{
 	memberChanges:            (*Params).changesMembers,
 	"pools and holder IDs":   (*Params).hasJobs,
 	"stamps":                 func(p *Params) bool { return p.Jobs.Stamped > 0 },
+	"switch at once":         func(p *Params) bool { return p.SwitchAtOnce },
 	"absences":               func(p *Params) bool { return p.Absences.Killed > 0 },
 }
 

@@ -41,8 +41,14 @@ func TestRunsWithStampsKeepTheirPromises(t *testing.T) {
 
 func TestRunsThatSwitchToStampsKeepTheirPromises(t *testing.T) {
 	need.Slow(t)
-	seeds := seedsWith(need.Size(2, 10), func(p *Params) bool { return p.OldRules == lock.JobsVersion && p.UpgradeDelay > 0 })
+	seeds := seedsWith(need.Size(2, 10), func(p *Params) bool { return p.OldRules == lock.JobsVersion && p.UpgradeDelay > 0 && !p.SwitchAtOnce })
 	requireSituations(t, seeds, "UpgradesFromRules5")
+}
+
+func TestRunsThatSwitchAtOnceKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
+	seeds := seedsWith(need.Size(4, 40), func(p *Params) bool { return p.SwitchAtOnce })
+	requireSituations(t, seeds, "UpgradesAtOnce")
 }
 
 func TestMembersChangeUnderRules4(t *testing.T) {

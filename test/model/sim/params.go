@@ -28,6 +28,9 @@ type Params struct {
 	NewProgramAt Time   // no process runs the new program earlier
 	// StayOnOldRules says that the new program runs with --stay-on-version.
 	StayOnOldRules bool
+	// SwitchAtOnce says that the new program leaves OldRules with its first entry as a leader, as ticketd does with
+	// all rules before lock.OldestLedVersion. The old program then knows the new rules, and only stays on OldRules.
+	SwitchAtOnce bool
 
 	SnapshotBytes      uint64
 	SnapshotChunkBytes int

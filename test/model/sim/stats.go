@@ -77,6 +77,7 @@ type Stats struct {
 	UpgradesFromRules3          int // of these
 	UpgradesFromRules4          int
 	UpgradesFromRules5          int
+	UpgradesAtOnce              int // other switches, by a leader's first entry
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
 

@@ -221,8 +221,7 @@ func (c *Core) checkOwnStore(h *Hello, theirs MemberList) error {
 }
 
 // recordSeen persists how far each follower has acknowledged, which its hellos tell only
-// later, and those of releases 1.0.0 and 1.1.0 not at all. That is not worth a write for
-// each acknowledgement.
+// later. That is not worth a write for each acknowledgement.
 func (c *Core) recordSeen() {
 	if c.cfg.Store == (StoreID{}) || c.role != RoleLeader {
 		return

@@ -352,7 +352,7 @@ func TestALearnerWhoseAcknowledgementIsLostStillCountsAsCaughtUp(t *testing.T) {
 	sim.QuiesceBut(lost)
 	leader.Heartbeat()
 	sim.QuiesceBut(lost)
-	if f, _ := leader.Core.Follower(2); f.Durable != 0 || !f.CaughtUp || !f.Learner {
+	if f, _ := leader.Core.Follower(2); !f.CaughtUp || !f.Learner {
 		t.Errorf("%+v", f)
 	}
 }

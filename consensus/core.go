@@ -331,9 +331,6 @@ type Follower struct {
 	Alive   bool // it has answered a heartbeat within an election timeout
 	Learner bool
 	Has     Slot // its last reported position; 0: none yet
-	// Durable is the last slot that it has reported to be on its disk. Has can be higher,
-	// because it includes chosen entries that the member holds only in memory.
-	Durable Slot
 	// CaughtUp says that its disk lacks at most the entries that may be in flight.
 	CaughtUp bool
 }
@@ -348,7 +345,6 @@ func (c *Core) Follower(n NodeID) (Follower, bool) {
 		Alive:    c.alive(f),
 		Learner:  f.learner || !c.lists.quorum[0].of.has(n),
 		Has:      f.has,
-		Durable:  f.durable,
 		CaughtUp: c.hasCaughtUp(n),
 	}, true
 }

@@ -24,8 +24,7 @@ type Hello struct {
 	Done    Slot
 }
 
-// helloWithList begins the longer form of a hello. The shorter, which is all that releases 1.0.0
-// and 1.1.0 know, begins with the sender's number.
+// helloWithList begins the longer form of a hello. The shorter begins with the sender's number.
 const helloWithList = 0x80
 
 // needsLongForm reports whether h says anything for which the shorter form has no room.

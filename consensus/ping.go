@@ -1,14 +1,10 @@
 package consensus
 
-import "math"
-
-// A ping is a pre-vote for round 0. Older programs reject unknown message types,
-// but they answer this one, never grant it, and change nothing because of it.
+// A ping is a pre-vote for round 0. A member answers it, never grants it, and changes nothing because of it.
 
 // Ping returns the message by which member from asks another for a sign of life.
 func Ping(from NodeID) Message {
-	// An older program would offer a snapshot to a sender that seems to be behind.
-	return Message{Type: MsgPreVote, Ballot: Ballot{Node: from}, Commit: math.MaxInt64}
+	return Message{Type: MsgPreVote, Ballot: Ballot{Node: from}}
 }
 
 // stepPing handles a ping or its answer, and reports whether m was one. Learners

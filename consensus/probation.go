@@ -14,12 +14,9 @@ import (
 // may be down. If one rejects it as stale, it takes no part for as long as that member
 // does not accept it.
 
-// The words by which a process knows that it is rejected as stale. The peer protocol
-// carries only the text of a rejection, so neither may ever change.
-const (
-	staleCopy             = "stale copy of the store"
-	staleCopyFirstRelease = "older copy of its store"
-)
+// staleCopy are the words by which a process knows that it is rejected as stale. The peer protocol
+// carries only the text of a rejection, so they may never change.
+const staleCopy = "stale copy of the store"
 
 // ErrStaleCopy is wrapped by the error of HandleHello for a member that runs on an older state of its store.
 var ErrStaleCopy = errors.New(staleCopy)
@@ -56,8 +53,7 @@ func (c *Core) RejectedBy(from NodeID, why string) {
 		return
 	}
 	p := &c.membership.probation
-	stale := strings.Contains(why, staleCopy) || strings.Contains(why, staleCopyFirstRelease)
-	if stale && c.contacts.set.has(from) && !p.over && !p.accepted.has(from) {
+	if strings.Contains(why, staleCopy) && c.contacts.set.has(from) && !p.over && !p.accepted.has(from) {
 		p.rejected.add(from)
 		c.follow(0)
 	}

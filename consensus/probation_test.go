@@ -121,29 +121,27 @@ func TestALeaderThatLostUnsyncedEntriesIsNotStale(t *testing.T) {
 }
 
 func TestOnlyAFirstVerdictOfStaleStopsAProcess(t *testing.T) {
-	const firstRelease = "it says {1} of itself, and {2} is known of it: it is an older copy of its store, or a second process on one"
-	const secondRelease = "peer reports {1} but was last seen at {2}: stale copy of the store, or a second process using it"
+	const stale = "peer reports {1} but was last seen at {2}: stale copy of the store, or a second process using it"
 	nothing := func(*logsim.Simulation) {}
 	for name, c := range map[string]struct {
 		before func(*logsim.Simulation)
 		why    string
 		stops  bool
 	}{
-		"stale, from release 1.0.0": {nothing, firstRelease, true},
-		"stale, from release 1.1.0": {nothing, secondRelease, true},
-		"taken for a copy":          {nothing, Copy{Node: 2}.Error(), false},
-		"the rejecter is stale":     {nothing, "this store is a stale copy: the peer's cluster was formed with it", false},
-		"after it has accepted":     {(*logsim.Simulation).Quiesce, secondRelease, false},
+		"stale":                 {nothing, stale, true},
+		"taken for a copy":      {nothing, Copy{Node: 2}.Error(), false},
+		"the rejecter is stale": {nothing, "this store is a stale copy: the peer's cluster was formed with it", false},
+		"after it has accepted": {(*logsim.Simulation).Quiesce, stale, false},
 		"late, and without a leader": {func(sim *logsim.Simulation) {
 			sim.QuiesceWithout(3)
 			sim.Members[1].Core.Probe().EndProbation()
-		}, secondRelease, true},
+		}, stale, true},
 		"late, and with a leader": {func(sim *logsim.Simulation) {
 			sim.QuiesceWithout(3)
 			sim.Members[1].Core.Probe().EndProbation()
 			sim.Members[0].Heartbeat()
 			sim.QuiesceWithout(3)
-		}, secondRelease, false},
+		}, stale, false},
 	} {
 		sim := formedCluster(t, 3)
 		m := sim.Members[1]

@@ -105,8 +105,7 @@ type LastSeen struct {
 	Last        Slot // of its log
 }
 
-// A record is written in the older format for as long as that can hold it, so that releases
-// 1.0.0 and 1.1.0 can take the store over.
+// A record is written in the shorter format for as long as that can hold it.
 const (
 	membershipVersion         = 2
 	membershipVersionWithList = 3

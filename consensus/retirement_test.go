@@ -55,7 +55,7 @@ func TestAMemberThatDialsItsClustersSuccessorRetires(t *testing.T) {
 		h, _ := old.Core.Hello()
 		err := successor.HandleHello(&h)
 		if err == nil || !strings.Contains(err.Error(), "stale copy of the store") {
-			t.Fatalf("%s: released programs would not understand %v", name, err)
+			t.Fatalf("%s: the last release would not understand %v", name, err)
 		}
 		old.Core.RejectedBy(1, err.Error())
 		if old.Core.Leading() || old.Core.Retired() != NotRetired {
@@ -73,32 +73,21 @@ func TestTheSuccessorOfThreeRecoveriesStillRetiresAMember(t *testing.T) {
 	expectRetired(t, old, Superseded)
 }
 
-// It may be an old disk from before a new founding, or a successor that release 1.3.0 has made.
+// It may be an old disk from before a new founding, or a store that release 1.3.0 has recovered.
 func TestALaterGenerationWithoutProofRetiresOnlyAsAMajority(t *testing.T) {
-	const ofRelease130 = "the cluster has been recovered without this store, so node 2 runs on a stale copy of the store"
-	for _, released := range []bool{false, true} {
-		sim := formedCluster(t, 3)
-		m := sim.Members[1]
-		other, _ := soleFounder(ClusterID{9}, 1)
-		h, _ := m.Core.Hello()
-		why := other.HandleHello(&h).Error()
-		for words := range strings.SplitSeq(ofRelease130, ", so node 2 runs on a ") {
-			if !strings.Contains(why, words) {
-				t.Errorf("released programs would not understand %q", why)
-			}
-		}
-		if released {
-			why = ofRelease130
-		}
-		m.Start()
-		m.Core.RejectedBy(1, why)
-		m.Core.RejectedBy(1, why)
-		if m.Core.RejectedAsStale() != 0 || m.Core.Membership().Retired != NotRetired {
-			t.Fatalf("one disk stops a member with %q", why)
-		}
-		m.Core.RejectedBy(3, why)
-		expectRetired(t, m, Superseded)
+	sim := formedCluster(t, 3)
+	m := sim.Members[1]
+	other, _ := soleFounder(ClusterID{9}, 1)
+	h, _ := m.Core.Hello()
+	why := other.HandleHello(&h).Error()
+	m.Start()
+	m.Core.RejectedBy(1, why)
+	m.Core.RejectedBy(1, why)
+	if m.Core.RejectedAsStale() != 0 || m.Core.Membership().Retired != NotRetired {
+		t.Fatalf("one disk stops a member with %q", why)
 	}
+	m.Core.RejectedBy(3, why)
+	expectRetired(t, m, Superseded)
 }
 
 func TestAnotherClusterOfTheSameNameRetiresNobody(t *testing.T) {

@@ -35,14 +35,14 @@ func idOf(newest MemberList, stores [MaxMembers]StoreID) ClusterID {
 }
 
 // succeeds reports whether the ID of l shows that recoveries have made it out of the cluster id, which is of
-// an earlier generation. Releases 1.2.0 and 1.3.0 give a successor a random ID, which shows nothing.
+// an earlier generation. Stores that releases 1.2.0 and 1.3.0 have recovered have a random ID, which shows nothing.
 func (l MemberList) succeeds(id ClusterID, generation uint32) bool {
 	added := successorBytes * uint64(l.Generation-generation)
 	return added < uint64(len(id)) && bytes.HasPrefix(id[:], l.Cluster[added:])
 }
 
 // earlierGeneration words the rejection of the sender of h, whose list is theirs. Both texts have the words
-// on which released programs stop: 1.0.0 and 1.1.0 know only those for a stale copy.
+// that RejectedBy looks for.
 func (c *Core) earlierGeneration(h *Hello, theirs MemberList) error {
 	if c.membership.record.Newest.succeeds(idOf(theirs, h.Stores), theirs.Generation) {
 		return fmt.Errorf("%s, and node %d %s, so node %d runs on a %s: to use its machine in this cluster, join with a new data directory",

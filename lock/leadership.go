@@ -41,9 +41,9 @@ func (t *Table) Start(now Time, s Settings) {
 // adopt makes a new leader's settings the table's. Neither the rules nor the tokens may go back.
 func (t *Table) adopt(s Settings) {
 	s.Version = max(s.Version, t.settings.Version) // an upgrade is never undone
-	// Releases 1.0.0 and 1.1.0 log a seed of TokenMax if they are given one. No token was
-	// issued above it, so a standalone server can go on without it. A member can't: the
-	// others may run those releases, and all must have the same table.
+	// A log of release 1.0.0 or 1.1.0 may have a seed of TokenMax. No token was issued above it, so
+	// a standalone server can go on without it. A member keeps it, since all members must get the
+	// same table from such a log, whichever release has applied it.
 	switch {
 	case t.grants.lastToken == 0 && s.TakeOverExpired && t.settings.TokenSeed == TokenMax:
 	case t.grants.lastToken == 0:

@@ -24,7 +24,7 @@ func bytesPerLock(n int, acquire func(b []byte, number uint64, key []byte) []byt
 	return perLock
 }
 
-// The bound is what release 1.5.0 takes for as many locks.
+// The bound is what as many locks took without holder IDs.
 func TestAPlainLockPaysNoMemoryForRules5(t *testing.T) {
 	const most = 96
 	got := bytesPerLock(100_000, func(b []byte, number uint64, key []byte) []byte { return AppendAcquire(b, 1, number, 0, 60, key) })

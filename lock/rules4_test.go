@@ -61,7 +61,6 @@ func TestAGrantOfRules2CanBeReleasedLater(t *testing.T) {
 	}
 }
 
-// A member that runs release 1.1.0 could not read them, so a node must never propose them early.
 func TestCommandsOfRules4PanicUnderRules3(t *testing.T) {
 	for _, command := range [][]byte{
 		AppendReleaseLater(nil, 1, 1, 1, []byte("k")),

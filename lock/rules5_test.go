@@ -66,7 +66,6 @@ func TestRules5AreUnchanged(t *testing.T) {
 	}
 }
 
-// A member that runs release 1.5.0 could not read them, so a node must never propose them early.
 func TestCommandsOfRules5PanicUnderRules4(t *testing.T) {
 	for _, command := range jobCommands() {
 		mustPanic(t, func() { tableOfRules4(func(*Settings) {}).Apply(0, command, &discard{}) }, "version 4")

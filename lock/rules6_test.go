@@ -38,7 +38,6 @@ func TestRules6AreUnchanged(t *testing.T) {
 	}
 }
 
-// A member that runs release 1.7.0 could not read it, so a node must never propose it early.
 func TestAStampPanicsUnderRules5(t *testing.T) {
 	for _, command := range stampedCommands() {
 		mustPanic(t, func() { tableOfRules5().Apply(0, command, &discard{}) }, "version 5")

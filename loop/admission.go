@@ -17,11 +17,11 @@ import (
 //  2. handOverSlot runs on the victim's loop, and closes the victim. If the victim is no longer idle, step 1 is repeated.
 //  3. endSearch runs on the newcomer's loop. It opens the connection, in a slot or in the reserve, or refuses it.
 //
-// A client that is refused after the challenge gets no error frame. Older clients would give up after an error that they do
-// not know, and dial again at once after one that they know. So the server just closes the connection. The challenge tells
-// newer clients that the server is full, so they expect that. They send no request until a keep-alive admits them.
+// A client that is refused after the challenge gets no error frame. The third-party clients would give up after an error that
+// they do not know, and dial again at once after one that they know. So the server just closes the connection. The challenge
+// tells our clients that the server is full, so they expect that. They send no request until a keep-alive admits them.
 //
-// A client asks for the reserve by sending a keep-alive behind its digest. Older clients do not ask, and normally stay out:
+// A client asks for the reserve by sending a keep-alive behind its digest. The third-party clients do not, and normally stay out:
 // in the reserve, their calls would fail with different errors than at a refusal. A newcomer that cannot evict anybody gets
 // a rejection in place of the challenge. If it answers the rejection with a keep-alive, it gets the challenge after all.
 

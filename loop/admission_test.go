@@ -458,7 +458,7 @@ func TestAConnectionThatIsEndingLooksForNoSlot(t *testing.T) {
 	s.want("a 1: 4")
 }
 
-// Released clients never ask. In the reserve, their calls would fail with other errors than at a refusal.
+// The third-party clients never ask. In the reserve, their calls would fail with other errors than at a refusal.
 func TestAClientThatDoesNotAskForTheReserveIsRefusedAtOnce(t *testing.T) {
 	for port := range listenerKinds {
 		s := startSite(t, 4)
@@ -468,7 +468,7 @@ func TestAClientThatDoesNotAskForTheReserveIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
-// Release 1.3.0 evicted a holder for such a client, so a released client must still get in.
+// A third-party client cannot ask for the reserve, and must get in all the same.
 func TestAClientThatHoldersCrowdOutIsServedInHalfOfTheReserve(t *testing.T) {
 	for port := range listenerKinds {
 		s := startSite(t, 4)

@@ -191,7 +191,7 @@ func (w *fullServer) newClient(name string, host byte, onReply func(proto.Reply)
 	return c
 }
 
-// redial gives c a new connection if it has none. It does so in every other tick, like a Go client of release 1.2.0.
+// redial gives c a new connection if it has none. It does so in every other tick.
 func (w *fullServer) redial(c *simClient, waitsForAdmission bool) bool {
 	if !c.ended || w.rand.IntN(2) == 0 {
 		return false

@@ -150,25 +150,17 @@ func TestAnOverrideIsDialledInsteadOfTheListedAddress(t *testing.T) {
 }
 
 func TestAMemberThatIsReachedButNeverConnectsIsSilent(t *testing.T) {
-	current := func(n consensus.NodeID) peer.Identity {
-		id := identity(n)
-		id.Program.Rules = 4
-		return id
-	}
-	newer := current(1)
-	newer.Program.Rules++ // as in a rolling upgrade
-	ms := startMember(t, func(cfg *Config) { cfg.Transport.Self = self(newer) })
+	ms := startMember(t, nil)
 	silent := func() (addresses []string) {
 		if err := ms.Do(t.Context(), func() { addresses = ms.SilentMembers() }); err != nil {
 			t.Fatal(err)
 		}
 		return addresses
 	}
-	acceptAs(t, ms.others[0], current(2)).hello()
-	ms.accept(t, 3).hello() // an older program, which could not be asked
+	ms.accept(t, 2).hello()
 	if got := silent(); !slices.Equal(got, []string{ms.others[0].Addr().String()}) {
 		t.Errorf("silent: %q", got)
 	}
-	ms.join(t, current(2))
+	ms.join(t, identity(2))
 	require.Eventually(t, "nobody is silent", func() bool { return silent() == nil })
 }

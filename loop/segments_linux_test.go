@@ -14,7 +14,7 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// The test's own sockets have no options, like those of a member that runs release 1.7.0.
+// The test's own sockets have no options.
 func TestOneEndKeepsThePacketsBetweenMembersSmall(t *testing.T) {
 	ms := startMember(t, nil)
 	ms.accept(t, 2)

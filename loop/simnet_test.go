@@ -122,9 +122,9 @@ type simConn struct {
 	net    *simNet
 	socket *simSocket
 	secret string
-	// waitsForAdmission is true for clients since release 1.3.0. The others send requests right after the digest.
+	// waitsForAdmission is true for our clients. The third-party ones send requests right after the digest.
 	waitsForAdmission bool
-	wantsReserve      bool // it asks a full server for its reserve, which no released client does
+	wantsReserve      bool // it asks a full server for its reserve, which no third-party client does
 	greeted, ready    bool
 	ended             bool
 }

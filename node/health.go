@@ -40,10 +40,9 @@ func (x *reportExchange) forgetReceived() { x.arrived, x.expires = false, 0 }
 type MemberHealth struct {
 	Condition Condition
 	// Reaches says by NodeID-1 which members answer it, including itself; it is also true for a
-	// number that no member has. It is nil if the member does not report: it is down, or runs
-	// release 1.0.0 or 1.1.0.
+	// number that no member has. It is nil if the member has not reported lately.
 	Reaches []bool
-	// Shortages are from its own report. Releases up to 1.5.0 report none.
+	// Shortages are from its own report.
 	Shortages Shortages
 }
 
@@ -150,10 +149,6 @@ func (n *Node) followerCondition(m *member, f *consensus.Follower) Condition {
 		return Learner
 	case !f.Alive || n.behind(f.Has):
 		return Behind
-	case n.reportOf(m) == nil && f.Durable < n.stats.health.overdue:
-		// It receives entries but does not sync them. A lost acknowledgement looks the same
-		// until the next entry, so a member that reports on its own disk is believed.
-		return DiskHung
 	}
 	return Healthy
 }

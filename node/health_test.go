@@ -1,7 +1,6 @@
 package node
 
 import (
-	"math"
 	"reflect"
 	"testing"
 
@@ -79,17 +78,6 @@ func TestAllMembersLearnOfAShortageAndOfItsEnd(t *testing.T) {
 	}
 }
 
-// Releases 1.2.0 to 1.5.0 read the top four bits and the low 57.
-func TestShortagesLeaveTheRestOfAReportAsReleasedMembersReadIt(t *testing.T) {
-	const readByReleases = 0xf<<60 | (1<<57 - 1)
-	plain := report{members: [consensus.MaxMembers]memberReport{{true, Behind}}}
-	short := plain
-	short.shortages = Shortages{DiskSpace: true, Connections: true}
-	if got, want := short.ping(2).Commit&readByReleases, plain.ping(2).Commit; got != want {
-		t.Errorf("they read %#x, want %#x", got, want)
-	}
-}
-
 func TestAFollowerThatGetsNoEntriesIsBehind(t *testing.T) {
 	tr, leader, a, _ := healthyTrio(t)
 	tr.drop = func(_ consensus.NodeID, s *consensus.Send) bool {
@@ -102,20 +90,13 @@ func TestAFollowerThatGetsNoEntriesIsBehind(t *testing.T) {
 	tr.expectHealth(tr.replicas[:], func([]MemberHealth) {})
 }
 
-func TestMissingAcknowledgementsMeanAHungDiskOnlyInAReleasedMember(t *testing.T) {
-	tr, leader, a, b := healthyTrio(t)
-	released := false
+func TestLostAcknowledgementsAreNoSignOfAHungDisk(t *testing.T) {
+	tr, leader, a, _ := healthyTrio(t)
 	tr.drop = func(from consensus.NodeID, s *consensus.Send) bool {
-		if _, isReport := reportIn(&s.Message); isReport && released && from == a.id() {
-			s.Message = consensus.Ping(from)
-		}
 		return from == a.id() && s.Message.Type == consensus.MsgAccepted
 	}
 	tr.write(leader)
 	tr.expectHealth(tr.replicas[:], func([]MemberHealth) {})
-	released = true
-	tr.wait(noticeTime)
-	tr.expectHealth([]*replica{leader, b}, func(want []MemberHealth) { want[a.id()-1] = MemberHealth{Condition: DiskHung} })
 }
 
 func TestTheReportOfAMemberThatIsDownDoesNotCount(t *testing.T) {
@@ -128,17 +109,12 @@ func TestTheReportOfAMemberThatIsDownDoesNotCount(t *testing.T) {
 	})
 }
 
-// Release 1.0.0 treats a ping as a pre-vote. It offers a snapshot if the commit index plus 1
-// is below its log, and campaigns if the promise is above its own.
-func TestAReportIsAHarmlessPingToAReleasedMember(t *testing.T) {
+func TestAReportTravelsInTheCommitIndexOfAPing(t *testing.T) {
 	members := [consensus.MaxMembers]memberReport{{true, StoreLost}, {false, Behind}, {true, Healthy}, {true, Learner}, {true, DiskHung}}
 	for _, r := range []report{{}, {members: members}, {members: members, redirecting: true}, {rollCall: true}} {
 		m := r.ping(2)
 		if got, ok := reportIn(&m); !ok || got != r {
 			t.Errorf("%v arrives as %v, %v", r, got, ok)
-		}
-		if m.Commit < 1<<62 || m.Commit > math.MaxInt64 {
-			t.Errorf("the commit index is %#x", m.Commit)
 		}
 		m.Commit = consensus.Ping(2).Commit
 		if !reflect.DeepEqual(m, consensus.Ping(2)) {
@@ -146,7 +122,7 @@ func TestAReportIsAHarmlessPingToAReleasedMember(t *testing.T) {
 		}
 	}
 	if r, ok := reportIn(new(consensus.Ping(2))); ok {
-		t.Errorf("a released member's ping is taken for the report %v", r)
+		t.Errorf("a plain ping is taken for the report %v", r)
 	}
 }
 

@@ -129,8 +129,7 @@ func (n *Node) stepUnderWay() (waitingFor string, err error) {
 	return "", nil
 }
 
-// membersMayChange reports whether the rules that have member lists are active. Until then
-// release 1.0.0 or 1.1.0 may take over, and it knows no lists.
+// membersMayChange reports whether the rules that have member lists are active.
 func (n *Node) membersMayChange() bool { return n.table.Version() >= lock.ReleaseLaterVersion }
 
 // transfer passes the leadership to the first of the candidates that has caught up. A leader

@@ -16,9 +16,8 @@ type Pace struct {
 	CPUWait consensus.MonotonicTime
 }
 
-// A report has no bits to spare, and released members refuse new messages. So a Pace travels in a ping of
-// its own, which is a plain one to them. From the top, its commit index has the bits 0101 and the two
-// figures in microseconds.
+// A report has no bits to spare, so a Pace travels in a ping of its own. From the top, its commit index
+// has the bits 0101 and the two figures in microseconds.
 const (
 	paceMark    = 0b0101
 	paceBits    = reportMarkShift / 2

@@ -203,11 +203,10 @@ func TestTheLeadersJudgementOfAFollower(t *testing.T) {
 	n := newLonely(t).node
 	n.stats.health.overdue = 5
 	for f, want := range map[consensus.Follower]Condition{
-		{Alive: true, Has: 5, Durable: 5}:                Healthy,
-		{Alive: true, Has: 5, Durable: 4}:                DiskHung,
-		{Alive: true, Has: 4, Durable: 4}:                Behind,
-		{Has: 5, Durable: 5}:                             Behind,
-		{Alive: true, Has: 5, Durable: 5, Learner: true}: Learner,
+		{Alive: true, Has: 5}:                Healthy,
+		{Alive: true, Has: 4}:                Behind,
+		{Has: 5}:                             Behind,
+		{Alive: true, Has: 5, Learner: true}: Learner,
 	} {
 		if got := n.followerCondition(n.member(2), &f); got != want {
 			t.Errorf("%+v: got %v, want %v", f, got, want)

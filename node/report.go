@@ -17,7 +17,7 @@ const (
 )
 
 // Shortages are what a member has run out of. They inform operators, and decide nothing. They are no Condition,
-// because released members would take a new one for a failing disk, and would hold back a change of the members.
+// because they must not hold back a change of the members.
 type Shortages struct {
 	DiskSpace   bool // its disk has no room for the next log file
 	Connections bool // it refuses lock clients at its limit of connections
@@ -27,10 +27,8 @@ type Shortages struct {
 // holds back a change of the members, and names the successor of a leader that no client reaches.
 // The safety of the log does not depend on it.
 //
-// Releases 1.0.0 and 1.1.0 reject unknown messages, so it travels in the commit index of a ping,
-// which they only require to be huge. From the top, that has the bits 0110, rollCallBit, which releases up to
-// 1.6.0 ignore, two bits for the Shortages, which releases up to 1.5.0 ignore, and redirectingBit, which releases
-// up to 1.4.0 ignore. Each of the low seven bytes is for one member: reachesBit, and the condition below it.
+// It travels in the commit index of a ping. From the top, that has the bits 0110, rollCallBit, two bits for the
+// Shortages, and redirectingBit. Each of the low seven bytes is for one member: reachesBit, and the condition below it.
 type report struct {
 	members     [consensus.MaxMembers]memberReport
 	redirecting bool      // the sender keeps sending lock clients to the leader

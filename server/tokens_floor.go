@@ -13,8 +13,8 @@ import (
 const TokenFloorMax uint64 = 1<<64 - 1<<53
 
 // usableFloor returns the part that --token-floor has in the seed. It refuses a floor above
-// TokenFloorMax. But releases 1.0.0 and 1.1.0 accept one, and an upgrade must not stop a
-// server that works, so such a floor only gets a warning where it can do no more harm.
+// TokenFloorMax. But a store of release 1.0.0 or 1.1.0 may have run with one, and must
+// still open, so such a floor only gets a warning where it can do no more harm.
 func (c *Config) usableFloor(recovered consensus.Recovered, chunks [][]byte, log *slog.Logger) (uint64, error) {
 	floor := c.TokenFloor
 	switch {

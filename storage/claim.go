@@ -10,9 +10,9 @@ import (
 	"ticketing/consensus"
 )
 
-// A claim is kept in a file of its own, so that an operator can remove it, and release 1.2.0 takes it
-// for a note. The name has the store's ID, and the file counts whatever it holds. So it means nothing
-// to another store in the directory, and neither a crash nor damage can lift it.
+// A claim is kept in a file of its own, so that an operator can remove it. The name has the store's
+// ID, and the file counts whatever it holds. So it means nothing to another store in the directory, and
+// neither a crash nor damage can lift it.
 
 const claimTitle = "ticketd claim, format "
 

@@ -13,10 +13,10 @@ import (
 type Format uint8
 
 const (
-	// FormatReleased is the only format that releases 1.0.0 and 1.1.0 read.
+	// FormatReleased is the format of the first release.
 	FormatReleased Format = 1
 	// FormatListed differs only in what Identity.Members holds: a list with a cluster ID and
-	// store IDs. The number makes those releases refuse the store before they touch it.
+	// store IDs.
 	FormatListed Format = 2
 
 	formatNewest = FormatListed

@@ -10,8 +10,8 @@ import (
 )
 
 // A founder that has heard of a longer waiting period or a higher token floor than its own keeps them in a
-// file, because it may restart and then lead first while that other founder is down. Released programs take
-// the file for a note. Its name has the store's ID, so it means nothing to another store in the directory.
+// file, because it may restart and then lead first while that other founder is down. The file's name has the
+// store's ID, so it means nothing to another store in the directory.
 
 const safeguardsTitle = "ticketd safeguards, format "
 

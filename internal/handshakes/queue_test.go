@@ -145,7 +145,7 @@ func TestAWaitEndsWithoutASlot(t *testing.T) {
 	})
 }
 
-// The clients give up after 2 s and dial again at once, as those of release 1.2.0 do.
+// The clients give up after 2 s and dial again at once.
 func TestAStormEndsAtTheBestRateHoweverLargeItIs(t *testing.T) {
 	need.Slow(t)
 	const slots, cost, patience = 2, 10 * time.Millisecond, 2 * time.Second

@@ -71,7 +71,7 @@ func (m *List) First() consensus.MemberList {
 	return consensus.MemberList{Cluster: m.ID, Generation: m.Generation, Slot: m.Slot, Members: m.Members}
 }
 
-// fromInitMember reports whether the list is of the one kind that releases 1.0.0 and 1.1.0 know.
+// fromInitMember reports whether the list is of the kind that store format 1 holds.
 func (m *List) fromInitMember() bool { return m.ID == consensus.ClusterID{} }
 
 // New parses and validates the entries of "ticketd init --member". Nodes are numbered from 1.

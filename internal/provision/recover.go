@@ -121,7 +121,7 @@ func (r Recovery) take(fs vfs.FS, dir string) (*storage.Stopped, error) {
 }
 
 // checkUnclaimed refuses a store that another cluster has stopped. That cluster's members are on none of its
-// lists, so they are not probed. They would go on granting, or retire if they run release 1.2.0 or 1.3.0.
+// lists, so they are not probed. They would go on granting.
 func checkUnclaimed(fs vfs.FS, dir string, store storage.ID) error {
 	file := storage.ClaimFile(dir, store)
 	if _, err := fs.Stat(file); errors.Is(err, os.ErrNotExist) {
@@ -129,7 +129,7 @@ func checkUnclaimed(fs vfs.FS, dir string, store storage.ID) error {
 	} else if err != nil {
 		return err
 	}
-	return fmt.Errorf("another cluster of this name has dialled this member, and a recovery would grant beside it or stop it for good; "+
+	return fmt.Errorf("another cluster of this name has dialled this member, and a recovery would grant beside it; "+
 		`read "Two clusters of one name" in the manual, and remove %s only if that cluster is the stray one and has been stopped`, file)
 }
 

@@ -3,17 +3,14 @@ package transport
 import (
 	"fmt"
 	"net"
-
-	"ticketing/lock"
-	"ticketing/proto/peer"
 )
 
 // askFounder fetches the safeguards of the member that nc leads to, if this node is a founder without a vote.
 //
 // It comes before this node's first hello to that member. No founder gets a vote until each has had a hello
 // from all others, so whoever leads first has asked them all.
-func (t *Transport) askFounder(r *route, nc net.Conn, who peer.Member) error {
-	if t.cfg.AdoptSafeguards == nil || who.Program.Rules < lock.ReleaseLaterVersion { // older programs know no visitors
+func (t *Transport) askFounder(r *route, nc net.Conn) error {
+	if t.cfg.AdoptSafeguards == nil {
 		return nil
 	}
 	if own, _ := t.askReplica(nil, nil); !own.Forming {

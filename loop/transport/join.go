@@ -60,7 +60,7 @@ type Joined struct {
 }
 
 // Describe asks the member at cfg.Address for its list, or any one if that is a name for several. It tries once.
-// The error wraps peer.ErrNoVisits if that member answers, but runs a released program.
+// The error wraps peer.ErrNoVisits if that member answers, but its release is too old.
 func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
 	v, err := visit(ctx, &cfg, cfg.Address, "")
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"ticketing/consensus"
-	"ticketing/lock"
 )
 
 // member is what this node has for one member number, whether or not anybody has that number.
@@ -139,11 +138,10 @@ func (m *member) closeIncoming(match func(*Incoming) bool) {
 }
 
 // Silent returns the addresses of the members that this node reaches but that do not connect to
-// it, as happens if they know it by a new address. It leaves out the programs from before rules 4,
-// which know no visitors. Only the driving goroutine may call it.
+// it, as happens if they know it by a new address. Only the driving goroutine may call it.
 func (t *Transport) Silent() (addresses []string) {
 	for _, m := range t.members {
-		if m.out != nil && len(m.in) == 0 && m.out.who.Program.Rules >= lock.ReleaseLaterVersion {
+		if m.out != nil && len(m.in) == 0 {
 			addresses = append(addresses, m.out.address)
 		}
 	}

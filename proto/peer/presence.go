@@ -30,7 +30,7 @@ type Presence struct {
 	HasLeader bool
 	Votes     bool // its promotion is done, or it is a founder
 	Stop      StopPhase
-	// Unreached are the other members that do not answer it. Release 1.4.0 names none.
+	// Unreached are the other members that do not answer it.
 	Unreached []consensus.NodeID
 	// PlaceWaitsFor answers WantsPlace: why the leader has not listed the store yet.
 	PlaceWaitsFor string

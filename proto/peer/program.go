@@ -6,20 +6,17 @@ import (
 	"encoding/binary"
 )
 
-// Program is what a member says about the program that it runs. Release 1.0.0
-// rejects any change to the protocol, so this travels at the start of the nonce,
-// where the proofs cover it too:
+// Program is what a member says about the program that it runs. It travels at the start
+// of the nonce, where the proofs cover it too:
 //
 //	"rules" 5 | version 2 | stay 1 | random 24
-//
-// The random nonce of an older program is mistaken for this once in 2^47 times.
 type Program struct {
 	Rules uint32 // the newest version of the rules that it knows; 0: it does not say
 	Stay  bool   // it objects to the automatic switch to newer rules
 }
 
 // rulesOfVisitor returns the newest rules of a program that has said these in a question or a Presence.
-// Releases 1.2.0 to 1.5.0 say none there, and all know rules 4. Earlier ones make no visits.
+// One that says none knows only rules 4, and must be refused as too old.
 func rulesOfVisitor(said uint32) uint32 { return cmp.Or(said, 4) }
 
 const programMagic = "rules"

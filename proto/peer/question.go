@@ -22,7 +22,7 @@ type JoinRequest struct {
 	Store     consensus.StoreID
 	Addresses consensus.Addresses
 	Replaces  consensus.NodeID // the member whose place it takes; 0: none
-	InPlace   bool             // only if that member has the same peer address; release 1.2.0 ignores it
+	InPlace   bool             // only if that member has the same peer address
 	Rules     uint32           // the newest version that the joiner's program knows
 }
 
@@ -31,12 +31,11 @@ type Answer struct {
 	List consensus.MemberList // in force at that member
 	// Forming says that the member is a founder that has never had a vote.
 	Forming bool
-	// Safeguards are the member's own settings. Release 1.3.0 and earlier ones leave them zero.
+	// Safeguards are the member's own settings.
 	Safeguards Safeguards
-	// RedirectedHosts are hosts whose lock clients the member has lately sent to the leader. Release 1.5.0 and
-	// earlier ones neither send nor read them.
+	// RedirectedHosts are hosts whose lock clients the member has lately sent to the leader.
 	RedirectedHosts []string
-	// WitnessedHosts are hosts whose lock clients have just reached the member. A release before 1.7.0 names none.
+	// WitnessedHosts are hosts whose lock clients have just reached the member.
 	WitnessedHosts []string
 	// Node is the number of the new member once it is in the list, and 0 until then.
 	Node consensus.NodeID

@@ -13,12 +13,11 @@ import (
 const visitMagic = "visit/1."
 
 // visitorCluster fills the hello of a visitor, which learns the cluster's name only from the
-// answer. No cluster can have this name, so a released program rejects the visitor.
+// answer. No cluster can have this name, so a program that knows no visitors rejects it.
 const visitorCluster = "(joining)"
 
 // ErrNoVisits says that the member runs a program that knows no visitors.
-var ErrNoVisits = errors.New("it runs a release before 1.2.0, in which the members cannot change: " +
-	"install the current ticketd on every member, then run `ticket upgrade`, which cannot be undone")
+var ErrNoVisits = errors.New("it runs a release that is too old: " + upgradeAdvice)
 
 // Host is the member that a visitor has reached.
 type Host struct {

@@ -45,9 +45,9 @@ func (r *Registry) compare(v, n *Conn) (theirs, own int) {
 	return r.counts[owner{v.class, v.name, all}], r.counts[owner{v.class, n.account.Name, all}]
 }
 
-// mayEnterReserve applies rule 2, with one exception for clients up to version 1.3.0, which cannot ask for the reserve.
-// That version let a newcomer evict a holder whose name or host had over half of the slots, and over ten times as many
-// as the newcomer's. Such a newcomer must still get in, so it may enter while the reserve is less than half full.
+// mayEnterReserve applies rule 2, with one exception for the third-party clients, which cannot ask for the reserve.
+// Holders must not crowd them out. So if another name or host has over half of the slots, and over ten times as many
+// as the newcomer's, the newcomer may enter while the reserve is less than half full.
 func (r *Registry) mayEnterReserve(n *Conn) bool {
 	used := r.counts[owner{reserved, all, all}]
 	if n.AsksForReserve {

@@ -95,11 +95,9 @@ func listRefusals(n *node.Node, q *admin.Query) (list []api.Refusal, more bool) 
 func reachOf(n *node.Node, q *admin.Query) api.Reach {
 	table := n.Table()
 	reach := table.Reach(q.Key, q.Matches)
-	shown := api.Reach{Holds: date(table, 0, reach.Holds)}
-	if n.Rules().Active >= lock.ReleaseLaterVersion {
-		shown.Refusals, shown.HoldsInTheWay = date(table, 0, reach.Refusals), date(table, 0, reach.HoldsInTheWay)
+	return api.Reach{
+		Holds: date(table, 0, reach.Holds), Refusals: date(table, 0, reach.Refusals), HoldsInTheWay: date(table, 0, reach.HoldsInTheWay),
 	}
-	return shown
 }
 
 func showEnd(table node.TableReader, e *lock.End) api.EndedLock {

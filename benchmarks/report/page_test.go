@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	releasedLog = "../../test/live/compat/testdata/1.5.0/ticketbench.hlog"
+	releasedLog = "../../test/live/compat/testdata/ticketbench.hlog"
 	hostile     = `</title></style></text><script>window.hacked=1</script><img src=x onerror="window.hacked=1">"'&amp; {{.}} ` + "\u202e"
 )
 

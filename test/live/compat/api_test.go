@@ -17,13 +17,7 @@ import (
 )
 
 // publicPackages are the only ones whose Go API is promised.
-func (v version) publicPackages() []string {
-	packages := []string{"ticketing/client", "ticketing/proto", "ticketing/proto/wire3"}
-	if v.Rules >= rules4 {
-		packages = append(packages, "ticketing/server/servertest")
-	}
-	return packages
-}
+var publicPackages = []string{"ticketing/client", "ticketing/proto", "ticketing/proto/wire3", "ticketing/server/servertest"}
 
 // observeAPI lists what the public packages export, and the types of this module's other
 // packages that their signatures mention.
@@ -34,7 +28,7 @@ func observeAPI(t *testing.T, v version, f *facts) {
 		return os.Open(strings.TrimSpace(string(file)))
 	})
 	a := api{f, map[types.Object]bool{}}
-	for _, path := range v.publicPackages() {
+	for _, path := range publicPackages {
 		pkg, err := compiled.Import(path)
 		require.NoError(t, err)
 		for _, name := range pkg.Scope().Names() {

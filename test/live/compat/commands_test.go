@@ -117,7 +117,8 @@ func observeTicketd(t *testing.T, v version, f *facts, other *cluster.Server) {
 	_, err := os.Stat(filepath.Join(dir, "data"))
 	f.add("ticketd serve creates ./data", err == nil)
 
-	expand := strings.NewReplacer("MEMBERS", strings.Join(fixtureMemberFlags(), " "), "IN_USE", other.Addr)
+	const members = "--member=1=127.0.0.1:1,127.0.0.1:2 --member=2=127.0.0.1:3,127.0.0.1:4 --member=3=127.0.0.1:5,127.0.0.1:6"
+	expand := strings.NewReplacer("MEMBERS", members, "IN_USE", other.Addr)
 	for _, line := range []string{
 		"version", "version --data-dir data", "version --data-dir missing",
 		"init --data-dir member --cluster c --node 1 MEMBERS",
@@ -131,4 +132,42 @@ func observeTicketd(t *testing.T, v version, f *facts, other *cluster.Server) {
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "TICKETD_LISTEN="+anyPort, "TICKETD_HTTP="+anyPort)
 		f.add("ticketd "+line, run(t, cmd).end)
 	}
+}
+
+// observeSharingCommands notes ticket with semaphores, shared locks and key sets, and its commands that follow a lock.
+func observeSharingCommands(t *testing.T, v version, f *facts) {
+	s := v.serveInMemory(t)
+	for _, line := range []string{
+		"acquire gpu --limit 2 --lease 1h --note first --json",
+		fmt.Sprint("renew gpu --lease 2h --json ", nthToken(1)), "renew gpu 1 --json",
+		"run gpu -n -- true", "run gpu -n -E 9 -- true", "run gpu -n -q -- true", "run gpu -w 50ms -- true",
+		"acquire doc --shared --lease 1h", "run doc --shared -n -- true", "acquire doc --shared --limit 2",
+		"run job --at-least 10ms --stop-before 1s -- true", "acquire long --lease 1000h",
+		"ls --json", "watch gpu --count 1 --json",
+		fmt.Sprint("force-release gpu ", nthToken(2)), fmt.Sprint("force-release gpu --json ", nthToken(1)),
+		"history --json", "history gpu --limit 1", "upgrade", "upgrade --json", "version", "help run",
+	} {
+		f.addResult("ticket "+line, run(t, v.ticket(t, s, strings.Fields(line)...)))
+	}
+	r := run(t, v.ticket(t, s, "run", "pool", "--limit", "3", "--", "sh", "-c", "echo $TICKET_PLACE"))
+	f.add("ticket run --limit: $TICKET_PLACE", strconv.Quote(string(r.stdout)))
+	f.addResult("ticket acquire 'a b' --json", run(t, v.ticket(t, s, "acquire", "a b", "--json")))
+	f.add("ticket acquire b -n, while 'a b' is held", run(t, v.ticket(t, s, "acquire", "b", "-n")).end)
+}
+
+// The commands on an operator's machine are upgraded before the servers, or after them.
+func TestCommandsTalkToServersOfTheOtherVersion(t *testing.T) {
+	forEachVersion(t, func(t *testing.T, commands, server version) {
+		s := server.serveInMemory(t)
+		connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, "held")+acquire2(0, 3600, 2, "bulk/a"), 2)
+		for _, line := range []string{
+			"run job -- true", "run later --at-least 1h --no-linger -- true",
+			"acquire stage --holder-id job --lease 1h", "renew stage --holder-id job --lease 1h", "release stage --holder-id job",
+			"status", "locks", "inspect held", "waiters held", "force-release held", "history held", "force-release --prefix bulk/ --yes", "upgrade",
+		} {
+			if r := run(t, commands.ticket(t, s, strings.Fields(line)...)); r.end != succeeded {
+				t.Errorf("ticket %s of %s with a server of %s: %s\n%s%s", line, commands, server, r.end, r.stdout, r.stderr)
+			}
+		}
+	})
 }

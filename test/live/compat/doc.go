@@ -1,25 +1,23 @@
-// Package compat checks that today's programs keep the promises of every release in
-// cluster.Releases, and that servers of all those versions work together. Run it with
-// make compat.
+// Package compat checks today's programs against those of cluster.LastRelease, which are built from its commit
+// and kept in .cache/compat. Run it with make compat. Package stores checks the data of all releases.
 //
-// A standalone server and a cluster go from each release to today's program and back, under load. They must lose
-// no lock and no record of the history, and their tokens must rise. A release must be able to take over until new
-// rules are active, and afterwards must neither change a store nor join. The clients of each release since 1.2.0
-// run that release's conformance suite against today's server. cluster.Release.Program builds a release from its
-// commit, and keeps it in .cache/compat.
+// A standalone server and a cluster go from the release to today's program and back, under load. They must lose
+// no lock and no record of the history, and their tokens must rise. Members of both versions found, join, change
+// and repair clusters together, and relay each other's clients. Each version's ticket and Python package work with
+// the other's server, and the release's clients pass its own conformance suite against today's server.
 //
-// The fixtures record what a release does, one fact a line: those of release 1.0.0 in
-// testdata, and those of a later one in a folder with its number. Every fact must still
-// hold, unless testdata/exceptions.txt lists it. Additions pass, and the wording of
-// messages is not compared.
+// # Fixtures
 //
-// The recorder leaves out the facts that an older release has in the file of the same name,
-// since those are checked anyway. So from 1.4.0 on, a folder holds only what is new, and
-// a file with only a comment says that nothing is. The older folders repeat their facts.
+// The files testdata/*.txt record what the release does, one fact a line, and every fact must still hold.
+// Additions pass, and the wording of messages is not compared.
 //
-// A fixture is never edited or recorded again. To record more, add an observe function
-// to the table in fixtures_test.go, or a release to cluster.Releases. Then run this, which
-// writes the missing files from the released commits and never from the working tree:
+// A deliberate break deletes or changes the lines that it contradicts, in the commit that adds its upgrade step
+// to the changelog. No other change may edit a fixture by hand, so git log -p shows all breaks since the release.
+//
+// When cluster.LastRelease moves on, record all fixtures anew. The recorder runs the release, never the working tree:
 //
 //	go test -tags compat ./test/live/compat -run TestFixtures -record
+//
+// To record more, add an observer to the table in fixtures_test.go, and pass -run 'TestFixtures/^NAME$',
+// so that the other files keep their deliberate breaks.
 package compat

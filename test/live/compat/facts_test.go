@@ -5,7 +5,6 @@ package compat
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -75,61 +74,34 @@ func (f facts) about(fact string) (values []string) {
 	return values
 }
 
-// without returns the facts of f that older lacks. A new value for an old subject is such a fact.
-func (f facts) without(older facts) facts {
-	return slices.DeleteFunc(slices.Clone(f), func(fact string) bool { return slices.Contains(older, fact) })
-}
-
-// readLines returns a file's lines, except blank ones and comments.
-func readLines(t *testing.T, name string) []string {
-	t.Helper()
-	text, err := os.ReadFile(name)
-	require.NoError(t, err)
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
-}
-
-// compare returns what is wrong with today's facts. exceptions maps a recorded fact to
-// the value that its subject has now.
-func compare(recorded, observed facts, exceptions map[string]string) (problems []string) {
+// compare returns the recorded facts that do not hold, each with what was observed instead.
+func compare(recorded, observed facts) (problems []string) {
 	for _, fact := range recorded {
-		instead, excepted := exceptions[fact]
-		holds, values := slices.Contains(observed, fact), observed.about(fact)
-		switch {
-		case excepted && holds:
-			problems = append(problems, "stale exception, this still holds: "+fact)
-		case excepted && !slices.Contains(values, instead):
-			problems = append(problems, fmt.Sprintf("%s\n\tthe exception allows %q, today: %q", fact, instead, values))
-		case !excepted && !holds:
-			problems = append(problems, fmt.Sprintf("%s\n\ttoday: %q", fact, values))
+		if !slices.Contains(observed, fact) {
+			problems = append(problems, fmt.Sprintf("%s\n\tnow: %q", fact, observed.about(fact)))
 		}
 	}
 	return problems
 }
 
 func TestCompare(t *testing.T) {
-	exception := map[string]string{"a => 1": "2"}
 	for name, c := range map[string]struct {
-		observed   facts
-		exceptions map[string]string
-		problems   int
+		observed facts
+		problems int
 	}{
-		"added":              {facts{"b => 1", "a => 1"}, nil, 0},
-		"removed":            {facts{"b => 1"}, nil, 1},
-		"changed":            {facts{"a => 2"}, nil, 1},
-		"changed as allowed": {facts{"a => 2"}, exception, 0},
-		"changed otherwise":  {facts{"a => 3"}, exception, 1},
-		"stale exception":    {facts{"a => 1"}, exception, 1},
+		"added":   {facts{"b => 1", "a => 1"}, 0},
+		"removed": {facts{"b => 1"}, 1},
+		"changed": {facts{"a => 2"}, 1},
 	} {
-		if got := compare(facts{"a => 1"}, c.observed, c.exceptions); len(got) != c.problems {
+		if got := compare(facts{"a => 1"}, c.observed); len(got) != c.problems {
 			t.Errorf("%s: got %q, want %d problems", name, got, c.problems)
 		}
 	}
 }
 
-func TestOnlyFactsThatAnOlderReleaseHasAreLeftOut(t *testing.T) {
-	older := facts{"same => 1", "changed => 1", "removed => 1"}
-	observed := facts{"same => 1", "changed => 2", "added => 1"}
-	if got, want := observed.without(older), (facts{"changed => 2", "added => 1"}); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+// addFields adds the values of some fields of a JSON object.
+func (f *facts) addFields(subject string, object map[string]any, names ...string) {
+	for _, name := range names {
+		f.add(subject+": "+name, string(require.Value(json.Marshal(object[name]))))
 	}
 }

@@ -3,82 +3,124 @@
 package compat
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
 
-// Members of releases 1.0.0 and 1.1.0 take today's health reports for plain pings, and send none themselves.
+// The members tell each other whom they reach, so each version must understand the reports of the other.
 func TestStatusJudgesAMixedCluster(t *testing.T) {
-	t.Parallel()
-	current := cluster.Build(t, "ticketing/cmd/ticketd")
-	first, second := cluster.Release100.Program(t, "ticketd"), cluster.Release110.Program(t, "ticketd")
-	third := cluster.Release120.Program(t, "ticketd")
-	for name, followers := range map[string][2]string{
-		"today's followers": {current, current}, "one of 1.0.0": {current, first}, "1.0.0 and 1.1.0": {first, second}, "one of 1.2.0": {current, third},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := cluster.ForTest(t, cluster.Options{Program: first, Nodes: 3})
-			require.NoError(t, c.StartAll()) // so that the rules are ones that every release knows
-			_, err := c.Leader(patiently(t))
-			require.NoError(t, err)
-			for node := 1; node <= 3; node++ {
-				require.NoError(t, c.Stop(node))
-			}
-			secrets := t.TempDir()
-			start := func(node int, program, secret string) {
-				file := filepath.Join(secrets, fmt.Sprint(node))
-				require.NoError(t, os.WriteFile(file, []byte(secret), 0o600))
-				c.SetCommand(node, cluster.Command{Program: program, Args: []string{"--cluster-secret-file", file, "--election-timeout=2s"}})
-				require.NoError(t, c.Start(node))
-			}
-			awaitVerdict := func(node int, verdict string) {
-				require.Eventually(t, fmt.Sprintf("node %d to say %q", node, verdict), func() bool {
-					status := exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "status", "--http", c.HTTP(node))
-					return strings.Contains(string(run(t, status).stdout), verdict)
-				})
-			}
-			for node := 1; node <= 3; node++ {
-				start(node, current, "common\none\nother\n")
-			}
-			leader, err := c.Leader(patiently(t))
-			require.NoError(t, err)
-			a, b := leader%3+1, (leader+1)%3+1
-			restartFollowers := func(secretA, secretB string) {
-				awaitVerdict(leader, "OK: ")
-				require.NoError(t, c.Stop(a))
-				start(a, followers[0], secretA)
-				awaitVerdict(a, "OK: ")
-				require.NoError(t, c.Stop(b))
-				start(b, followers[1], secretB)
-			}
-			restartFollowers("common\none\nother\n", "common\none\nother\n")
-			awaitVerdict(b, "OK: ")
-			checkDoctor(t, c.HTTP(b), followers != [2]string{current, current}, followers[1] == first || followers[1] == second)
-			// Each follower now has a secret that only the leader accepts.
-			restartFollowers("one\ncommon\n", "other\ncommon\n")
-			awaitVerdict(leader, fmt.Sprintf("but nodes %d and %d do not reach each other", min(a, b), max(a, b)))
-		})
-	}
+	forEachVersion(t, func(t *testing.T, v, other version) {
+		d := newCluster(t, lastRelease, "--election-timeout=2s")
+		start := func(n *node, v version, secrets string) {
+			n.start(v.server(t, "--cluster-secret-file", writeFile(t, "secrets", secrets)))
+		}
+		awaitVerdict := func(n *node, verdict string) {
+			require.Eventually(t, fmt.Sprintf("node %d to say %q", n.number, verdict), func() bool {
+				return bytes.Contains(run(t, today.ticket(t, n.Server, "status")).stdout, []byte(verdict))
+			})
+		}
+		const allSecrets = "common\none\nother\n"
+		for _, n := range d.nodes {
+			start(n, v, allSecrets)
+		}
+		leader := d.leader()
+		a, b := d.except(leader)[0], d.except(leader)[1]
+		restartFollowers := func(secretsOfA, secretsOfB string) {
+			awaitVerdict(leader, "OK: ")
+			start(a, other, secretsOfA)
+			awaitVerdict(a, "OK: ")
+			start(b, other, secretsOfB)
+		}
+		restartFollowers(allSecrets, allSecrets)
+		awaitVerdict(b, "OK: ")
+		wantOnlyVersionsToDiffer(b)
+		// Each follower now has a secret that only the leader accepts.
+		restartFollowers("one\ncommon\n", "other\ncommon\n")
+		awaitVerdict(leader, fmt.Sprintf("but nodes %d and %d do not reach each other", a.number, b.number))
+	})
 }
 
-// checkDoctor runs ticket doctor on a healthy cluster, in which only the versions may differ.
-func checkDoctor(t *testing.T, http string, mixed, beforeRules4 bool) {
+// wantOnlyVersionsToDiffer runs ticket doctor on a healthy cluster. Its report must have the metrics of all members.
+func wantOnlyVersionsToDiffer(n *node) {
+	t := n.t
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "report")
-	got := run(t, exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "doctor", "--http", http, "--settle", "1m", "--report", path))
+	got := run(t, today.ticket(t, n.Server, "doctor", "--settle", "1m", "--report", path))
 	report, err := os.ReadFile(path)
 	require.NoError(t, err)
 	findings := strings.Count(string(got.stdout), "\n") / 2
-	if findings > 1 || findings == 1 && !(mixed && strings.Contains(string(got.stdout), "different versions")) ||
-		strings.Contains(string(got.stderr), "runs an older release") != beforeRules4 || strings.Count(string(report), "\nticketd_keys ") != 3 {
+	if findings > 1 || findings == 1 && !strings.Contains(string(got.stdout), "different versions") || strings.Count(string(report), "\nticketd_keys ") != 3 {
 		t.Errorf("ticket doctor printed\n%s%s", got.stdout, got.stderr)
 	}
+}
+
+// observeFinding waits until ticket doctor reports a check, whose name scripts may rely on. It notes
+// no other finding, because those depend on the machine.
+func observeFinding(t *testing.T, v version, f *facts, s *cluster.Server, check string) {
+	t.Helper()
+	require.Eventually(t, "ticket doctor to report "+check, func() bool {
+		r := run(t, v.ticket(t, s, "doctor", "--json"))
+		var report struct {
+			Findings []struct{ Check, Severity string }
+		}
+		if json.Unmarshal(r.stdout, &report) != nil {
+			return false // it has reached no server
+		}
+		for _, finding := range report.Findings {
+			if finding.Check == check {
+				f.add("ticket doctor, the check "+check, finding.Severity)
+				f.add("ticket doctor, the check "+check, r.end)
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// observeStaleStore notes how a member on a reverted disk is reported.
+func observeStaleStore(t *testing.T, v version, f *facts) {
+	d := newCluster(t, v)
+	d.startNew(v)
+	reverted := d.except(d.leader())[0]
+	reverted.stop(syscall.SIGTERM)
+	older := filepath.Join(t.TempDir(), "older")
+	require.NoError(t, os.CopyFS(older, os.DirFS(reverted.dir)))
+	reverted.start(reverted.command)
+	d.writeEntry(d.client())
+	d.settle() // the leader has now met a later start than the copy knows of
+	reverted.stop(syscall.SIGTERM)
+	leader := d.leader()
+	reverted.dir = older
+	reverted.start(reverted.command)
+	observeFinding(t, v, f, leader.Server, "stale_store")
+}
+
+// observeStrandedHosts notes how a client is reported that keeps probing a follower, as one does that cannot reach the leader.
+func observeStrandedHosts(t *testing.T, v version, f *facts) {
+	d := newCluster(t, v)
+	d.startNew(v)
+	d.writeEntry(d.client()) // a leader that no client reaches would hand over
+	before := len(*f)
+	d.inOneTerm(func(leader *node) {
+		*f = (*f)[:before]
+		follower := d.except(leader)[0]
+		c := connect2(t, follower.Addr, "")
+		var s status
+		require.Eventually(t, "a stranded host, or another leader", func() bool {
+			c.exchange(release2(1, "a"), 1)
+			s = follower.status()
+			return len(s.StrandedHosts) > 0 || s.leads()
+		})
+		f.add("follower: GET /status: stranded_hosts", s.StrandedHosts)
+		f.add("leader: GET /status: stranded_hosts", leader.status().StrandedHosts)
+	})
 }

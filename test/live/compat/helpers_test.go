@@ -5,6 +5,7 @@ package compat
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"os"
@@ -122,9 +123,33 @@ func (v version) ticket(t *testing.T, s *cluster.Server, args ...string) *exec.C
 	return cmd
 }
 
-// serveInMemory starts a standalone server without a store.
-func (v version) serveInMemory(t *testing.T, args ...string) *cluster.Server {
+// launchInMemory starts a standalone server without a store.
+func (v version) launchInMemory(t *testing.T, args ...string) *cluster.Server {
 	t.Helper()
 	args = append(args, "--memory", "--listen3", anyPort, "--token-floor", tokenFloor)
 	return cluster.StartServer(t, v.server(t, args...).Standalone())
+}
+
+// serveInMemory also waits for the server's first entry, before which it offers none of the extended requests.
+// GET /status must need no secret.
+func (v version) serveInMemory(t *testing.T, args ...string) *cluster.Server {
+	t.Helper()
+	s := v.launchInMemory(t, args...)
+	require.Eventually(t, "the first entry", func() bool { return statusOf(t, s).Applied > 0 })
+	return s
+}
+
+// jsonField returns the text of one field of a JSON object, or nothing if there is no such field.
+func jsonField(t *testing.T, object []byte, name string) []byte {
+	t.Helper()
+	var fields map[string]json.RawMessage
+	require.NoError(t, json.Unmarshal(object, &fields))
+	return fields[name]
+}
+
+// writeFile returns the path of a new file in a directory of its own.
+func writeFile(t *testing.T, name, content string) string {
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
 }

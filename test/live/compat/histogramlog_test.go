@@ -13,11 +13,11 @@ import (
 	"ticketing/test/kit/require"
 )
 
-// observeHistogramLog notes what ticketbench reads from a log that the ticketbench of release 1.5.0 has written with
+// observeHistogramLog notes what ticketbench reads from a log that was written with
 //
 //	ticketbench --rate 200 --for 6s --histogram-log ticketbench.hlog
 func observeHistogramLog(t *testing.T, v version, f *facts) {
-	log := release150.testdata("ticketbench.hlog")
+	const log = "testdata/ticketbench.hlog"
 	program := v.program(t, "ticketbench")
 	f.addResult("ticketbench compare LOG LOG --json", run(t, exec.Command(program, "compare", log, log, "--json")))
 	var summary map[string]any

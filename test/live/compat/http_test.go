@@ -11,7 +11,7 @@ const bearerHeader = "Authorization: Bearer " + secret
 
 // observeHTTP notes the routes of a standalone server, their status codes and JSON fields.
 func observeHTTP(t *testing.T, v version, f *facts) {
-	s := v.serveInMemory(t, "--pprof", "--admin-token-file", secretFile(t), "--wait-zero", "block")
+	s := v.launchInMemory(t, "--pprof", "--admin-token-file", secretFile(t), "--wait-zero", "block")
 	c := connect2(t, s.Addr, "")
 	c.exchange(acquire2(0, 3600, 1, "held"), 1)
 	c.exchange(acquire2(3600, 3600, 2, "held")+acquire2(0, 3600, 3, "held"), 0)

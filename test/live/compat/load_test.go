@@ -3,10 +3,14 @@
 package compat
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
+	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"ticketing/client"
@@ -14,41 +18,35 @@ import (
 	"ticketing/test/kit/require"
 )
 
-const (
-	longestSetLease = 250 * time.Second
-	jobID           = "job-1"
-)
+const jobID = "job-1"
 
-// load holds a lock and key sets until the test ends, while workers compete for another
+// load holds locks of every kind until the test ends, while workers compete for another
 // key and check mutual exclusion and the order of tokens.
 type load struct {
 	*deployment
-	c         *client.Client
-	workers   *fencing.Load
-	held      *client.Lock
-	heldSets  []*client.Set
-	places    []*client.Lock    // of semaphores and shared locks, under rules 3
-	forced    []uint64          // tokens that the history must have, under rules 3
-	done      map[string]uint64 // tokens by key, of holders that are done, under rules 4
-	job       client.Receipt    // the latest of the holder ID jobID, under rules 5
-	keysUsed  int
-	lastToken uint64
+	c        *client.Client
+	workers  *fencing.Load
+	held     *client.Lock
+	places   []*client.Lock    // of semaphores and shared locks
+	set      keySet            // the latest, which was granted over wire 3
+	forced   []uint64          // tokens that the history must have
+	done     map[string]uint64 // tokens by key, of holders that are done
+	job      client.Receipt    // the latest of the holder ID jobID
+	keysUsed int
 }
 
-// grant is a *client.Lock or a *client.Set.
-type grant interface {
-	Token() uint64
-	Lost() <-chan struct{}
+type keySet struct {
+	keys  []string
+	token uint64
 }
 
 func startLoad(d *deployment) *load {
 	const clients, keys, hold = 3, 1, 40 * time.Millisecond
 	t := d.t
 	l := &load{deployment: d, c: d.client(), done: map[string]uint64{}}
-	addrs := d.addrs()
 	var err error
 	require.Eventually(t, "the workers to connect", func() bool {
-		l.workers, err = fencing.StartLoad(t.Context(), addrs, clients, keys, hold)
+		l.workers, err = fencing.StartLoad(t.Context(), d.addrs(), clients, keys, hold)
 		return err == nil
 	})
 	t.Cleanup(func() { require.NoError(t, l.workers.Stop()) })
@@ -63,28 +61,39 @@ func (l *load) newKey() string {
 	return fmt.Sprint("held-", l.keysUsed)
 }
 
+// holdAnotherSet replaces l.set, because wire 3 can neither renew nor grant a lease that outlasts a slow test.
 func (l *load) holdAnotherSet() {
+	const longestLease, granted, tokenAt = 250, "A", 1 + 2 + 8
 	l.t.Helper()
 	require.Eventually(l.t, "a key set", func() bool {
-		set, err := l.c.TryAcquireSet(l.t.Context(), []string{l.newKey(), l.newKey()}, client.WithLease(longestSetLease))
-		if err != nil {
+		key := l.newKey()
+		set := keySet{keys: []string{key + "-a", key + "-b"}}
+		c := connect3(l.t, l.leader().Server, "")
+		defer c.Close()
+		c.send(acquireSet3(1, 0, longestLease, set.keys...))
+		frame := readFrame3(c)
+		if !strings.HasPrefix(frame, granted) {
 			return false
 		}
-		if set.Token() <= l.lastToken {
-			l.t.Fatalf("token %d was granted after token %d", set.Token(), l.lastToken)
+		if set.token = binary.BigEndian.Uint64([]byte(frame[tokenAt:])); set.token <= l.set.token {
+			l.t.Fatalf("token %d was granted after token %d", set.token, l.set.token)
 		}
-		l.heldSets, l.lastToken = append(l.heldSets, set), set.Token()
+		l.set = set
 		return true
 	})
 }
 
-// useRules3 takes one more place of a semaphore and of a shared lock, and adds a record
-// to the history.
-func (l *load) useRules3() {
+// share takes one more place of a semaphore and of a shared lock.
+func (l *load) share() {
 	l.t.Helper()
 	for key, sharing := range map[string]client.AcquireOption{"semaphore": client.WithLimit(1000), "shared": client.Shared()} {
 		l.places = append(l.places, l.hold(func() string { return key }, sharing, client.WithNote("load")))
 	}
+}
+
+// forceRelease adds a record to the history.
+func (l *load) forceRelease() {
+	l.t.Helper()
 	lock := l.hold(l.newKey)
 	require.Eventually(l.t, "a forced release", func() bool {
 		request(l.t, l.leader().HTTP, fmt.Sprintf("POST /locks/release?key=%s&token=%d", lock.Key(), lock.Token()), adminHeader)
@@ -95,8 +104,8 @@ func (l *load) useRules3() {
 	l.forced = append(l.forced, lock.Token())
 }
 
-// useRules4 leaves one more key to a holder that is done. The client may have connected before the switch.
-func (l *load) useRules4() {
+// releaseLater leaves one more key to a holder that is done.
+func (l *load) releaseLater() {
 	l.t.Helper()
 	lock := l.hold(l.newKey)
 	require.Eventually(l.t, "a release with a delay", func() bool {
@@ -105,9 +114,9 @@ func (l *load) useRules4() {
 	l.done[lock.Key()] = lock.Token()
 }
 
-// useRules5 lets a job take the two free keys of a pool that also has the held lock, which may be from before
-// the switch. Each later call must find that job's lock by its holder ID.
-func (l *load) useRules5() {
+// runJob lets a job take the two free keys of a pool that also has the held lock.
+// Each later call must find that job's lock by its holder ID.
+func (l *load) runJob() {
 	l.t.Helper()
 	pool := []string{l.held.Key(), "pool-a", "pool-b"}
 	before := l.job
@@ -134,9 +143,6 @@ func (l *load) hold(key func() string, options ...client.AcquireOption) (lock *c
 
 func (l *load) checkHistory(n *node) {
 	l.t.Helper()
-	if len(l.forced) == 0 {
-		return // release 1.0.0 has no such route
-	}
 	history := historyOf(n)
 	for _, token := range l.forced {
 		if !slices.ContainsFunc(history, func(e listedEnd) bool { return e.Token == token && e.Reason == "forced" }) {
@@ -151,16 +157,13 @@ func (l *load) check() {
 	l.settle()
 	goal := l.workers.Writes() + 3
 	require.Eventually(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
+	earlierSet := l.set
 	l.holdAnotherSet()
-	rules := l.leader().status().Rules.Active
-	if rules >= rules3 {
-		l.useRules3()
-	}
-	if rules >= rules4 {
-		l.useRules4()
-	}
-	if rules >= rules5 {
-		l.useRules5()
+	l.share()
+	l.forceRelease()
+	l.releaseLater()
+	if l.leader().status().Rules.Active > rulesOfAStayingRelease {
+		l.runJob()
 	}
 	require.Eventually(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
@@ -181,12 +184,12 @@ func (l *load) check() {
 		if !maps.Equal(done, l.done) {
 			l.t.Fatalf("node %d lists %v as done, want %v", n.number, done, l.done)
 		}
-		l.checkHeld(n, tokens, l.held, l.held.Key())
-		for _, set := range l.heldSets {
-			l.checkHeld(n, tokens, set, set.Keys()...)
+		l.checkHeld(n, tokens, l.held.Token(), l.held.Key())
+		for _, set := range []keySet{earlierSet, l.set} {
+			l.checkHeld(n, tokens, set.token, set.keys...)
 		}
 		for _, place := range l.places {
-			l.checkHeld(n, tokens, place, place.Key())
+			l.checkHeld(n, tokens, place.Token(), place.Key())
 		}
 		for _, key := range l.job.Keys {
 			if !slices.Equal(tokens[key], []uint64{l.job.Token}) {
@@ -197,16 +200,55 @@ func (l *load) check() {
 	}
 }
 
-func (l *load) checkHeld(n *node, tokens map[string][]uint64, g grant, keys ...string) {
+func (l *load) checkHeld(n *node, tokens map[string][]uint64, token uint64, keys ...string) {
 	l.t.Helper()
-	select {
-	case <-g.Lost():
-		return // a set can't be renewed, and a very slow run outlasts its lease
-	default:
-	}
 	for _, key := range keys {
-		if !slices.Contains(tokens[key], g.Token()) {
-			l.t.Fatalf("node %d has tokens %d for %s, want %d", n.number, tokens[key], key, g.Token())
+		if !slices.Contains(tokens[key], token) {
+			l.t.Fatalf("node %d has tokens %d for %s, want %d", n.number, tokens[key], key, token)
+		}
+	}
+}
+
+// ticketFor is a command line of ticket that knows all nodes.
+func (v version) ticketFor(d *deployment, args ...string) *exec.Cmd {
+	cmd := v.ticket(d.t, d.leader().Server, args...)
+	cmd.Env = append(cmd.Env, "TICKET_ADDR="+strings.Join(d.addrs(), ","))
+	return cmd
+}
+
+// holdAndWaitWithTicket has one command keep renewing a lock, and another wait for it. handOver checks that
+// the first has had it all the time, and that the second gets it then.
+func holdAndWaitWithTicket(d *deployment, v version) (handOver func()) {
+	const key = "renewed"
+	t := d.t
+	awaitHolder := func() (lock listedLock) {
+		require.Eventually(t, "a holder of "+key, func() (held bool) {
+			lock, held = listed(d, key)
+			return held
+		})
+		return lock
+	}
+	awaitWaiter := func() {
+		require.Eventually(t, "a waiter for "+key, func() bool {
+			return bytes.Contains(get(t, d.leader().HTTP, "/locks/waiters?key="+key), []byte("the waiter"))
+		})
+	}
+	holder := v.ticketFor(d, "run", key, "--lease", "1m", "--", "cat")
+	input := require.Value(holder.StdinPipe())
+	holderResult := start(t, holder)
+	token := awaitHolder().Token
+	waiterResult := start(t, v.ticketFor(d, "run", key, "--wait", "1h", "--note", "the waiter", "--", "true"))
+	awaitWaiter()
+	return func() {
+		awaitWaiter()
+		if now := awaitHolder().Token; now != token {
+			t.Errorf("%s is held with token %d, and was granted with %d", key, now, token)
+		}
+		require.NoError(t, input.Close())
+		for who, r := range map[string]result{"holder": holderResult(), "waiter": waiterResult()} {
+			if r.end != succeeded {
+				t.Errorf("the %s: %s: %s", who, r.end, r.stderr)
+			}
 		}
 	}
 }

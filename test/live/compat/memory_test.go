@@ -33,9 +33,8 @@ type memoryCluster struct {
 }
 
 // newMemoryCluster starts nothing. Like newCluster, it gives the members a secret.
-// It has settled only once the newest rules of the version rulesOf are active.
-func newMemoryCluster(t *testing.T, rulesOf version, maxLease time.Duration, flags ...string) *memoryCluster {
-	c := cluster.ForTest(t, cluster.Options{Nodes: 3, MaxLeaseInMemory: maxLease, Rules: uint32(rulesOf.Rules)})
+func newMemoryCluster(t *testing.T, maxLease time.Duration, flags ...string) *memoryCluster {
+	c := cluster.ForTest(t, cluster.Options{Nodes: 3, MaxLeaseInMemory: maxLease})
 	return &memoryCluster{Cluster: c, t: t, flags: append(flags, "--cluster-secret-file", secretFile(t))}
 }
 
@@ -56,7 +55,7 @@ func (c *memoryCluster) server(member int) *cluster.Server {
 	return &cluster.Server{Addr: c.Machine(member).Client, HTTP: c.HTTP(member)}
 }
 
-// settle waits until every member has its vote, and the waiting period is over.
+// settle waits until every member has its vote and the newest rules, and the waiting period is over.
 func (c *memoryCluster) settle() {
 	c.t.Helper()
 	require.NoError(c.t, c.AwaitSettled(patiently(c.t)))
@@ -99,26 +98,9 @@ func (c *memoryCluster) grantAbove(last uint64) (token uint64) {
 	return token
 }
 
-// wantRules requires the newest rules of v to be active, and a job to get a key of a pool exactly if they allow that.
-func (c *memoryCluster) wantRules(v version) {
-	c.t.Helper()
-	if rules := statusOf(c.t, c.server(c.leader())).Rules; rules.Active != v.Rules {
-		c.t.Fatalf("the rules are %+v, want those of %s", rules, v)
-	}
-	var want error
-	if v.Rules < rules5 {
-		want = client.ErrUnsupported
-	}
-	locks := c.client()
-	require.Eventually(c.t, fmt.Sprint("the acquire of a pool to return ", want), func() bool {
-		_, err := locks.AcquireAs(patiently(c.t), jobID, []string{"pool-a", "pool-b"}, briefLease, client.WithTake(1))
-		return errors.Is(err, want)
-	})
-}
-
 // observeClusterInMemory notes what only a cluster in memory reports, from its founding to a loss and the repair.
 func observeClusterInMemory(t *testing.T, v version, f *facts) {
-	c := newMemoryCluster(t, v, briefLease, "--token-floor", tokenFloor)
+	c := newMemoryCluster(t, briefLease, "--token-floor", tokenFloor)
 	c.start(v, 1, 2, 3)
 	c.settle()
 	s := c.server(c.leader())
@@ -152,90 +134,50 @@ func observeClusterInMemory(t *testing.T, v version, f *facts) {
 // A member that restarts has forgotten everything. So it gets the locks and its vote from members of the other version.
 func TestRollingUpgradeInMemoryAndBack(t *testing.T) {
 	const lease = 10 * time.Second // it outlasts a change of leader on a busy machine
-	forEach(t, newestInCI(since(release140)), func(t *testing.T, released version) {
-		c := newMemoryCluster(t, released, lease)
-		c.start(released, 1, 2, 3)
-		c.settle()
-		err := c.client().Do(t.Context(), "held", func(ctx context.Context, held *client.Lock) error {
-			last := held.Token()
-			for _, v := range []version{today, released} {
-				for _, member := range c.Numbers() {
-					t.Logf("node %d changes to %s", member, v)
-					c.start(v, member)
-					c.settle()
-					last = c.grantAbove(last)
-					if err := held.Keep(ctx); err != nil {
-						return fmt.Errorf("after node %d has changed to %s: %w", member, v, err)
-					}
+	t.Parallel()
+	c := newMemoryCluster(t, lease)
+	c.start(lastRelease, 1, 2, 3)
+	c.settle()
+	err := c.client().Do(t.Context(), "held", func(ctx context.Context, held *client.Lock) error {
+		last := held.Token()
+		for _, v := range []version{today, lastRelease} {
+			for _, member := range c.Numbers() {
+				t.Logf("node %d changes to %s", member, v)
+				c.start(v, member)
+				c.settle()
+				last = c.grantAbove(last)
+				if err := held.Keep(ctx); err != nil {
+					return fmt.Errorf("after node %d has changed to %s: %w", member, v, err)
 				}
 			}
-			return nil
-		}, client.WithLease(lease))
-		require.NoError(t, err)
-	})
+		}
+		return nil
+	}, client.WithLease(lease))
+	require.NoError(t, err)
 }
 
 // Only two machines run, one of each version, so neither can found the cluster or repair it without the other.
-// They cannot know what the third machine runs, so they keep to the rules of 1.5.0.
 func TestVersionsFoundAndRepairAClusterInMemoryTogether(t *testing.T) {
-	forEach(t, newestInCI(since(release140)), func(t *testing.T, released version) {
-		for survivor, restarted := range map[version]version{released: today, today: released} {
-			t.Run(fmt.Sprint(survivor, " survives"), func(t *testing.T) {
-				t.Parallel()
-				c := newMemoryCluster(t, released, briefLease)
-				c.start(survivor, 1) // the lowest address makes the first member list
-				c.start(restarted, 2)
-				before := c.grantAbove(0)
-				c.wantRules(release150)
-				require.NoError(t, c.Kill(2))
-				c.start(restarted, 2)
-				c.grantAbove(before)
-				c.wantRules(release150)
-			})
-		}
+	forEachVersion(t, func(t *testing.T, survivor, restarted version) {
+		c := newMemoryCluster(t, briefLease)
+		c.start(survivor, 1) // the lowest address makes the first member list
+		c.start(restarted, 2)
+		before := c.grantAbove(0)
+		require.NoError(t, c.Kill(2))
+		c.start(restarted, 2)
+		c.grantAbove(before)
 	})
 }
 
-// Nobody knows what an absent machine runs, so the cluster must begin with rules that the release knows too.
-func TestAMachineOfAReleaseCanComeLateToAClusterInMemory(t *testing.T) {
-	forEach(t, newestInCI([]version{release140, release150}), func(t *testing.T, released version) {
-		c := newMemoryCluster(t, released, briefLease)
-		c.start(today, 1, 2)
-		c.grantAbove(0)
-		c.start(released, 3)
+// Founders do not know what an absent machine runs, so they must begin with rules that the other version knows too.
+func TestAMachineOfTheOtherVersionCanComeLateToAClusterInMemory(t *testing.T) {
+	forEachVersion(t, func(t *testing.T, founders, late version) {
+		c := newMemoryCluster(t, briefLease)
+		c.start(founders, 1, 2)
+		before := c.grantAbove(0)
+		c.start(late, 3)
 		c.settle()
-		c.start(today, 3)
-		c.settle()
-		c.wantRules(released)
-
-		require.Eventually(t, "ticket upgrade to succeed", func() bool {
-			return run(t, today.ticket(t, c.server(c.leader()), "upgrade")).end == succeeded
-		})
-		c.wantRules(today)
-		c.start(released, 3)
-		require.Eventually(t, "the release to say why it gets no place", func() bool { return strings.Contains(c.Log(3), tooOldToJoin(released)) })
-		c.wantRules(today)
+		require.NoError(t, c.Kill(1))
+		c.grantAbove(before) // needs the vote of the late machine
 	})
-}
-
-func TestARepairInMemoryKeepsTheRules(t *testing.T) {
-	t.Parallel()
-	for rulesOf, stay := range map[version]bool{today: false, release150: true} {
-		t.Run(fmt.Sprint("rules ", rulesOf.Rules), func(t *testing.T) {
-			t.Parallel()
-			c := newMemoryCluster(t, rulesOf, briefLease, fmt.Sprint("--stay-on-version=", stay))
-			c.start(today, 1, 2)
-			c.grantAbove(0)
-			c.start(today, 3) // nothing else holds the switch back, so it does not take ten minutes
-			c.settle()
-			before := c.grantAbove(0)
-
-			require.NoError(t, errors.Join(c.Kill(1), c.Kill(3)))
-			c.start(today, 1)
-			c.grantAbove(before)
-			c.wantRules(rulesOf)
-			c.start(today, 3)
-			c.settle()
-		})
-	}
 }

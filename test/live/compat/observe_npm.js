@@ -1,5 +1,6 @@
 // Prints the facts of the npm package in a directory for packages_test.go, one "subject => value" a line.
 //   node observe_npm.js DIRECTORY
+const { realpathSync } = require("node:fs");
 const { createRequire } = require("node:module");
 const path = require("node:path");
 const { pathToFileURL } = require("node:url");
@@ -7,7 +8,7 @@ const { pathToFileURL } = require("node:url");
 const tools = path.resolve(__dirname, "../../../client/typescript/node_modules");
 const ts = require(path.join(tools, "typescript"));
 
-const root = path.resolve(process.argv[2]);
+const root = realpathSync(process.argv[2]); // Node resolves links, and isOurs compares paths
 const fromPackage = createRequire(path.join(root, "package.json"));
 const manifest = fromPackage("./package.json");
 const entryPoints = Object.keys(manifest.exports).map((subpath) => path.posix.join(manifest.name, subpath));

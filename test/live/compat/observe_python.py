@@ -148,9 +148,9 @@ elif "--jobs" in sys.argv:
     observe_jobs()
 elif "--max-lease" in sys.argv:
     observe_max_lease()
-elif "--rules4" in sys.argv:
-    observe_refusal()
+elif "--plugin" in sys.argv:
     observe_plugin()
 else:
     observe_api()
     observe_use()
+    observe_refusal()

@@ -73,21 +73,11 @@ func observeSpringStarter(t *testing.T, v version, f *facts) {
 // Servers are usually upgraded long before the applications. The release brings its own conformance
 // suite, since today's also asks for what has been corrected since.
 func TestReleasedClientsKeepTheirContractWithTodaysServer(t *testing.T) {
-	const sample = "^Note/|^Names the holder/after a wait|^Release later/at least keeps|/the leader is killed$"
-	// The suites of several releases run side by side, so each gets fewer scenarios at a time than it would take. The suite of
-	// 1.5.0 kills a server and then queues for a turn to start it again. In a long queue, that outage would outlast a lease.
-	const scenariosAtATime = "24"
-	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
-		driver := "./test/live/conformance"
-		if _, err := os.Stat(filepath.Join(released.source(t), driver)); err != nil {
-			driver = "./test/conformance" // up to release 1.7.0
-		}
-		suite := exec.Command("go", "run", "-buildvcs=false", driver,
-			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java",
-			"-parallel", scenariosAtATime, "-run", need.Size(sample, "."))
-		if released != release120 { // its suite has no random schedules
-			suite.Args = append(suite.Args, "-seed", fmt.Sprint(need.Seed(t)))
-		}
-		t.Logf("%s", output(t, released.source(t), suite))
-	})
+	const sample = "^Note/|^Names the holder/after a wait|^Release later/at least keeps|^Keeps its position/its connection is reset|/the leader is killed$"
+	const scenariosAtATime = "24" // fewer than the suite would take, because other tests run beside it
+	t.Parallel()
+	suite := exec.Command("go", "run", "-buildvcs=false", "./test/live/conformance",
+		"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java",
+		"-parallel", scenariosAtATime, "-run", need.Size(sample, "."), "-seed", fmt.Sprint(need.Seed(t)))
+	t.Logf("%s", output(t, lastRelease.source(t), suite))
 }

@@ -6,12 +6,11 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 
+	"ticketing/lock"
 	"ticketing/test/kit/cluster"
-	"ticketing/test/kit/need"
 )
 
 const repositoryRoot = "../../.."
@@ -26,76 +25,32 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// version selects the source that programs are built from: a release, or the working tree.
+// version selects the source that programs are built from: the last release, or the working tree.
 type version struct{ cluster.Release }
 
 var (
-	release100 = version{cluster.Release100}
-	release110 = version{cluster.Release110}
-	release120 = version{cluster.Release120}
-	release130 = version{cluster.Release130}
-	release140 = version{cluster.Release140}
-	release150 = version{cluster.Release150}
-	release160 = version{cluster.Release160}
-	release170 = version{cluster.Release170}
-	release180 = version{cluster.Release180}
-	today      = version{cluster.Release{Name: "today", Rules: rules6}}
+	lastRelease = version{cluster.LastRelease}
+	today       = version{cluster.Release{Name: "today", Rules: int(lock.Version)}}
 )
 
 func (v version) String() string { return v.Name }
 
-// releases returns the releases that know the given rules, oldest first.
-func releases(rules int) (all []version) {
-	for _, r := range cluster.Releases {
-		if r.Rules >= rules {
-			all = append(all, version{r})
-		}
-	}
-	return all
-}
-
-// since returns the given release and all later ones, oldest first.
-func since(first version) []version {
-	all := releases(first.Rules)
-	return all[slices.Index(all, first):]
-}
-
-// beforeRules4 are the releases whose members cannot change.
-var beforeRules4 = []version{release100, release110}
-
-// withRules4 are the releases whose members can change, and whose stores have no pools.
-var withRules4 = []version{release120, release130, release140, release150}
-
-// withRules5 are the releases that have pools, and whose stores have the switch to rules 6 ahead of them.
-var withRules5 = []version{release160, release170}
-
-// beforeRelays are the releases whose members neither relay a client nor accept a relayed one.
-var beforeRelays = slices.Concat(beforeRules4, withRules4, withRules5)
-
-// oldestInCI and newestInCI keep CI short. They choose one version for a slow test, unless NIGHTLY=1.
-func oldestInCI(all []version) []version { return need.Size(all[:1], all) }
-func newestInCI(all []version) []version { return need.Size(all[len(all)-1:], all) }
-
-// forEachRelease runs test once for each release, in parallel.
-func forEachRelease(t *testing.T, test func(t *testing.T, released version)) {
-	forEach(t, releases(rules2), test)
-}
-
-func forEach(t *testing.T, versions []version, test func(t *testing.T, released version)) {
+// forEachVersion runs test for the last release and for today's programs, in parallel. Each run also gets the other version.
+func forEachVersion(t *testing.T, test func(t *testing.T, v, other version)) {
 	t.Parallel()
-	for _, released := range versions {
-		t.Run(released.Name, func(t *testing.T) {
+	for v, other := range map[version]version{lastRelease: today, today: lastRelease} {
+		t.Run(v.Name, func(t *testing.T) {
 			t.Parallel()
-			test(t, released)
+			test(t, v, other)
 		})
 	}
 }
 
 // Go holds back the parallel tests until this one has ended, so the compiler does not starve their servers.
-func TestEveryReleaseBuilds(t *testing.T) {
-	for _, release := range cluster.Releases {
-		release.Program(t, "ticketd")
-		release.Program(t, "ticket")
+func TestBothVersionsBuild(t *testing.T) {
+	for _, v := range []version{lastRelease, today} {
+		v.program(t, "ticketd")
+		v.program(t, "ticket")
 	}
 }
 

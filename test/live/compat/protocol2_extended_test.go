@@ -11,7 +11,7 @@ import (
 
 // observeExtendedRequests notes the answers to the frames Q, P and W.
 func observeExtendedRequests(t *testing.T, v version, f *facts) {
-	s := v.serveRules3(t, "--max-waiters-per-key", "1", "--wait-zero", "block")
+	s := v.serveInMemory(t, "--max-waiters-per-key", "1", "--wait-zero", "block")
 	f.add("the challenge ends in .q", strings.HasSuffix(dialWire(t, s.Addr, nil).readLine(), ".q\n"))
 	const hour = 3600_000
 	q := func(number uint64, wait, limit, try int, keys ...string) string {
@@ -91,3 +91,56 @@ func renewMillis2(token uint64, lease int, key string) string {
 }
 
 func withdraw2(number uint64, key string) string { return "W" + u64(number) + key + "\n" }
+
+// observeDetailedRequests notes the answers to the frames X and D.
+func observeDetailedRequests(t *testing.T, v version, f *facts) {
+	s := v.serveInMemory(t)
+	f.add("the challenge ends in .d.q", strings.HasSuffix(dialWire(t, s.Addr, nil).readLine(), ".d.q\n"))
+	const hour = 3600_000
+	x := func(number uint64, keys ...string) string {
+		return "X" + request2{lease: hour, number: number, limit: 1, keys: keys, note: "a note"}.frame()[1:]
+	}
+	later := func(token uint64, delay int) string { return "D" + u64(token) + u32(delay) + "b\n" }
+	c := connect2(t, s.Addr, "")
+	c.readFrame = func(w *wire) string {
+		frame := readFrame2(w)
+		if !strings.HasPrefix(frame, "H") {
+			return frame
+		}
+		// The two times at the end of the header vary, and so does the holder's port.
+		header, text := frame[:1+refusalHeaderBytes], frame[1+refusalHeaderBytes:]
+		return header[:len(header)-8-4] + strings.Replace(text, w.LocalAddr().String(), "ADDRESS", 1)
+	}
+	f.addTranscript(c, []step{
+		{"acquire", x(1, "b"), 1},
+		{"a refusal names the holder", x(2, "b"), 1},
+		{"a refusal names the key of a set", x(3, "a", "b"), 1},
+		{"release later with another token", later(1, hour), 1},
+		{"release later", later(nthToken(1), hour), 1},
+		{"a refusal says that the holder is done", x(4, "b"), 1},
+		{"renew a holder that is done", renewMillis2(nthToken(1), hour, "b"), 1},
+		{"release a holder that is done", release2(nthToken(1), "b") + x(5, "b"), 2},
+		{"release later by 0", later(nthToken(2), 0) + x(6, "b"), 2},
+	})
+}
+
+// observeInspectRequests notes the answers to the frame I.
+func observeInspectRequests(t *testing.T, v version, f *facts) {
+	const (
+		timesStart = 1 + 8 + 1 + 4 // after the opcode, the request's number, the state and the number of holders
+		timesEnd   = 1 + refusalHeaderBytes
+		waiters    = 4
+	)
+	s := v.serveInMemory(t)
+	c := connect2(t, s.Addr, "")
+	c.exchange(acquire2(0, 3600, 1, "held")+acquire2(3600, 3600, 2, "held"), 1)
+	c.readFrame = func(w *wire) string {
+		header, text := w.read(timesEnd+waiters), w.readLine()
+		// The two times vary, and so does the holder's port.
+		return header[:timesStart] + header[timesEnd:] + strings.Replace(text, w.LocalAddr().String(), "ADDRESS", 1)
+	}
+	f.addTranscript(c, []step{
+		{"inspect a free key", "I" + u64(7) + "free\n", 1},
+		{"inspect a key with a holder and a waiter", "I" + u64(8) + "held\n", 1},
+	})
+}

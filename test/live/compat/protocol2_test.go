@@ -8,9 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
-
-	"ticketing/test/kit/require"
 )
 
 // refusalHeaderBytes is the size of the fields of an H frame.
@@ -43,19 +40,10 @@ func observeProtocol2(t *testing.T, v version, f *facts) {
 		{"unknown opcode", "\x01", 2},
 	})
 	f.add("wrong secret", connect2(t, s.Addr, "wrong").exchange("", 2))
-	f.add("greeting of the HTTP port", fmt.Sprintf("%q", greetingOf(t, s.HTTP)))
 
 	s = v.serveInMemory(t, "--max-conns", "1")
 	f.addTranscript(connect2(t, s.Addr, ""), []step{{"acquire without a secret", acquire2(0, 60, 1, "a"), 1}})
 	f.add("one connection too many", fmt.Sprintf("%q", dialWire(t, s.Addr, nil).readLine()))
-}
-
-// greetingOf returns the line that a port sends unasked within a few seconds, or nothing.
-func greetingOf(t *testing.T, addr string) string {
-	w := dialWire(t, addr, nil)
-	require.NoError(t, w.SetDeadline(time.Now().Add(5*time.Second)))
-	line, _ := w.in.ReadString('\n') // a timeout is the answer "nothing"
-	return line
 }
 
 func connect2(t *testing.T, addr, secret string) *wire {
@@ -91,4 +79,20 @@ func release2(token uint64, key string) string { return "R" + u64(token) + key +
 
 func renew2(token uint64, lease int, key string) string {
 	return "K" + u64(token) + u16(lease) + key + "\n"
+}
+
+// observeReserve notes how a holder gets into a full server.
+func observeReserve(t *testing.T, v version, f *facts) {
+	const maxConns = 4 // a smaller server has no reserve
+	s := v.serveInMemory(t, fmt.Sprint("--max-conns=", maxConns))
+	for i := range maxConns {
+		connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, fmt.Sprint("held-", i)), 1)
+	}
+	c := dialWire(t, s.Addr, readFrame2)
+	f.add("the first line", fmt.Sprintf("%q", c.readLine()))
+	c.send("\n")
+	hash, nonce, _ := strings.Cut(strings.TrimSuffix(c.readLine(), "\n"), " ")
+	f.add("the answer to a keep-alive begins with", hash)
+	c.send(digest2("", nonce))
+	f.addTranscript(c, []step{{"renew", renew2(nthToken(1), 3600, "held-0"), 1}})
 }

@@ -3,75 +3,69 @@
 package compat
 
 import (
-	"errors"
+	"fmt"
+	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"ticketing/client"
 	"ticketing/test/kit/require"
 )
 
 func TestClientsAreRelayedToAndThroughARelease(t *testing.T) {
-	forEach(t, newestInCI(since(release180)), func(t *testing.T, released version) {
-		d := newCluster(t, released, "--election-timeout=2s")
-		d.startNew(released)
-		leader := d.leader()
-		upgraded := d.except(leader)[0]
-		upgraded.start(today.server(t))
-		d.settle()
-		wantRelay(t, upgraded, "to the release")
+	t.Parallel()
+	d := newCluster(t, lastRelease, "--election-timeout=2s")
+	d.startNew(lastRelease)
+	upgraded := d.except(d.leader())[0]
+	upgraded.start(today.server(t))
+	d.settle()
+	wantRelay(t, upgraded, "to the release")
 
-		d.elect(upgraded)
-		d.settle()
-		wantRelay(t, d.except(upgraded)[0], "through the release")
-	})
+	d.elect(upgraded)
+	d.settle()
+	wantRelay(t, d.except(upgraded)[0], "through the release")
 }
 
-// wantRelay gives today's client only the address of a follower, and requires that it gets a lock.
+// wantRelay requires that a follower passes on the acquires of a client that has only its address, and of an HTTP caller.
 func wantRelay(t *testing.T, follower *node, way string) {
 	t.Helper()
 	c := require.Value(client.New([]string{follower.Addr}))
 	defer c.Close()
-	if _, err := c.TryAcquire(patiently(t), strings.ReplaceAll(way, " ", "-")); err != nil {
+	key := strings.ReplaceAll(way, " ", "-")
+	if _, err := c.TryAcquire(patiently(t), key); err != nil {
 		t.Errorf("%s: %v", way, err)
 	}
 	if len(follower.status().RelayedHosts) == 0 {
 		t.Errorf("%s: node %d has relayed nobody", way, follower.number)
 	}
-}
-
-// The leader of such a release takes every tunnel for that of a gateway, which has all rights.
-func TestNoClientIsRelayedToOrThroughAnOlderRelease(t *testing.T) {
-	forEach(t, beforeRelays, func(t *testing.T, released version) {
-		d := newCluster(t, released, "--election-timeout=2s")
-		d.startNew(released)
-		leader := d.leader()
-		upgraded := d.except(leader)[0]
-		upgraded.start(today.server(t))
-		d.settle()
-		wantRedirect(t, upgraded, leader)
-		if released.Rules > rules2 { // otherwise the follower offers no relay
-			w := connect2(t, upgraded.Addr, "")
-			w.send(askForRelay2("k") + acquire2(0, 60, 7, "k"))
-			if got, want := readFrame2(w), "M"+leader.Addr+"\n"; got != want {
-				t.Errorf("a request for a relay gets %q, want %q", got, want)
-			}
-		}
-
-		d.elect(upgraded)
-		d.settle()
-		wantRedirect(t, d.except(upgraded)[0], upgraded)
-	})
-}
-
-// wantRedirect gives today's client only the address of a follower, and the time to ask for a relay.
-func wantRedirect(t *testing.T, follower, leader *node) {
-	t.Helper()
-	c := require.Value(client.New([]string{follower.Addr}, client.WithLeaderTimeout(3*time.Second)))
-	defer c.Close()
-	_, err := c.TryAcquire(t.Context(), "k")
-	if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "the leader is "+leader.Addr) || strings.Contains(err.Error(), "relay") {
-		t.Errorf("through node %d: %v", follower.number, err)
+	if r := request(t, follower.HTTP, "POST /acquire?shared=true&key=http-"+key); r.code != http.StatusOK {
+		t.Errorf("%s, over HTTP: %d %s", way, r.code, r.body)
 	}
+}
+
+func askForRelay2(key string) string { return "Y" + u8(0) + key + "\n" }
+
+// observeRelays notes how members answer a request for a relay, and how the relay is reported.
+func observeRelays(t *testing.T, v version, f *facts) {
+	d := newCluster(t, v)
+	d.startNew(v)
+	d.writeEntry(d.client())
+	before := len(*f)
+	d.inOneTerm(func(leader *node) {
+		*f = (*f)[:before]
+		d.settle()
+		f.add("leader: ask for a relay", connect2(t, leader.Addr, "").exchange(askForRelay2("a"), 1))
+		follower := d.except(leader)[0]
+		c := connect2(t, follower.Addr, "")
+		c.send(askForRelay2("a"))
+		answer := readFrame2(c)
+		f.add("follower: ask for a relay", strings.ReplaceAll(fmt.Sprintf("%q", answer), leader.Addr, "LEADER_ADDRESS"))
+		if !strings.HasPrefix(answer, "Y") { // no further frame follows, as during an election
+			return
+		}
+		f.add("follower: the frame after that", c.exchange("", 1))
+		f.addTranscript(c, []step{{"follower: a relayed release", release2(1, "a"), 1}})
+		f.add("follower: GET /status: relayed_hosts", follower.status().RelayedHosts)
+		f.add("leader: GET /status: relayed_hosts", leader.status().RelayedHosts)
+	})
 }

@@ -10,12 +10,11 @@ import (
 	"syscall"
 
 	"ticketing/client"
-	"ticketing/consensus"
 	"ticketing/storage"
 	"ticketing/test/kit/require"
 )
 
-// snapshotBytes is enough log to make a server of any release take a snapshot.
+// snapshotBytes is enough log to make a server take a snapshot.
 const snapshotBytes = 16 << 20
 
 // snapshot writes to the log until every running node has stored its first snapshot.
@@ -38,7 +37,7 @@ func (d *deployment) snapshot(c *client.Client) {
 func (d *deployment) storedSnapshot(n *node) [][]byte {
 	d.settle()
 	n.stop(syscall.SIGTERM)
-	chunks := n.readStore().chunks
+	chunks := n.readSnapshot()
 	n.start(n.command)
 	return chunks
 }
@@ -62,22 +61,16 @@ func (d *deployment) padLog(c *client.Client, bytes int) {
 	wg.Wait()
 }
 
-// stored is all that a store has.
-type stored struct {
-	consensus.Recovered
-	chunks [][]byte // of the snapshot
-}
-
-// readStore reads a stopped node's store. It opens a copy, because opening writes.
-func (n *node) readStore() stored {
+// readSnapshot reads a stopped node's store. It opens a copy, because opening writes.
+func (n *node) readSnapshot() (chunks [][]byte) {
 	dir := n.t.TempDir()
 	require.NoError(n.t, os.CopyFS(dir, os.DirFS(n.dir)))
 	options := storage.Options{Logger: slog.New(slog.DiscardHandler), OnFatal: func(err error) { panic(err) }}
 	summary, err := storage.Inspect(dir, options)
 	require.NoError(n.t, err)
 	options.Identity = summary.Identity
-	store, recovered, chunks, err := storage.Open(dir, options)
+	store, _, chunks, err := storage.Open(dir, options)
 	require.NoError(n.t, err)
 	require.NoError(n.t, store.Close())
-	return stored{recovered, chunks}
+	return chunks
 }

@@ -26,10 +26,7 @@ type status struct {
 	StrandedHosts             []string `json:"stranded_hosts"`
 	RelayedHosts              []string `json:"relayed_hosts"`
 	Members                   []struct{ Up bool }
-	Rules                     struct {
-		Active, Newest int
-		WaitingFor     string `json:"waiting_for"`
-	}
+	Rules                     struct{ Active int }
 }
 
 func (s status) leads() bool { return s.Ready && (s.Role == "leader" || s.Role == "single") }
@@ -50,4 +47,37 @@ func staysTrue(t *testing.T, server *cluster.Server, period time.Duration, condi
 		return !holds || s.Uptime >= end
 	})
 	return holds
+}
+
+// listedLock is an entry of /locks.
+type listedLock struct {
+	Key, Owner, Note string
+	Token            uint64 `json:",string"`
+	Done             bool
+}
+
+func locksOf(n *node) (locks []listedLock) {
+	require.NoError(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks?limit=10000"), &locks))
+	return locks
+}
+
+// listed goes by the leader's list, since an election may cost a call its answer.
+func listed(d *deployment, key string) (listedLock, bool) {
+	for _, l := range locksOf(d.leader()) {
+		if l.Key == key {
+			return l, true
+		}
+	}
+	return listedLock{}, false
+}
+
+// listedEnd is a record of /locks/history.
+type listedEnd struct {
+	Reason string
+	Token  uint64 `json:",string"`
+}
+
+func historyOf(n *node) (ends []listedEnd) {
+	require.NoError(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks/history?limit=10000"), &ends))
+	return ends
 }

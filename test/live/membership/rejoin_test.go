@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -18,7 +17,6 @@ import (
 type restart struct {
 	name     string
 	ofLeader bool
-	silent   bool // the others' connections to the old process stay open
 	options  testbed.Options
 	// end ends the process of node n, and prepares what its next one will find.
 	end func(s *scene, n int)
@@ -28,8 +26,8 @@ type restart struct {
 var restarts = []restart{
 	{name: "leader with unsynced entries", ofLeader: true, options: testbed.Options{Disks: true}, end: loseUnsyncedEntries},
 	{name: "pod with a new IP and a stale name", options: testbed.Options{Names: true}, end: movePod},
-	{name: "vanished follower", silent: true, end: vanish},
-	{name: "vanished leader", ofLeader: true, silent: true, end: vanish},
+	{name: "vanished follower", end: vanish},
+	{name: "vanished leader", ofLeader: true, end: vanish},
 	{name: "member behind NAT", end: changePublicAddress},
 }
 
@@ -89,14 +87,11 @@ type mix struct {
 	// oldProgram, if not empty, founds the cluster. The two flags say who goes on running it.
 	oldProgram                string
 	memberIsOld, othersAreOld bool
-	// othersTrustTCP: they give up a silent connection only when TCP does, as release 1.0.0
-	// did. A proxy acknowledges everything, so it must send the restarted host's RST.
-	othersTrustTCP bool
 }
 
 // check restarts a member and fails the test unless the member rejoins and counts towards
-// a majority. It returns how long the cluster took to be whole, from the member's start.
-func (r restart) check(t testing.TB, m mix) time.Duration {
+// a majority.
+func (r restart) check(t *testing.T, m mix) {
 	t.Helper()
 	if r.options.Disks {
 		need.Capability(t, testbed.Missing("disks"))
@@ -105,14 +100,8 @@ func (r restart) check(t testing.TB, m mix) time.Duration {
 	before := s.grant()
 	r.end(s, member)
 
-	started := time.Now()
 	s.must(s.Start(member))
-	if r.silent && m.othersTrustTCP {
-		a, b := others(member)
-		s.must(errors.Join(s.Reset(a, member), s.Reset(b, member)))
-	}
 	s.awaitWhole()
-	took := time.Since(started)
 
 	_, victim, other := s.roles()
 	if victim == member {
@@ -122,13 +111,11 @@ func (r restart) check(t testing.TB, m mix) time.Duration {
 	if after := s.grant(); after <= before {
 		t.Errorf("token %d after %d", after, before)
 	}
-	s.must(s.Close()) // a benchmark goes on with the next cluster
-	return took
 }
 
 // begin starts a cluster, and returns the member that is to be restarted. All nodes first
 // get that member's program, because it is not known yet which of them will lead.
-func (r restart) begin(t testing.TB, m mix) (s *scene, member int) {
+func (r restart) begin(t *testing.T, m mix) (s *scene, member int) {
 	t.Helper()
 	r.options.Program, r.options.OldProgram = m.program, m.oldProgram
 	s = newScene(t, r.options)

@@ -18,8 +18,7 @@ import (
 const (
 	members = 3
 	// patience bounds every wait. It only runs out in a test that fails.
-	patience = 90 * time.Second
-	// pollInterval is short, because it is the resolution of BenchmarkRejoin.
+	patience     = 90 * time.Second
 	pollInterval = 5 * time.Millisecond
 )
 

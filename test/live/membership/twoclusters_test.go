@@ -3,6 +3,7 @@ package membership
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"regexp"
@@ -89,14 +90,13 @@ func TestAReimagedMachineStopsGrantingForGood(t *testing.T) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, r := range reimagings {
-		runAtOnce(t, &all, r.name, func(t *testing.T) { r.check(t, ticketd(t), cluster.Options{}) })
+		runAtOnce(t, &all, r.name, func(t *testing.T) { r.check(t, ticketd(t)) })
 	}
 }
 
 // check has the members of the real cluster run that program.
-func (r reimaging) check(t *testing.T, program string, opt cluster.Options) {
-	opt.Nodes = r.founders
-	s := runningSite(t, opt)
+func (r reimaging) check(t *testing.T, program string) {
+	s := runningSite(t, cluster.Options{Nodes: r.founders})
 	if r.founders == 1 {
 		s.grow()
 	}
@@ -158,9 +158,8 @@ func (s *site) expectHeld(lock *client.Lock) {
 
 // claimedSoleVoter returns a site whose node 1 holds a lock, and has been stopped by a stray cluster
 // that is gone again.
-func claimedSoleVoter(t *testing.T, opt cluster.Options) (s *site, held *client.Lock, claim *api.Claim) {
-	opt.Nodes = 1
-	s = runningSite(t, opt)
+func claimedSoleVoter(t *testing.T) (s *site, held *client.Lock, claim *api.Claim) {
+	s = runningSite(t, cluster.Options{Nodes: 1})
 	held = s.hold("report")
 	stray, absent := s.newMachine(), s.newMachine()
 	_, err := cluster.Run(ticketd(t), "init", "--data-dir", stray.Dir, "--cluster", cluster.Name, "--node", "2",
@@ -175,7 +174,7 @@ func claimedSoleVoter(t *testing.T, opt cluster.Options) (s *site, held *client.
 
 func TestRecoverRefusesAStoreThatAnotherClusterHasStopped(t *testing.T) {
 	t.Parallel()
-	s, _, claim := claimedSoleVoter(t, cluster.Options{})
+	s, _, claim := claimedSoleVoter(t)
 	s.must(s.Stop(1))
 	args := []string{"recover", "--data-dir", s.Machine(1).Dir, "--grant-after", "1h", "--force"}
 	if _, err := cluster.Run(ticketd(t), args...); err == nil || !strings.Contains(err.Error(), claim.File) {
@@ -188,9 +187,23 @@ func TestRecoverRefusesAStoreThatAnotherClusterHasStopped(t *testing.T) {
 
 func TestASoleVoterThatAStrayClusterHasStoppedComesBackWithItsLocks(t *testing.T) {
 	t.Parallel()
-	s, held, claim := claimedSoleVoter(t, cluster.Options{})
+	s, held, claim := claimedSoleVoter(t)
 	s.awaitLog(1, "remove the file "+claim.File+", and restart this server")
 	s.must(errors.Join(os.Remove(claim.File), s.Stop(1), s.Start(1)))
 	s.expectHeld(held)
 	s.hold("another")
+}
+
+// A store can have such a claim, because its cluster may have grown under a release that ignored claims.
+func TestAClaimEndsOnceThereAreMoreVoters(t *testing.T) {
+	t.Parallel()
+	s, held, claim := claimedSoleVoter(t)
+	aside := claim.File + ".aside"
+	s.must(errors.Join(s.Stop(1), os.Rename(claim.File, aside), s.Start(1), s.AwaitSettled(s.ctx)))
+	s.grow()
+	s.must(errors.Join(s.Stop(1), os.Rename(aside, claim.File), s.Start(1), s.AwaitSettled(s.ctx)))
+	if _, err := os.Stat(claim.File); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the claim's file: %v", err)
+	}
+	s.expectHeld(held)
 }

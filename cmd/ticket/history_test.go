@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -56,20 +54,12 @@ func TestHistoryInAPipeKeepsItsReleasedLinesAndColumns(t *testing.T) {
 	require.Lines(t, stderr, "--story")
 }
 
-func TestAnEmptyHistoryNamesTheUpgradeIfThatIsWhy(t *testing.T) {
-	for rules, want := range map[int]string{2: "ticket upgrade", 3: "only recent locks"} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/status" {
-				fmt.Fprintf(w, `{"role":"single","rules":{"active":%d}}`, rules)
-			} else if r.URL.Path == "/locks/history" {
-				fmt.Fprint(w, "[]")
-			} else {
-				http.NotFound(w, r) // as release 1.1.0
-			}
-		}))
-		t.Cleanup(server.Close)
-		if _, stderr := wantCode(t, ticket(t, nil, "history", "--http", server.URL), 0); !strings.Contains(stderr, want) {
-			t.Errorf("rules %d: want %q in %q", rules, want, stderr)
+func TestAnEmptyHistorySaysWhatIsKept(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	for _, args := range [][]string{{"history"}, {"history", "--story"}} {
+		if _, stderr := wantCode(t, ticket(t, s, args...), 0); !strings.Contains(stderr, "only recent locks") {
+			t.Errorf("%q printed %q", args, stderr)
 		}
 	}
 }

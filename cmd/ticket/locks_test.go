@@ -44,18 +44,17 @@ func TestLocksListsMoreThanAPage(t *testing.T) {
 	}
 }
 
-// Here an older server stands behind a proxy that passes on only /locks.
-func TestLocksWarnsIfTheServerHasNoPages(t *testing.T) {
+func TestLocksListsAlthoughTheServerGivesNoStatus(t *testing.T) {
 	t.Parallel()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/locks" || r.URL.Query().Has("after") {
-			http.Error(w, "unknown", http.StatusBadRequest)
+	busy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/locks" {
+			http.Error(w, "event loop is not responding", http.StatusServiceUnavailable)
 			return
 		}
-		fmt.Fprint(w, "[", strings.Repeat("{},", api.RowsMax-1), "{}]")
+		fmt.Fprint(w, `[{"key":"report"}]`)
 	}))
-	defer old.Close()
-	if _, stderr := wantCode(t, ticket(t, nil, "locks", "--http", old.URL), 0); !strings.Contains(stderr, "only the oldest 10000") {
-		t.Errorf("printed %q", stderr)
+	defer busy.Close()
+	if stdout, _ := wantCode(t, ticket(t, nil, "locks", "--http", busy.URL), 0); !strings.Contains(stdout, "report") {
+		t.Errorf("printed %q", stdout)
 	}
 }

@@ -21,11 +21,11 @@ func TestForceReleaseWithAnUnreadableTokenEndsNoLock(t *testing.T) {
 	wantCode(t, ticket(t, s, "release", "k", strings.TrimSpace(held)), 0)
 }
 
-// The server here is an older one, which does not escape these characters itself.
+// Unlike ticketd, the server here does not escape these characters itself.
 func TestJSONOutputCannotControlATerminal(t *testing.T) {
 	t.Parallel()
 	const key, escaped = "é\u009b2J\u202e", `é\u009b2J\u202e`
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	careless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/status":
 			fmt.Fprintf(w, `{"mode":"single","ready":true,"not_ready":"%s"}`, key)
@@ -37,11 +37,11 @@ func TestJSONOutputCannotControlATerminal(t *testing.T) {
 			fmt.Fprintf(w, `[{"key":"%s"}]`, key)
 		}
 	}))
-	defer old.Close()
+	defer careless.Close()
 	for command, code := range map[string]int{
 		"locks": 0, "history": 0, "status": 0, "watch k --count 1": 0, "force-release " + key: 0, "upgrade": exit.No,
 	} {
-		stdout, stderr := wantCode(t, ticket(t, nil, append(strings.Split(command, " "), "--json", "--http", old.URL)...), code)
+		stdout, stderr := wantCode(t, ticket(t, nil, append(strings.Split(command, " "), "--json", "--http", careless.URL)...), code)
 		if printed := stdout + stderr; !strings.Contains(printed, escaped) || strings.ContainsAny(printed, "\u009b\u202e") {
 			t.Errorf("%q printed %q", command, printed)
 		}

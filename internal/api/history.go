@@ -4,9 +4,6 @@ import "time"
 
 // EndedLock is a record in the history of notable locks. Its times are zero if no leader has
 // given its wall clock for them.
-//
-// Before rules 4, only the last 8,192 are kept. One from that time seems to have begun later by
-// any outage before the switch.
 type EndedLock struct {
 	// ID is the record's number, which is the same on all members.
 	ID        uint64    `json:"id,string"`

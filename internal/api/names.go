@@ -33,7 +33,7 @@ func (s *Status) label(node int) string {
 	return fmt.Sprintf("%d (%s)", node, host)
 }
 
-// hostOf prefers the peer address, which is the one in --members. Releases 1.0.0 and 1.1.0 do not show it.
+// hostOf prefers the peer address, which is the one in --members. A standalone server has none.
 func hostOf(m Member) string {
 	host, _, _ := net.SplitHostPort(cmp.Or(m.Peer, m.Client))
 	return host

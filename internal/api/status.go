@@ -17,7 +17,7 @@ type Status struct {
 	Cluster string `json:"cluster"`
 	Node    int    `json:"node"`
 	// ClusterID tells clusters of one name apart. A recovery changes it. It is empty on a standalone
-	// server, before release 1.3.0, and until the members of a cluster from "init --member" first change.
+	// server, and until the members of a cluster from "init --member" first change.
 	ClusterID string `json:"cluster_id"`
 	// Role is single, leader, follower, candidate or learner.
 	Role string `json:"role"`
@@ -79,9 +79,9 @@ type Status struct {
 	// Findings are all that this node knows to be wrong, worst first. Problem has only what
 	// endangers the service now.
 	Findings []Finding `json:"findings"`
-	// Vitals and Settings are nil from releases 1.0.0 and 1.1.0. Settings are those in which the
-	// members of a cluster should agree, by the name of their flag: the timeouts, the limits that do
-	// not depend on the machine, and the flags that change what clients see.
+	// Vitals is never nil. Settings are those in which the members of a cluster should agree, by the
+	// name of their flag: the timeouts, the limits that do not depend on the machine, and the flags
+	// that change what clients see.
 	Vitals   *Vitals           `json:"vitals"`
 	Settings map[string]string `json:"settings"`
 }
@@ -122,10 +122,9 @@ type Member struct {
 	HTTP   string `json:"http"`   // empty: none
 	TLS    string `json:"tls"`    // where clients connect over TLS, if that has a port of its own
 	Peer   string `json:"peer"`   // where the other members connect; empty on a standalone server
-	// Store is the ID of its store. It is empty if that is not known, and before release 1.3.0.
+	// Store is the ID of its store. It is empty if that is not known.
 	Store string `json:"store"`
-	// Kind says whether the list gives it a vote. Releases 1.0.0 and 1.1.0, which have only
-	// voters, leave it empty.
+	// Kind says whether the list gives it a vote.
 	Kind string `json:"kind"`
 	// WaitingFor is what a learner's or spare's promotion waits for. Only the leader knows.
 	WaitingFor string `json:"waiting_for"`
@@ -141,7 +140,7 @@ type Member struct {
 	StaleStore bool `json:"stale_store"`
 	// RoundTripS is how long its answers have taken lately. It is 0 unless this node has led, or tried to.
 	RoundTripS float64 `json:"round_trip_s"`
-	// ShortestRoundTripS is how long they take if they wait in no queue. It is 0 if that is unknown, as before release 1.8.0.
+	// ShortestRoundTripS is how long they take if they wait in no queue. It is 0 if that is unknown.
 	ShortestRoundTripS float64 `json:"shortest_round_trip_s"`
 	// QuorumRoundTripS is the shortest recent round trip between it and a quorum, and CPUWaitS how long it
 	// typically waits for a CPU. They are its own report, and both 0 if there is none.
@@ -158,13 +157,13 @@ type Member struct {
 	// Condition is what keeps it from standing in for a member that fails. Empty: nothing known.
 	Condition string `json:"condition"`
 	// DiskFull: its disk has no room for the next log file. RefusesClients: it is at --max-conns, or a new client
-	// has found it so in the last ten seconds. Both are its own report, which releases up to 1.5.0 do not make.
+	// has found it so in the last ten seconds. Both are its own report.
 	DiskFull       bool `json:"disk_full"`
 	RefusesClients bool `json:"refuses_clients"`
 	// Unreached are the nodes that do not answer it, by its own report.
 	Unreached []int `json:"unreached"`
-	// Unreported: this node has no report from it, because it is down or runs release 1.0.0
-	// or 1.1.0. Its links and its disk are then known only as far as the others see them.
+	// Unreported: this node has no report from it, because it is down or has only just
+	// connected. Its links and its disk are then known only as far as the others see them.
 	Unreported bool `json:"unreported"`
 }
 

@@ -78,12 +78,11 @@ const (
 // Certificate is one that a server presents, or one of a CA that it depends on.
 type Certificate struct {
 	// Flag names the file of the server's certificate, also for the CAs above that.
-	Flag    string    `json:"flag"`
-	CA      bool      `json:"ca"`
-	Subject string    `json:"subject"`
-	Issuer  string    `json:"issuer"`
-	Expires time.Time `json:"expires"`
-	// ValidFrom is zero if the server is of a release before 1.3.0.
+	Flag      string    `json:"flag"`
+	CA        bool      `json:"ca"`
+	Subject   string    `json:"subject"`
+	Issuer    string    `json:"issuer"`
+	Expires   time.Time `json:"expires"`
 	ValidFrom time.Time `json:"valid_from,omitzero"`
 }
 

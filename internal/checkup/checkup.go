@@ -55,10 +55,7 @@ func Examine(now time.Time, views ...*api.Status) []api.Finding {
 		certificates(now, views))
 	relayed := relayedHosts(views)
 	for _, s := range views {
-		found = slices.Concat(found, claim(s, name(s)), redirects(s, relayed))
-		if s.Vitals != nil {
-			found = slices.Concat(found, disk(s), limits(s), Quotas(s), outdatedFiles(s))
-		}
+		found = slices.Concat(found, claim(s, name(s)), redirects(s, relayed), disk(s), limits(s), Quotas(s), outdatedFiles(s))
 	}
 	Sort(found)
 	return found

@@ -20,9 +20,6 @@ func certificates(now time.Time, views []*api.Status) (found []api.Finding) {
 	}
 	var uses []*use
 	for _, s := range views {
-		if s.Vitals == nil {
-			continue
-		}
 		for _, c := range s.Vitals.Certificates {
 			i := slices.IndexFunc(uses, func(u *use) bool { return same(u.Certificate, c) })
 			if i < 0 {
@@ -81,9 +78,7 @@ func expiry(now time.Time, c api.Certificate, nodes []int, which string) []api.F
 func TrustedCAs(now time.Time, trusted []*x509.Certificate, views []*api.Status) (found []api.Finding) {
 	var reported []api.Certificate
 	for _, s := range views {
-		if s.Vitals != nil {
-			reported = append(reported, s.Vitals.Certificates...)
-		}
+		reported = append(reported, s.Vitals.Certificates...)
 	}
 	// Of several with one name, which a renewal leaves behind, the one that lasts longest counts.
 	trusted = slices.SortedFunc(slices.Values(trusted), func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })

@@ -47,7 +47,7 @@ func health(views []*api.Status) (found []api.Finding) {
 	}
 	if a.Doubt != "" && s.Ready {
 		found = append(found, finding(HealthUnknown, api.Warning, nil, a.Doubt,
-			"Members of an older release do not report their health. Run \"ticket status\" where it can reach their HTTP addresses"))
+			"They have not reported their health yet. If this lasts, read their logs"))
 	}
 	for _, other := range views[1:] {
 		// During an outage nobody is ready, and a member's condition has been named already.
@@ -133,11 +133,8 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 		return f, false
 	}
 	slices.Sort(witnesses)
-	what := views[0].NameNodes(m.Node) + " does not answer"
+	what := fmt.Sprintf("node %d does not answer at its listed address %s", m.Node, m.Peer)
 	advice := "Tried by " + views[0].NameNodes(witnesses...)
-	if m.Peer != "" { // releases 1.0.0 and 1.1.0 do not show it
-		what = fmt.Sprintf("node %d does not answer at its listed address %s", m.Node, m.Peer)
-	}
 	if dialError != "" {
 		advice += " (" + dialError + ")"
 	}

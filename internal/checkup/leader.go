@@ -14,7 +14,7 @@ import (
 func slowLeader(views []*api.Status) []api.Finding {
 	voters := slices.DeleteFunc(api.Voters(views[0].Members), func(m api.Member) bool { return !m.Up })
 	i := slices.IndexFunc(voters, func(m api.Member) bool { return m.Role == "leader" })
-	// Of two voters, both take part in every commit. A member of an older release has no figures.
+	// Of two voters, both take part in every commit. A member that has just started has no figures.
 	if i < 0 || len(voters) < 3 || slices.ContainsFunc(voters, func(m api.Member) bool { return m.QuorumRoundTripS == 0 }) {
 		return nil
 	}
@@ -52,7 +52,7 @@ func isMuchLonger(seconds, than float64) bool {
 
 // fitToLead reports whether nothing is known to be wrong with a member that is up.
 func fitToLead(m *api.Member, views []*api.Status) bool {
-	badDisk := slices.ContainsFunc(views, func(s *api.Status) bool { return s.Node == m.Node && s.Vitals != nil && disk(s) != nil })
+	badDisk := slices.ContainsFunc(views, func(s *api.Status) bool { return s.Node == m.Node && disk(s) != nil })
 	cutOff := slices.ContainsFunc(m.Unreached, func(node int) bool { return views[0].Member(node).Up })
 	return m.Condition == "" && !m.DiskFull && !cutOff && !badDisk
 }

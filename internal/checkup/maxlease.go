@@ -6,8 +6,7 @@ import (
 	"ticketing/internal/api"
 )
 
-// maxLeases compares --max-lease. It is not among Status.Settings, because a member of an older release
-// leaves those out that it does not know, and for this one that must count as a difference.
+// maxLeases compares --max-lease, which is not among Status.Settings.
 func maxLeases(views []*api.Status) []api.Finding {
 	limits := map[int]string{}
 	for _, s := range views {

@@ -14,7 +14,7 @@ import (
 func clusterInMemory(size int) (views []*api.Status) {
 	for node := 1; node <= size; node++ {
 		s := &api.Status{Mode: "cluster", Cluster: "c", ClusterID: "1d", Node: node, Ready: true, MaxLeaseS: 60,
-			Memory: &api.Memory{Quorum: size/2 + 1}}
+			Memory: &api.Memory{Quorum: size/2 + 1}, Vitals: new(api.Vitals)}
 		for other := 1; other <= size; other++ {
 			s.Members = append(s.Members, api.Member{Node: other, Peer: "peer:1", Kind: api.KindVoter, Up: true})
 		}

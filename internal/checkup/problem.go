@@ -24,7 +24,7 @@ func Problem(s *api.Status) *api.Problem {
 		return cmp.Or(tableFull(s), connectionsFull(s))
 	case a.Doubt != "":
 		return &api.Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
-			"Members of an older release do not report their health; \"ticket status\" asks them."}
+			"They have not reported their health yet."}
 	case a.Faults == nil && s.Role == "leader": // a fault comes first, since raising the limit takes a rolling restart
 		return cmp.Or(tableFull(s), connectionsFull(s))
 	case a.Faults == nil:

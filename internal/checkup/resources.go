@@ -39,9 +39,6 @@ func disk(s *api.Status) (found []api.Finding) {
 func roundTrips(views []*api.Status) (found []api.Finding) {
 	reported := map[[2]int]bool{} // both ends have a figure if both have led
 	for _, s := range views {
-		if s.Vitals == nil {
-			continue
-		}
 		for _, m := range s.Members {
 			pair := [2]int{min(s.Node, m.Node), max(s.Node, m.Node)}
 			if what, advice := judgeRoundTrip(&m, duration(s.Vitals.ElectionTimeoutS)); what != "" && !reported[pair] {
@@ -64,7 +61,7 @@ func judgeRoundTrip(m *api.Member, timeout time.Duration) (what, advice string) 
 	switch {
 	case roundTripsPerTimeout*took <= timeout:
 		return "", ""
-	case m.ShortestRoundTripS == 0: // no answer was fast enough to tell, or the release is older
+	case m.ShortestRoundTripS == 0: // no answer was fast enough to tell
 		return tooLong(took), "Check the link and the load of both. --election-timeout should be at least five times what ping shows between them"
 	case roundTripsPerTimeout*shortest > timeout:
 		return tooLong(shortest), fmt.Sprintf("Leaders may not last. Check the link and the load of both. "+
@@ -121,7 +118,7 @@ func Limit(s *api.Status, l api.Limit) []api.Finding {
 // s should be the leader's, since a cluster goes by its limits.
 func FullTable(s *api.Status) string {
 	reached := func(flag string, used int) bool {
-		most, err := strconv.Atoi(s.Settings[flag]) // releases before 1.2.0 do not say
+		most, err := strconv.Atoi(s.Settings[flag])
 		return err == nil && used >= most
 	}
 	switch {

@@ -10,7 +10,7 @@ import (
 // MissingWaitingPeriod finds a cluster that would grant at once after the loss of all its disks. One member with
 // a waiting period is enough, because the founders take the longest. Examine reports that the others differ.
 func MissingWaitingPeriod(views []*api.Status) []api.Finding {
-	if views[0].Cluster == "" || slices.ContainsFunc(views, mayHaveWaitingPeriod) {
+	if views[0].Cluster == "" || slices.ContainsFunc(views, hasWaitingPeriod) {
 		return nil
 	}
 	return []api.Finding{finding(NoWaitingPeriod, api.Note, nil,
@@ -18,8 +18,7 @@ func MissingWaitingPeriod(views []*api.Status) []api.Finding {
 		"Give all members --grant-after with the longest lease that your clients use, or --max-lease, and restart one at a time")}
 }
 
-// mayHaveWaitingPeriod is also true for a member of a release that does not report --grant-after.
-func mayHaveWaitingPeriod(s *api.Status) bool {
-	grantAfter, err := time.ParseDuration(s.Settings[api.SettingGrantAfter])
-	return err != nil || grantAfter > 0 || s.MaxLeaseS > 0
+func hasWaitingPeriod(s *api.Status) bool {
+	grantAfter, _ := time.ParseDuration(s.Settings[api.SettingGrantAfter])
+	return grantAfter > 0 || s.MaxLeaseS > 0
 }

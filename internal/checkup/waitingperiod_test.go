@@ -11,11 +11,10 @@ func TestOnlyAClusterWithoutAnyWaitingPeriodGetsTheNote(t *testing.T) {
 		change func(views []*api.Status)
 		noted  bool
 	}{
-		"the default settings":     {func([]*api.Status) {}, true},
-		"--grant-after on one":     {func(v []*api.Status) { v[2].Settings[api.SettingGrantAfter] = "1m0s" }, false},
-		"--max-lease on one":       {func(v []*api.Status) { v[1].MaxLeaseS = 60 }, false},
-		"a member that is too old": {func(v []*api.Status) { v[1].Settings = nil }, false},
-		"a standalone server":      {func(v []*api.Status) { v[0].Cluster = "" }, false},
+		"the default settings": {func([]*api.Status) {}, true},
+		"--grant-after on one": {func(v []*api.Status) { v[2].Settings[api.SettingGrantAfter] = "1m0s" }, false},
+		"--max-lease on one":   {func(v []*api.Status) { v[1].MaxLeaseS = 60 }, false},
+		"a standalone server":  {func(v []*api.Status) { v[0].Cluster = "" }, false},
 	} {
 		views := healthy()
 		for _, s := range views {

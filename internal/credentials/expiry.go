@@ -7,7 +7,7 @@ import (
 )
 
 // WarnFrom returns when the warnings about a certificate's expiry begin. It is the one rule for
-// the log, the metrics and the findings. If validFrom is zero, the certificate counts as long-lived.
+// the log, the metrics and the findings.
 func WarnFrom(validFrom, expires time.Time, ca bool) time.Time {
 	longest := expiryWarning
 	if ca {

@@ -106,7 +106,7 @@ func behind(n uint64) *uint64 { return &n }
 // standalone is a standalone server without locks.
 func standalone() *fakeServer {
 	return &fakeServer{status: api.Status{Version: "v1.0.0", Mode: "single", Node: 1, Role: "single", Leader: "127.0.0.1:5225", Ready: true,
-		Durable: true, LastToken: 1_796_104_097_224_248, UptimeS: 40_000,
+		Durable: true, LastToken: 1_796_104_097_224_248, UptimeS: 40_000, Vitals: new(api.Vitals),
 		Members: []api.Member{{Node: 1, Client: "127.0.0.1:5225", Role: "single", Up: true, Lag: behind(0)}}}}
 }
 

@@ -14,8 +14,6 @@ import (
 	"ticketing/proto"
 )
 
-// A bulk release has a route of its own. Older servers answer that with 404, whereas one of them
-// might ignore a new parameter of /locks/release.
 var (
 	previewParams = []string{"prefix", "secret_name"}
 	bulkParams    = []string{"prefix", "secret_name", "up_to"}

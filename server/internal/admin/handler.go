@@ -162,9 +162,6 @@ func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 
 // hideOtherQuotas leaves in s only the quotas, and the findings about them, that the caller of q may see.
 func hideOtherQuotas(s *api.Status, q Query) {
-	if s.Vitals == nil {
-		return
-	}
 	s.Vitals.Quotas = slices.DeleteFunc(s.Vitals.Quotas, func(u api.QuotaUse) bool { return !q.MaySeeName(u.Name) })
 	s.Findings = append(slices.DeleteFunc(s.Findings, func(f api.Finding) bool { return f.Check == checkup.NearQuota }), checkup.Quotas(s)...)
 	checkup.Sort(s.Findings)

@@ -29,7 +29,9 @@ func (f *fakeSource) source() Source {
 	return Source{
 		Ready:   func(context.Context) error { return f.err },
 		Metrics: func(_ context.Context, w io.Writer) { _, _ = io.WriteString(w, "ticketd_x 1\n") },
-		Status:  func(context.Context) (api.Status, error) { return api.Status{Mode: "single"}, f.err },
+		Status: func(context.Context) (api.Status, error) {
+			return api.Status{Mode: "single", Vitals: new(api.Vitals)}, f.err
+		},
 		Locks: func(_ context.Context, q Query) ([]api.Lock, error) {
 			f.asked = q
 			return f.locks, f.err
@@ -95,7 +97,10 @@ func TestSourcesGetATimeLimit(t *testing.T) {
 	h := Handler(Config{Source: Source{
 		Ready:   func(ctx context.Context) error { note(ctx); return nil },
 		Metrics: func(ctx context.Context, _ io.Writer) { note(ctx) },
-		Status:  func(ctx context.Context) (api.Status, error) { note(ctx); return api.Status{}, nil },
+		Status: func(ctx context.Context) (api.Status, error) {
+			note(ctx)
+			return api.Status{Vitals: new(api.Vitals)}, nil
+		},
 		Locks:   func(ctx context.Context, _ Query) ([]api.Lock, error) { note(ctx); return nil, nil },
 		Waiters: func(ctx context.Context, _ Query) ([]api.Waiter, error) { note(ctx); return nil, nil },
 	}})

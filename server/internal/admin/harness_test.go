@@ -56,10 +56,10 @@ func (s *pipeServer) get(c net.Conn, path string) *http.Response {
 }
 
 // clusterStatus is node 1's view. Each letter is a member: up, down, learner, behind,
-// stopping, with a hung disk, with a lost store (x), or of a release. Capitals have no vote
+// stopping, with a hung disk, with a lost store (x), or without a report. Capitals have no vote
 // in the list: a Spare, a Learner, and a learner that is Down.
 func clusterStatus(members string) api.Status {
-	s := api.Status{Mode: "cluster", Node: 1, Role: "follower", Ready: members[0] == 'u', NotReady: "no leader"}
+	s := api.Status{Mode: "cluster", Node: 1, Role: "follower", Ready: members[0] == 'u', NotReady: "no leader", Vitals: new(api.Vitals)}
 	for i, state := range members {
 		s.Members = append(s.Members, api.Member{Node: i + 1, Up: state != 'd' && state != 'D', Unreported: state == 'r',
 			Role:      map[rune]string{'l': "learner", 'L': "learner", 'S': "learner"}[state],

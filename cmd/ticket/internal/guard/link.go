@@ -60,7 +60,7 @@ const (
 	msgGotSIGINT
 	msgFinished // the wait status
 
-	// From ticket, after a renewal. A guard of release 1.4.0 ignores them.
+	// From ticket, after a renewal.
 	msgLease      // of that renewal
 	msgStopBefore // for that lease
 
@@ -68,7 +68,7 @@ const (
 	msgEnding
 	msgAwaiting
 
-	// From a guard with nameSurvivorsArg. Their text says which processes cannot be ended, and why.
+	// From the guard. Their text says which processes cannot be ended, and why.
 	msgRefused // those of other users, as soon as the guard waits for them
 	msgStuck   // all that are left after killGrace
 

@@ -73,9 +73,7 @@ func listLocks[Row lockRow](f *LocksFlags, a *remote.AdminClient, out *output.St
 		return a.Explain(err)
 	}
 	locks, err := fetchLocks[Row](a, server, f.filter(), f.Limit)
-	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusBadRequest && len(locks) > 0 {
-		out.Warnf("this server lists only the oldest %d locks; upgrade it, or use --prefix", len(locks))
-	} else if err != nil {
+	if err != nil {
 		return a.Explain(err)
 	}
 	announceList(a, out, server, stale)
@@ -146,11 +144,11 @@ func LockTable(locks []HeldLock, forScripts bool, showTime func(seconds float64)
 	}
 	add(output.Bold, "KEY", "TOKEN", "OWNER", "HELD", "LEFT", "WAITERS", "LIMIT", "PLACE", "HOLDER")
 	for _, l := range locks {
-		style, limit, place := output.Plain, strconv.Itoa(max(l.Limit, 1)), "-"
+		style, limit, place := output.Plain, strconv.Itoa(l.Limit), "-"
 		if l.RemainingS == 0 {
 			style = output.Dim // expired, and not requested since
 		}
-		if l.Limit == 0 && l.Holders > 0 { // older servers send neither
+		if l.Limit == 0 {
 			limit = "shared"
 		}
 		if l.Place != nil {

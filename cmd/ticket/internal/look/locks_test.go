@@ -10,7 +10,7 @@ import (
 
 func TestLockTableShowsLimitPlaceAndHolder(t *testing.T) {
 	for want, l := range map[string]HeldLock{
-		" 1 - -":         {}, // from an older server
+		" 1 - -":         {Holders: 1, Limit: 1},
 		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: api.Client{Address: "x:1"}},
 		` shared - "\a"`: {Holders: 1, Client: api.Client{Note: "\a"}},
 	} {

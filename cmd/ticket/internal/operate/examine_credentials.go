@@ -22,7 +22,7 @@ type memberCredentials struct {
 
 // compareCredentials finds rights and secrets that differ between members.
 func (e *examination) compareCredentials() {
-	able := slices.DeleteFunc(slices.Clone(e.patients), func(p *patient) bool { return p.status == nil || p.status.Vitals == nil })
+	able := slices.DeleteFunc(slices.Clone(e.patients), func(p *patient) bool { return p.status == nil })
 	if len(able) < 2 {
 		return
 	}

@@ -28,7 +28,7 @@ func New(stdout, stderr io.Writer) *Streams {
 }
 
 // Print writes to standard output. It escapes JSON itself, since much of that is passed
-// on from a server, which may be too old to have done so.
+// on from a server, which is not trusted to have done so.
 func (o *Streams) Print(format string, args ...any) error {
 	to := o.Stdout
 	if o.JSON {

@@ -63,9 +63,8 @@ function describe({ obstacle: o, take }) {
 }
 
 function reach({ refusals, holds_in_the_way: inTheWay, holds }) {
-  if (!holds) return "";
+  if (!refusals) return "";
   const all = `The records are complete since ${when(holds)}`;
-  if (!refusals) return all + ". Refusals are recorded only under rules 4 or later.";
   return refusals === holds ? all + "." : `${all}; refusals since ${when(refusals)}, and the holds in their way since ${when(inTheWay)}.`;
 }
 

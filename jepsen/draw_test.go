@@ -201,8 +201,6 @@ func meddle(f, g Fault) bool {
 	switch {
 	case slices.Contains(stops, f.Kind) && slices.Contains(stops, g.Kind):
 		return common
-	case f.Kind == KindCopy && g.Kind == KindUpgrade, f.Kind == KindUpgrade && g.Kind == KindCopy:
-		return true
 	case f.Kind != g.Kind:
 		return false
 	case f.Kind == KindClient:

@@ -187,9 +187,6 @@ func conflict(a, b Fault) bool {
 	if a.Kind == KindScript || b.Kind == KindScript || a.Kind.needsAll() && b.Kind.needsAll() {
 		return true
 	}
-	if a.Kind == KindCopy && b.Kind == KindUpgrade || a.Kind == KindUpgrade && b.Kind == KindCopy {
-		return true // the old program may take a copy for its original
-	}
 	if a.Kind.takesNode() && b.Kind.takesNode() {
 		return sameNode(a, b)
 	}

@@ -8,7 +8,7 @@ import (
 var (
 	startLine    = regexp.MustCompile(`msg="?(starting|ready)`)
 	panicLine    = regexp.MustCompile(`(?m)^(panic|fatal error|SIG[A-Z]+): `)
-	refusedStore = regexp.MustCompile(`corrupt|damaged`) // release 1.0.0 says the latter
+	refusedStore = regexp.MustCompile(`corrupt`)
 	staleStore   = regexp.MustCompile(`rejected by peer.*stale copy`)
 	metMember    = regexp.MustCompile(`connected to cluster member|rejected by peer`)
 )

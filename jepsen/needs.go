@@ -16,7 +16,7 @@ const (
 	NeedOldProgram = "old-program"
 	NeedScript     = "script"
 	NeedClocks     = "clocks"
-	NeedOperator   = "operator" // programs that can change the members
+	NeedOperator   = "operator" // the program ticket, which changes the members
 	NeedStores     = "stores"   // a cluster on disk
 	NeedMemory     = "memory"   // a cluster in memory
 )

@@ -34,26 +34,10 @@ func whyNotRedundant(of map[int]api.Status) string {
 		if s.Role != "leader" || !s.Ready {
 			continue
 		}
-		addUnreportedLinks(&s, of)
 		a := api.Assess(&s)
 		return sayIf(!a.SurvivesLoss, "%s", cmp.Or(a.Summary(), "it has too few voters"))
 	}
 	return "no leader is ready"
-}
-
-// addUnreportedLinks completes the leader's view with what each member says of its own links.
-// Releases 1.0.0 and 1.1.0 do not report those to the leader.
-func addUnreportedLinks(leader *api.Status, of map[int]api.Status) {
-	for i := range leader.Members {
-		member := &leader.Members[i]
-		own, answers := of[member.Node]
-		member.Unreported = member.Unreported && !answers
-		for _, other := range own.Members {
-			if !other.Up {
-				member.Unreached = append(member.Unreached, other.Node)
-			}
-		}
-	}
 }
 
 // checkRedundancy ends the run if its faults have left the cluster unable to lose a member. It comes after

@@ -23,7 +23,7 @@ type flawed struct {
 func (c flawed) Size() int { return c.size }
 
 func (c flawed) Status(_ context.Context, n int) (api.Status, error) {
-	s := api.Status{Node: n, Role: "follower", Ready: true}
+	s := api.Status{Node: n, Role: "follower", Ready: true, Rules: api.Rules{Active: rulesLeast}}
 	if n == 1 {
 		s.Role = "leader"
 	}
@@ -43,17 +43,16 @@ func TestWhichClustersCanLoseAMember(t *testing.T) {
 		flaw func(*api.Status)
 		want string // a part of the reason; empty: it can
 	}{
-		"healthy":                 {3, func(*api.Status) {}, ""},
-		"separated followers":     {3, separateFollowers, "nodes 2 and 3 do not reach each other"},
-		"the same among five":     {5, separateFollowers, ""},
-		"a member is down":        {3, func(s *api.Status) { s.Members[2].Up = false }, "node 3 does not answer"},
-		"a hung disk":             {3, func(s *api.Status) { s.Members[2].Condition = api.ConditionDiskHung }, "hangs"},
-		"a full disk":             {3, func(s *api.Status) { s.Members[2].DiskFull = true }, "no room"},
-		"two voters":              {3, func(s *api.Status) { s.Members[2].Kind = api.KindLearner }, "only two voters"},
-		"one voter":               {3, func(s *api.Status) { s.Members[1].Kind, s.Members[2].Kind = api.KindSpare, api.KindLearner }, "too few voters"},
-		"no leader":               {3, func(s *api.Status) { s.Ready = false }, "no leader"},
-		"old followers":           {3, reportNothing, ""},
-		"separated old followers": {3, func(s *api.Status) { reportNothing(s); s.Members[2].Up = s.Node != 2 }, "do not reach each other"},
+		"healthy":             {3, func(*api.Status) {}, ""},
+		"separated followers": {3, separateFollowers, "nodes 2 and 3 do not reach each other"},
+		"the same among five": {5, separateFollowers, ""},
+		"a member is down":    {3, func(s *api.Status) { s.Members[2].Up = false }, "node 3 does not answer"},
+		"a hung disk":         {3, func(s *api.Status) { s.Members[2].Condition = api.ConditionDiskHung }, "hangs"},
+		"a full disk":         {3, func(s *api.Status) { s.Members[2].DiskFull = true }, "no room"},
+		"two voters":          {3, func(s *api.Status) { s.Members[2].Kind = api.KindLearner }, "only two voters"},
+		"one voter":           {3, func(s *api.Status) { s.Members[1].Kind, s.Members[2].Kind = api.KindSpare, api.KindLearner }, "too few voters"},
+		"no leader":           {3, func(s *api.Status) { s.Ready = false }, "no leader"},
+		"no reports yet":      {3, reportNothing, "it is unknown"},
 	} {
 		got := whyNotRedundant(statusesOf(t.Context(), flawed{newFake(), c.size, c.flaw}))
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
@@ -81,6 +80,16 @@ func TestOnlyARunWithAScriptRefusesAnAttachedClusterThatCannotLoseAMember(t *tes
 			}
 		})
 	}
+}
+
+func TestARunRefusesAClusterWithOldRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Options{Plan: twoRoundsOf(KindClient), Attached: true, Workloads: []string{"contend"}, Log: t.Output()}
+		c := flawed{newFake(), 3, func(s *api.Status) { s.Rules.Active-- }}
+		if _, err := Run(t.Context(), c, o); err == nil || !strings.Contains(err.Error(), "ticket upgrade") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 func TestARunEndsIfItsFaultsLeaveTheClusterUnableToLoseAMember(t *testing.T) {

@@ -38,21 +38,12 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	lacksInspect := false
-	if slices.Contains(o.Workloads, workload.Inspect) {
-		asking, cancel := context.WithTimeout(ctx, healthPatience)
-		defer cancel()
-		if lacksInspect, err = workload.LacksInspect(asking, c, leader, o.Secret); err != nil {
-			return nil, fmt.Errorf("ask node %d whether it accepts inspect: %w", leader, err)
-		}
+	if status.Rules.Active < rulesLeast {
+		return nil, fmt.Errorf("the cluster has rules %d, but a run requires rules %d: see \"ticket upgrade\"", status.Rules.Active, rulesLeast)
 	}
-	var workloadsLeftOut map[string]string
-	if o.Workloads, workloadsLeftOut, err = possibleWorkloads(o, status.Rules.Active, lacksInspect); err != nil {
-		return nil, err
-	}
-	relays, err := grantsRelays(ctx, c, leader, &status, o)
-	if err != nil {
-		return nil, err
+	relays := status.Settings["release-on-disconnect"] != api.Set
+	if !relays {
+		fmt.Fprintln(o.Log, "no client is relayed, because the servers run with --release-on-disconnect")
 	}
 	start := time.Now()
 	var finishers []func(*record.Run) error
@@ -78,8 +69,8 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.begin(watching, highest)
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
-		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP, Rules4: status.Rules.Active >= 4,
-		Addrs: o.Addrs, MaxLease: o.MaxLease, Relays: relays, Rules6: status.Rules.Active >= 6,
+		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP,
+		Addrs: o.Addrs, MaxLease: o.MaxLease, Relays: relays,
 	})
 	m := &nemesis{
 		cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator, memory: w.memory,
@@ -109,62 +100,14 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	if highest > nodes {
 		run.HighestNode = highest
 	}
-	run.WorkloadsLeftOut = workloadsLeftOut
 	d.fill(run)
 	run.Asked, run.LeftOut = leftOut(o, d)
 	for _, finish := range finishers {
 		err = errors.Join(err, finish(run))
 	}
 	run.Sort()
-	judge(run, checker.Options{Least: least(o, status.Rules.Active, pool.AsksForRelays())})
+	judge(run, checker.Options{Least: least(o, pool.AsksForRelays())})
 	return run, err
-}
-
-// grantsRelays reports whether clients should ask for relays, and logs why not.
-func grantsRelays(ctx context.Context, c Cluster, leader int, status *api.Status, o Options) (bool, error) {
-	if status.Rules.Active < 3 {
-		fmt.Fprintln(o.Log, "no client is relayed, because that requires rules 3")
-		return false, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, healthPatience)
-	defer cancel()
-	switch offered, err := workload.OffersRelays(ctx, c, leader, o.Secret); {
-	case err != nil:
-		return false, fmt.Errorf("ask node %d whether it offers relays: %w", leader, err)
-	case !offered:
-		fmt.Fprintln(o.Log, "no client is relayed, because the servers do not offer that")
-	case status.Settings["release-on-disconnect"] == api.Set:
-		fmt.Fprintln(o.Log, "no client is relayed, because the servers run with --release-on-disconnect")
-	default:
-		return true, nil
-	}
-	return false, nil
-}
-
-// possibleWorkloads leaves out what the cluster cannot serve, and says why for each. It fails if nothing remains.
-func possibleWorkloads(o Options, rules uint32, lacksInspect bool) (possible []string, leftOut map[string]string, err error) {
-	leftOut = map[string]string{}
-	for _, name := range o.Workloads {
-		var required string
-		switch {
-		case rules < 3 && (name == workload.Sharing || name == workload.HTTP):
-			required = "rules 3"
-		case rules < 5 && (name == workload.Pools || name == workload.HolderIDs):
-			required = "rules 5"
-		case lacksInspect && name == workload.Inspect:
-			required = "servers that accept inspect"
-		default:
-			possible = append(possible, name)
-			continue
-		}
-		leftOut[name] = "it requires " + required
-		err = fmt.Errorf("the workload %s requires %s", name, required)
-		fmt.Fprintf(o.Log, "%v, and is left out\n", err)
-	}
-	if possible == nil {
-		return nil, nil, err
-	}
-	return possible, leftOut, nil
 }
 
 // compare waits until there is an entry after which the states of all nodes can be
@@ -176,7 +119,7 @@ func (w *watch) compare(ctx context.Context) {
 }
 
 // least is what must have happened in a run for its verdict to mean anything.
-func least(o Options, rules uint32, asksForRelays bool) map[string]int {
+func least(o Options, asksForRelays bool) map[string]int {
 	seconds := int(o.Plan.Length / time.Second)
 	least := map[string]int{
 		checker.Requests:     seconds * leastRequestsPerSecond,
@@ -192,10 +135,10 @@ func least(o Options, rules uint32, asksForRelays bool) map[string]int {
 			least[count] = seconds / leastEverySeconds
 		}
 	}
-	if rules >= 4 && slices.Contains(o.Workloads, workload.Sharing) {
+	if slices.Contains(o.Workloads, workload.Sharing) {
 		least[checker.LaterReleases] = seconds / leastEverySeconds
 	}
-	if rules >= 6 && slices.Contains(o.Workloads, workload.Pools) {
+	if slices.Contains(o.Workloads, workload.Pools) {
 		least[checker.StampedGrants] = seconds / leastEverySeconds
 	}
 	if asksForRelays && !o.Attached { // other people's members may rightly refuse, as when only their clients use TLS

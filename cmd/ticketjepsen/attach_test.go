@@ -144,16 +144,14 @@ func TestAttachToAClusterWithoutTLS(t *testing.T) {
 	c := startCluster(t, cluster.Options{})
 	another := startCluster(t, cluster.Options{Args: []string{"--max-lease=1s"}})
 	checkAttach(t, false, map[string]attachCase{
-		"one member": {command: "--attach=" + c.HTTP(3)},
-		// These three worked with release 1.5.0, which ignored the variables.
-		"another cluster's folder":  {command: "TICKET_SECRETS_DIR=" + other + " " + numbered(c, "")},
-		"another cluster's secret":  {command: "TICKET_AUTH_TOKEN_FILE=" + other + "/client-secret " + numbered(c, "")},
-		"a variable with nonsense":  {command: "TICKET_TLS=perhaps " + numbered(c, "")},
-		"a flag is never passed by": {numbered(c, "") + " --secrets-dir=" + other, "this port has no TLS"},
-		"--tls":                     {numbered(c, "") + " --tls", "this port has no TLS"},
-		"two clusters":              {"--attach=" + c.HTTP(1) + "," + another.HTTP(1), "not in the same cluster"},
-		"too short a lease":         {"--attach=" + another.HTTP(1), "--max-lease is 1s"},
-		"a standalone server":       {"--attach=" + cluster.Serve(t, "--memory").HTTP, "three or five members"},
+		"one member":               {command: "--attach=" + c.HTTP(3)},
+		"another cluster's folder": {"TICKET_SECRETS_DIR=" + other + " " + numbered(c, ""), "this port has no TLS"},
+		"a variable with nonsense": {"TICKET_TLS=perhaps " + numbered(c, ""), "TICKET_TLS"},
+		"that folder as a flag":    {numbered(c, "") + " --secrets-dir=" + other, "this port has no TLS"},
+		"--tls":                    {numbered(c, "") + " --tls", "this port has no TLS"},
+		"two clusters":             {"--attach=" + c.HTTP(1) + "," + another.HTTP(1), "not in the same cluster"},
+		"too short a lease":        {"--attach=" + another.HTTP(1), "--max-lease is 1s"},
+		"a standalone server":      {"--attach=" + cluster.Serve(t, "--memory").HTTP, "three or five members"},
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/jepsen/bank"
-	"ticketing/jepsen/testbed"
 )
 
 type flags struct {
@@ -27,7 +26,7 @@ type flags struct {
 	Out       string        `type:"path" placeholder:"DIR" help:"Empty or new directory for the history, the report and the nodes' logs (default: a new temporary directory)."`
 	Program   string        `type:"path" placeholder:"FILE" help:"Server binary (default: ticketd next to this program)."`
 
-	OldProgram      string `type:"path" placeholder:"FILE" help:"Older server binary, for the fault upgrade."`
+	OldProgram      string `type:"path" placeholder:"FILE" help:"Server binary of the last release, for the fault upgrade."`
 	PeerTLS         bool   `name:"peer-tls" help:"Connect the nodes with mutual TLS."`
 	FaultScript     string `type:"path" placeholder:"FILE" help:"Executable for the fault script, called with 'inject N' and 'heal N' for its Nth fault."`
 	WorkloadProgram string `type:"path" placeholder:"FILE" help:"Executable that runs beside the workloads and prints the history of its requests. Implies --proxy."`
@@ -69,16 +68,8 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 		return errors.New("--workload-program can't reach the nodes with --netns; use --proxy")
 	case f.Netns && f.Bank != nil:
 		return errors.New("the tellers of --bank can't reach the nodes with --netns; use --proxy")
-	case f.Bank != nil && f.hasOldRules():
-		return fmt.Errorf("--bank requires the newest rules, but --old-program %s is not a ticketd of release 1.2.0 or later", f.OldProgram)
 	}
 	return nil
-}
-
-// hasOldRules reports whether --old-program keeps the cluster from activating the newest rules,
-// which came with the same release as membership changes.
-func (f *flags) hasOldRules() bool {
-	return f.OldProgram != "" && !testbed.CanChangeMembers(f.OldProgram)
 }
 
 // given reports whether the command line or the environment turns a flag on.

@@ -70,13 +70,12 @@ func TestWrongUsage(t *testing.T) {
 		"--faults script":                          "requires --fault-script",
 		"--proxy --faults lost-packets":            "requires network namespaces",
 		"--faults upgrade":                         "requires --old-program",
-		"--faults members --program /bin/true":     "requires a server of release 1.2.0",
+		"--proxy --faults members":                 "requires the program ticket",
 		attach + " --faults members":               "no --attach",
 		"--faults kill --fault-script x":           "--fault-script has no effect",
 		"--faults kill --old-program x":            "--old-program has no effect",
 		"--netns --workload-program x":             "can't reach",
 		"--netns --bank x":                         "can't reach",
-		"--bank x --old-program x":                 "requires the newest rules",
 		"--faults stop":                            "requires a cluster in memory (--memory)",
 		"--faults kill-majority":                   "requires a cluster in memory (--memory)",
 		"--memory --old-program x":                 "--old-program has no effect with --memory",
@@ -185,9 +184,8 @@ func TestTheCommandLineRepeatsTheRun(t *testing.T) {
 func TestARunSaysWhyItsDefaultFaultsLackChangesOfTheMembers(t *testing.T) {
 	p := program(t)
 	for want, args := range map[string][]string{
-		"release 1.2.0":    {"--proxy", "--program", p},
-		"no --old-program": {"--proxy", "--program", p, "--old-program", p},
-		"no --attach":      {attach},
+		"the program ticket": {"--proxy", "--program", p},
+		"no --attach":        {attach},
 	} {
 		if why := settingsOf(t, args).impossible()[jepsen.KindMembers]; !strings.Contains(why, want) {
 			t.Errorf("%q: %q, want %q", args, why, want)
@@ -199,9 +197,9 @@ func TestARunSaysWhyItsDefaultFaultsLackChangesOfTheMembers(t *testing.T) {
 }
 
 func TestAnOldProgramRulesOutOnlyWhatItLacks(t *testing.T) {
-	mutant := write(t, filepath.Join(t.TempDir(), "mutant"), "#!/bin/sh\necho --replaces\n")
-	release120 := write(t, filepath.Join(t.TempDir(), "old"), "#!/bin/sh\n[ $1 = join ] && echo --replaces\n")
-	s := settingsOf(t, []string{"--proxy", "--program", mutant, "--old-program", release120})
+	mutant := write(t, filepath.Join(t.TempDir(), "mutant"), "#!/bin/sh\n")
+	old := program(t)
+	s := settingsOf(t, []string{"--proxy", "--program", mutant, "--old-program", old})
 	s.self = write(t, filepath.Join(t.TempDir(), "ticket"), "") // so that there is a ticket next to this program
 	if lack := jepsen.Lack(jepsen.KindMembers, s.missing); lack != "" {
 		t.Errorf("membership changes require %s", lack)
@@ -209,7 +207,7 @@ func TestAnOldProgramRulesOutOnlyWhatItLacks(t *testing.T) {
 	if lack := jepsen.Lack(jepsen.KindClock, s.missing); !strings.Contains(lack, "--old-program") {
 		t.Errorf("clock faults require %q, although the old program does not know their flag", lack)
 	}
-	expect(t, exitNoVerdict, "--bank must name executables", "--program", mutant, "--old-program", release120, "--bank", "/none")
+	expect(t, exitNoVerdict, "--bank must name executables", "--program", mutant, "--old-program", old, "--bank", "/none")
 }
 
 func TestTheOutcomeComesLast(t *testing.T) {

@@ -125,11 +125,7 @@ func (s *settings) missing(what string) string {
 		)
 	case jepsen.NeedOperator:
 		_, noTicket := exec.LookPath(s.ticket())
-		return cmp.Or(
-			when(s.hasOldRules(), "the newest rules (no --old-program from before release 1.2.0)"),
-			when(!testbed.CanChangeMembers(s.Program), "a server of release 1.2.0 or later"),
-			when(noTicket != nil, "the program ticket next to this one"),
-		)
+		return when(noTicket != nil, "the program ticket next to this one")
 	case jepsen.NeedScript:
 		return when(s.FaultScript == "", "--fault-script")
 	}
@@ -148,7 +144,7 @@ func (s *settings) maxLease() time.Duration {
 func (s *settings) ticket() string { return filepath.Join(filepath.Dir(s.self), "ticket") }
 
 // impossible says why the default faults lack changes of the members, if they do. Unlike with
-// the other faults, that can depend on the server's release, so a user might not expect it.
+// the other faults, that can depend on where this program lies, so a user might not expect it.
 func (s *settings) impossible() map[jepsen.Kind]string {
 	if s.Faults != "" || s.Memory || slices.Contains(s.kinds, jepsen.KindMembers) {
 		return nil

@@ -57,13 +57,6 @@ func directClient(config *tls.Config, folder *connection.Folder) *http.Client {
 	}
 }
 
-// AnswersWithoutTLS reports whether m serves plain HTTP. It sends no secret.
-func AnswersWithoutTLS(ctx context.Context, m Member) bool {
-	anonymous := api.HTTPClient{Do: directClient(new(tls.Config), new(connection.Folder)).Do}
-	_, err := anonymous.Ask(ctx, http.MethodGet, "http://"+m.HTTP+"/healthz")
-	return err == nil
-}
-
 // logInOverHTTP finds the secret for /status. Like ticket, it uses the admin secret, or else
 // the client secret if the server has a rights file.
 func (a *attacher) logInOverHTTP(ctx context.Context, server url.URL) (s api.Status, err error) {

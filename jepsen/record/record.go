@@ -45,6 +45,7 @@ type Run struct {
 	Clients   int      `json:"clients,omitempty"`
 	Workloads []string `json:"workloads,omitempty"`
 	// WorkloadsLeftOut says for each workload that was asked for, and is not among those, why the cluster could not serve it.
+	// It is only read: ticketjepsen refuses such a cluster.
 	WorkloadsLeftOut map[string]string `json:"workloads_left_out,omitempty"`
 
 	Setup   []string `json:"setup,omitempty"` // how the nodes were run, such as "netns"

@@ -36,7 +36,7 @@ func (g *Cluster) makeCommands(opt Options) error {
 			env = append(env, fmt.Sprint(IOLoopsVariable, "=", 3-(n-1)%3))
 		}
 		if opt.OldProgram != "" {
-			// Newer rules would lock the old program out. Not every program has the flag.
+			// Newer rules would lock the old program out. A variable, because UseOldProgram drops those.
 			env = append(env, "TICKETD_STAY_ON_VERSION=true")
 		}
 		g.commands = append(g.commands, cluster.Command{Program: opt.Program, Args: args, Env: env})

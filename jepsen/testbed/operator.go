@@ -26,12 +26,6 @@ const (
 	takenUpInterval = 2 * time.Millisecond
 )
 
-// CanChangeMembers reports whether a ticketd has the command join.
-func CanChangeMembers(program string) bool {
-	out, err := exec.Command(program, "join", "--help").Output()
-	return err == nil && strings.Contains(string(out), "--replaces")
-}
-
 // Operator runs the commands that change the members, and writes their output to members.log.
 // It implements jepsen.Operator, which describes its methods.
 type Operator struct {

@@ -38,7 +38,7 @@ type testCluster interface {
 // begin starts a pool; the end of the test makes sure that it has stopped.
 func begin(t *testing.T, g testCluster, clients int, names ...string) *ClientPool {
 	t.Helper()
-	c := Start(g, Options{Seed: need.Seed(t), Start: time.Now(), Names: names, Clients: clients, Fingerprint: g.fingerprint(), DialHTTP: g.dialHTTP, Rules4: true, Rules6: true})
+	c := Start(g, Options{Seed: need.Seed(t), Start: time.Now(), Names: names, Clients: clients, Fingerprint: g.fingerprint(), DialHTTP: g.dialHTTP})
 	t.Cleanup(func() {
 		c.stop()
 		c.end()

@@ -15,7 +15,7 @@ import (
 	"ticketing/test/model/history"
 )
 
-// HTTP names the workload that calls the HTTP API. It requires rules 3 and Options.DialHTTP.
+// HTTP names the workload that calls the HTTP API. It requires Options.DialHTTP.
 const HTTP = "http"
 
 // overHTTP holds a key briefly. Each call goes to a random node, and some turns use the
@@ -47,7 +47,7 @@ func holdOverHTTP(c *client, key string, token uint64) error {
 			return err
 		}
 	}
-	if c.pool.rules4 && c.percent(laterPercent) {
+	if c.percent(laterPercent) {
 		return releaseLater(c, c.askHTTP, key, token)
 	}
 	_, err := c.askHTTP(releasing(key, token))

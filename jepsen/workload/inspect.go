@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"context"
 	"net"
 	"time"
 
@@ -10,14 +9,8 @@ import (
 	"ticketing/test/model/history"
 )
 
-// Inspect names the workload that requires servers with inspect.
+// Inspect names the workload that asks who holds keys.
 const Inspect = "inspect"
-
-// LacksInspect reports whether node n says in its challenge that it does not accept inspect.
-func LacksInspect(ctx context.Context, g Cluster, n int, secret []byte) (bool, error) {
-	accepts, err := offers(ctx, g, n, secret, (*proto.Challenge).Inspect)
-	return err == nil && !accepts, err
-}
 
 func inspectHandshake(nc net.Conn, secret []byte) error {
 	return handshakeIf(nc, secret, (*proto.Challenge).Inspect)
@@ -57,7 +50,7 @@ func inspects(c *client, keys *keyring) error {
 	return c.pause(inspectThink)
 }
 
-// ask has the witness send an inspect. It sends none while the leader of c accepts none, as during a rollback.
+// ask has the witness send an inspect. It sends none while it cannot connect to the leader of c.
 func (in *inspector) ask(c *client, key string) {
 	w := in.witness
 	if n := w.conn; n != nil {

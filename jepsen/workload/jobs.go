@@ -7,7 +7,7 @@ import (
 	"ticketing/test/model/history"
 )
 
-// Pools and HolderIDs name the workloads that require rules 5.
+// Pools and HolderIDs name the workloads of jobs.
 const (
 	Pools     = "pools"
 	HolderIDs = "holder-ids"
@@ -17,9 +17,9 @@ const (
 // the keys are replaced together, and the keyring holds their common prefix.
 func newPools(c *ClientPool, name string) workload { return guard(c, name, 1, setsHold).poolTurn }
 
-// poolTurn is one job. Under rules 6, most learn the log time first, and ask for devices several times with that stamp.
+// poolTurn is one job. Most learn the log time first, and ask for devices several times with that stamp.
 func (w *guarded) poolTurn(c *client) error {
-	if !c.pool.rules6 || !c.percent(poolsStampPercent) {
+	if !c.percent(poolsStampPercent) {
 		return w.useDevices(c, 0)
 	}
 	told, err := c.ask(history.Op{Kind: history.AskTime, Owner: c.newNumber()})

@@ -16,7 +16,7 @@ func TestNoRequestExceedsTheLowestMaxLease(t *testing.T) {
 	s := &single{}
 	s.begin(t, "--memory")
 	c := Start(s, Options{
-		Seed: need.Seed(t), Start: time.Now(), Names: Names, Clients: 16, Fingerprint: s.fingerprint(), DialHTTP: s.dialHTTP, Rules4: true,
+		Seed: need.Seed(t), Start: time.Now(), Names: Names, Clients: 16, Fingerprint: s.fingerprint(), DialHTTP: s.dialHTTP,
 		MaxLease: MaxLeaseLeast,
 	})
 	require.Eventually(t, "many leases were renewed", func() bool { return count(c.soFar().Ops, outcome(history.Kept)) >= 50 })

@@ -67,10 +67,6 @@ type Options struct {
 	KeyPrefix string
 	// OnlyVersion2 is for servers without wire 3. It rules out "sets".
 	OnlyVersion2 bool
-	// Rules4 says that the servers have release later and detailed refusals.
-	Rules4 bool
-	// Rules6 says that they have stamps.
-	Rules6 bool
 	// Relays lets some clients ask followers for relays. They often close their connections, which must release nothing.
 	Relays bool
 	// MaxLease, if not 0, shortens the longer leases. It must be at least MaxLeaseLeast.
@@ -117,8 +113,6 @@ type ClientPool struct {
 	fingerprint  wire3.Fingerprint
 	keyPrefix    string
 	onlyVersion2 bool
-	rules4       bool
-	rules6       bool
 	hasRoamers   bool
 	maxLease     uint16 // seconds; 0: no limit
 	dialHTTP     func(ctx context.Context, n int) (net.Conn, error)
@@ -158,9 +152,8 @@ func Start(g Cluster, o Options) *ClientPool {
 		panic(fmt.Sprintf("BUG: the fingerprint %q", o.Fingerprint))
 	}
 	c := &ClientPool{cluster: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
-	c.keyPrefix, c.onlyVersion2, c.rules4, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.Rules4, o.DialHTTP
+	c.keyPrefix, c.onlyVersion2, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.DialHTTP
 	c.addrs, c.maxLease = o.Addrs, uint16(min(o.MaxLease/time.Second, math.MaxUint16))
-	c.rules6 = o.Rules6
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	works := map[string]workload{}

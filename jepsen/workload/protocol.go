@@ -2,7 +2,6 @@ package workload
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -35,9 +34,9 @@ func (c *client) handshake(nc net.Conn) error {
 func (c *client) canWorkWith(offer *proto.Challenge) bool {
 	switch c.name {
 	case Sharing:
-		return offer.Detailed() || offer.Extended() && !c.pool.rules4
+		return offer.Detailed()
 	case Pools:
-		return offer.Stamps() || offer.Jobs() && !c.pool.rules6
+		return offer.Stamps()
 	case HolderIDs:
 		return offer.Jobs()
 	}
@@ -45,20 +44,6 @@ func (c *client) canWorkWith(offer *proto.Challenge) bool {
 }
 
 var errNotOffered = errors.New("the node does not offer the requests of this workload")
-
-// offers reports whether the challenge of node n has a feature.
-func offers(ctx context.Context, g Cluster, n int, secret []byte, feature func(*proto.Challenge) bool) (bool, error) {
-	nc, err := g.Dial(ctx, n)
-	if err != nil {
-		return false, err
-	}
-	defer nc.Close()
-	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	if err = handshakeIf(nc, secret, feature); errors.Is(err, errNotOffered) {
-		return false, nil
-	}
-	return err == nil, err
-}
 
 // handshakeIf fails with errNotOffered unless the node's challenge offers enough. That of a node
 // which has just started may not.

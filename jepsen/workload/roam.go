@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"context"
 	"errors"
 	"time"
 
@@ -14,11 +13,6 @@ import (
 // later ones would hit no relay.
 
 var errRoams = errors.New("the client goes on to another node")
-
-// OffersRelays reports whether node n says in its challenge that it accepts a request for a relay.
-func OffersRelays(ctx context.Context, g Cluster, n int, secret []byte) (bool, error) {
-	return offers(ctx, g, n, secret, (*proto.Challenge).Relays)
-}
 
 // chooseRoamers takes a share of the clients of wire 2. Those of the workload Inspect stay, because their witnesses
 // must follow them to the leader.

@@ -6,12 +6,12 @@ import (
 	"ticketing/test/model/history"
 )
 
-// Sharing names the workload that requires rules 3.
+// Sharing names the workload in which keys have several holders.
 const Sharing = "sharing"
 
 // sharing mixes locks, semaphores, shared locks and key sets on a few keys. Some
-// acquires are withdrawn, and unanswered ones are repeated with a higher try. Under
-// rules 4, some ask why they are refused, and some grants are released later.
+// acquires are withdrawn, and unanswered ones are repeated with a higher try.
+// Some ask why they are refused, and some grants are released later.
 func sharing(c *client, keys *keyring) error {
 	turn := acquireAndHold
 	if c.percent(sharingWithdrawPercent) {
@@ -34,7 +34,7 @@ func (c *client) extendedAcquire(ring *keyring) history.Op {
 	if !c.percent(sharingTryPercent) {
 		o.WaitMillis = c.millis(sharingWait)
 	}
-	o.Detailed = c.pool.rules4 && c.percent(sharingDetailedPercent)
+	o.Detailed = c.percent(sharingDetailedPercent)
 	return o.About(slices.Compact(keys))
 }
 
@@ -71,7 +71,7 @@ func acquireAndHold(c *client, o history.Op) error {
 			return err
 		}
 	}
-	if c.pool.rules4 && c.percent(laterPercent) {
+	if c.percent(laterPercent) {
 		return releaseLater(c, c.ask, key, got.Token)
 	}
 	_, err = c.release(key, got.Token)

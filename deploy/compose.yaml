@@ -2,7 +2,7 @@
 # This file alone has no TLS, and compose.tls.yaml adds it. How to start it: docs/CONTAINERS.md.
 name: ticketd
 
-# Variables and not flags, because an older release ignores those that it does not know.
+# Variables and not flags, so that a rollback needs no other file: a server ignores unknown variables.
 # compose.tls.yaml replaces them all, so set MEMBERS and GRANT_AFTER in .env, and not here.
 x-environment: &environment
   TICKETD_MEMBERS: ${MEMBERS:-node1,node2,node3}

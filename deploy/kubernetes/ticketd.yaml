@@ -5,7 +5,7 @@ kind: ConfigMap
 metadata:
   name: ticketd-cluster
   namespace: ticketd
-# Variables and not flags, because an older release ignores those that it does not know.
+# Variables and not flags, so that a rollback needs no other file: a server ignores unknown variables.
 data:
   TICKETD_CLUSTER: kubernetes
   # One for each replica. Only a pod without a store needs the list, so members need no restart after a change.

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"ticketing/internal/release"
+	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
 )
 
 func TestVersionsFollowCommitsAndTags(t *testing.T) {
@@ -22,12 +24,31 @@ func TestVersionsFollowCommitsAndTags(t *testing.T) {
 	r.want("git tag v"+number+"; deploy/packaging/version", number)
 	r.want("echo >>CHANGELOG.md; deploy/packaging/version", second+"+dirty")
 	t.Run("above the last release, and below the next", func(t *testing.T) {
-		for relation, other := range map[string]string{"gt": "1.2.0", "lt": number + "~rc1"} {
+		for relation, other := range map[string]string{"gt": cluster.LastRelease.Name, "lt": number + "~rc1"} {
 			if err := exec.Command(need.Program(t, "dpkg"), "--compare-versions", second, relation, other).Run(); err != nil {
 				t.Errorf("dpkg denies %s %s %s: %v", second, relation, other, err)
 			}
 		}
 	})
+}
+
+func TestTheTrialsUpgradeFromTheLastRelease(t *testing.T) {
+	r := newRepository(t)
+	script := "'" + require.Value(filepath.Abs(projectRoot)) + "/deploy/trials/last-release' "
+	r.want(script+"number", cluster.LastRelease.Name)
+	// Our own clone may be too shallow to have the commit.
+	if out, err := r.try("GIT_DIR=$PWD/.git " + script + "commit"); err == nil || !strings.Contains(out, "git fetch origin "+cluster.LastRelease.Commit) {
+		t.Errorf("in a clone without the commit: got %v and %q", err, out)
+	}
+}
+
+// To awk and sort, 1.10.0 may be the same as 1.1.0, or come before 1.9.0.
+func TestAReleaseIsNotTakenForOneWithASimilarNumber(t *testing.T) {
+	r := newRepository(t)
+	r.write("CHANGELOG.md", "## Unreleased\n\n- New.\n\n## 1.9.0\n\n- Last.\n\n## 1.1.0\n\n- Old.\n")
+	r.run("git commit -qam notes; git tag v1.1.0; git tag v1.9.0; deploy/release 1.10.0")
+	r.want("cat dist/NOTES.md", "# ticketd 1.10.0\n\n- New.")
+	r.want("git tag v1.9.1; deploy/packaging/version", "1.10.0")
 }
 
 func TestAnArchiveWithoutGitHasAVersionAndADate(t *testing.T) {

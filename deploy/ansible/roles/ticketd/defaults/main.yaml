@@ -4,6 +4,6 @@ ticketd_secrets_dir: "{{ inventory_dir }}/ticketd-secrets"
 ticketd_secret_files: {}
 ticketd_settings: {}
 ticketd_health_retries: 60
-# A limit of zero is no limit. The value is also written as TICKETD_GRANT_AFTER, because packages before 1.4.0 ignore the limit.
+# A limit of zero is no limit.
 ticketd_grant_after: >-
   {{ ticketd_settings.TICKETD_MAX_LEASE if ticketd_settings.TICKETD_MAX_LEASE | default('') | string is search('[1-9]') else '' }}

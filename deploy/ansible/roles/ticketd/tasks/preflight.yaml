@@ -23,7 +23,7 @@
       ansible.builtin.set_fact:
         ticketd_secrets_differ: "{{ [ticketd_directory_copy, ticketd_directory_creation, ticketd_files_copy] | select('changed') is any }}"
 
-    - name: Run ticketd check, if the package has it # noqa: risky-shell-pipe
+    - name: Run ticketd check # noqa: risky-shell-pipe
       ansible.builtin.shell:
         cmd: |
           set -e
@@ -38,13 +38,7 @@
           {% endif %}
           umask 077
           sed -E 's,/etc/ticketd/secrets([^[:alnum:]._-]|$),{{ ticketd_trial_secrets }}\1,' $settings >{{ ticketd_trial }}/settings
-          commands=$($root/usr/bin/ticketd --help)
-          case $commands in
-            *' check '*) $root/usr/libexec/ticketd-service check {{ ticketd_trial }}/settings ;;
-            {% if ticketd_in_memory %}
-            *) echo "a cluster in memory needs the package of release 1.4.0 or newer"; exit 1 ;;
-            {% endif %}
-          esac
+          $root/usr/libexec/ticketd-service check {{ ticketd_trial }}/settings
         stdin: "{{ lookup('template', 'settings.j2') if ticketd_with_upgrade else '' }}"
       register: ticketd_check
       changed_when: false

@@ -53,6 +53,6 @@
         quiet: true
       vars:
         ticketd_forgotten: >-
-          {{ (ticketd_known.stdout | from_json).members | default([], true) | selectattr('peer', 'defined') | map(attribute='peer')
+          {{ (ticketd_known.stdout | from_json).members | default([], true) | map(attribute='peer')
              | map('regex_replace', ':[0-9]+$', '') | reject('in', ticketd_members) | list }}
       when: ticketd_known.stdout | default('') is match('{')

@@ -1,5 +1,5 @@
 // Package fuzzseed gives fuzz targets real inputs to start from: the stores and the requests
-// that test/live/compat has recorded of the releases.
+// that test/live/compat has recorded.
 package fuzzseed
 
 import (
@@ -20,7 +20,7 @@ const fileMaxBytes = 8 << 10
 
 // StoreFiles returns the beginning of each file of the recorded stores whose name matches pattern.
 func StoreFiles(t testing.TB, pattern string) (files [][]byte) {
-	for _, name := range fixtures(t, "store-*.zip") {
+	for _, name := range fixtures(t, "stores/testdata/*/*.zip") {
 		archive, err := zip.OpenReader(name)
 		require.NoError(t, err)
 		defer archive.Close()
@@ -44,7 +44,7 @@ func StoreFiles(t testing.TB, pattern string) (files [][]byte) {
 // regular expression route.
 func Queries(t testing.TB, route string) (queries []string) {
 	request := regexp.MustCompile(`(?:GET|POST) (?:` + route + `)\?(\S+) =>`)
-	for _, name := range fixtures(t, "http*.txt") {
+	for _, name := range fixtures(t, "testdata/http*.txt") {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		for _, match := range request.FindAllSubmatch(text, -1) {
@@ -58,15 +58,13 @@ func Queries(t testing.TB, route string) (queries []string) {
 	return slices.Compact(queries)
 }
 
-// fixtures returns the files of all releases that match pattern.
+// fixtures returns the files below test/live/compat that match pattern.
 func fixtures(t testing.TB, pattern string) []string {
 	dir, err := os.Getwd()
 	require.NoError(t, err)
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		first, _ := filepath.Glob(filepath.Join(dir, "test/live/compat/testdata", pattern))
-		later, _ := filepath.Glob(filepath.Join(dir, "test/live/compat/testdata/*", pattern))
-		if first != nil {
-			return append(first, later...)
+		if files, _ := filepath.Glob(filepath.Join(dir, "test/live/compat", pattern)); files != nil {
+			return files
 		}
 	}
 	return nil

@@ -204,11 +204,7 @@ func writeReplacing(s *site) {
 	s.kill(n)
 	require.NoError(s.t, os.RemoveAll(n.dir))
 	store := regexp.MustCompile(`\b[0-9a-f]{32}\b`).FindString(s.initMember(n, 3, [3]int{1, 2, 3}, "--join"))
-	force := "&force=true"
-	if s.status(s.leader()).Rules.Newest == 0 {
-		force = ""
-	}
-	s.change("/members/replace?node=3&store=" + store + force)
+	s.change("/members/replace?node=3&force=true&store=" + store)
 }
 
 // writeSafeguards stops the founders before their first election, since the file counts only while the log is empty.
@@ -252,7 +248,7 @@ func writeRecovered(s *site) {
 		require.NoError(s.t, os.RemoveAll(n.dir))
 	}
 	s.nodes = s.nodes[:1]
-	s.run(s.nodes[0], "recover", "--force", fmt.Sprint("--grant-after=", recoveryPeriod))
+	s.run(s.nodes[0], "recover", "--ignore-longest-lease", fmt.Sprint("--grant-after=", recoveryPeriod))
 }
 
 func openRecovered(s *site) {

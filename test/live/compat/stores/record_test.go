@@ -23,51 +23,49 @@ import (
 	"ticketing/test/kit/require"
 )
 
-var record = flag.Bool("record", false, "archive the kinds of store that are missing")
+var record = flag.Bool("record", false, "archive the kinds of store that the last release lacks")
 
 // recordMissing never replaces an archive, so that a promise cannot be lost by recording again.
-func recordMissing(t *testing.T, release cluster.Release, names ...string) {
-	for _, name := range names {
-		a := &archive{release: release.Name, kind: name, rules: release.Rules}
-		if _, err := os.Stat(a.file(".txt")); err == nil {
-			continue
+func recordMissing(t *testing.T) {
+	for name := range kinds {
+		a := &archive{release: cluster.LastRelease.Name, kind: name, rules: cluster.LastRelease.Rules}
+		if _, err := os.Stat(a.file(".zip")); err != nil {
+			t.Run(name, a.record)
 		}
-		t.Run(release.Name+"/"+name, func(t *testing.T) {
-			a.host = fmt.Sprintf("127.82.%d.%d", rand.IntN(256), 1+rand.IntN(254))
-			zipped, err := os.ReadFile(a.file(".zip"))
-			if err == nil && name != "standalone" {
-				a.host = "127.82.25.8"
-			}
-			s := newSite(t, a.host, release.Program(t, "ticketd"))
-			flags := []string{floorFlag, "--election-timeout=2s"} // an election would drop the waiters
-			if err != nil {
-				s.flags = flags
-				kinds[name].write(s)
-				s.kill(s.nodes...)
-				zipped = s.zip()
-			}
-			draft := filepath.Join(t.TempDir(), "draft.zip")
-			require.NoError(t, os.WriteFile(draft, zipped, 0o644))
-
-			s.flags = flags[1:]
-			s.unpack(draft)
-			kinds[name].open(s)
-			leader := s.leader()
-			a.waiters, a.table = s.waiters(leader), s.table(leader, a.rules)
-			a.answers = s.answers(s.questions(a.rules))
-			if strings.Contains(strings.Join(a.table, "\n"), "/held") {
-				s.unpack(draft)
-				s.wantSnapshotBetweenParts()
-			}
-			text := strings.Join([]string{
-				"# What commit " + release.Commit[:7] + " found in " + name + ".zip. Do not edit.", fmt.Sprintf(headFormat, a.host, a.rules),
-				strings.Join(a.table, "\n"), strings.Join(a.waiters, "\n"), strings.Join(a.answers, "\n"),
-			}, "\n\n")
-			require.NoError(t, os.MkdirAll(filepath.Dir(a.file("")), 0o755))
-			require.NoError(t, os.WriteFile(a.file(".zip"), zipped, 0o644))
-			require.NoError(t, os.WriteFile(a.file(".txt"), []byte(text+"\n"), 0o644))
-		})
 	}
+}
+
+func (a *archive) record(t *testing.T) {
+	const rareElections = "--election-timeout=2s" // the requests here are not repeated
+	a.host = fmt.Sprintf("127.82.%d.%d", rand.IntN(256), 1+rand.IntN(254))
+	s := newSite(t, a.host, cluster.LastRelease.Program(t, "ticketd"))
+	s.flags = []string{rareElections, floorFlag}
+	kinds[a.kind].write(s)
+	s.kill(s.nodes...)
+	zipped, draft := s.zip(), filepath.Join(t.TempDir(), "draft.zip")
+	require.NoError(t, os.WriteFile(draft, zipped, 0o644))
+
+	s.flags = []string{rareElections}
+	s.unpack(draft)
+	kinds[a.kind].open(s)
+	a.waiters, a.table = s.waiters(s.leader()), s.table(s.leader(), a.rules)
+	a.answers = s.answers(s.questions())
+	if s.filled {
+		if !strings.Contains(strings.Join(a.waiters, "\n"), "snapshot/reserved") {
+			t.Fatal("the waiters of the snapshot have lapsed, so try again on a quieter machine")
+		}
+		s.unpack(draft)
+		s.wantSnapshotBetweenParts()
+	}
+
+	text := strings.Join([]string{
+		"# What commit " + cluster.LastRelease.Commit[:7] + " found in " + a.kind + ".zip. Do not edit.",
+		fmt.Sprintf(headFormat, a.host, a.rules),
+		strings.Join(a.table, "\n"), strings.Join(a.waiters, "\n"), strings.Join(a.answers, "\n"),
+	}, "\n\n")
+	require.NoError(t, os.MkdirAll(filepath.Dir(a.file(".txt")), 0o755))
+	require.NoError(t, os.WriteFile(a.file(".txt"), []byte(text+"\n"), 0o644))
+	require.NoError(t, os.WriteFile(a.file(".zip"), zipped, 0o644))
 }
 
 func (s *site) zip() []byte {
@@ -80,27 +78,20 @@ func (s *site) zip() []byte {
 
 // fill puts every sort of lock and waiter into a snapshot, and again into the log after it.
 func (s *site) fill() {
-	rules := int(s.status(s.leader()).Rules.Active)
-	if rules >= 6 {
-		s.queueJobs("snapshot")
-	}
-	s.fillPart("snapshot", rules)
+	s.queueJobs("snapshot")
+	s.fillPart("snapshot")
 	s.snapshot()
 	for range 2 { // the second start lets the engine delete its files with the padding
 		s.kill(s.nodes...)
 		startAll(s)
 	}
-	if rules >= 6 {
-		s.queueJobs("log")
-		for _, part := range parts {
-			s.retryJobs(part)
-		}
+	s.queueJobs("log")
+	for _, part := range parts {
+		s.retryJobs(part)
 	}
-	s.fillPart("log", rules)
+	s.fillPart("log")
 	s.settle()
-	if got := s.waiters(s.leader()); rules >= 3 && !strings.Contains(strings.Join(got, "\n"), "snapshot/reserved") {
-		s.t.Fatalf("the waiters of the snapshot have lapsed, so try again on a quieter machine: %q", got)
-	}
+	s.filled = true
 }
 
 // snapshot pads the log with releases of a free key, until every node has taken a snapshot.
@@ -114,15 +105,11 @@ func (s *site) snapshot() {
 		before[n] = count(n)
 	}
 	const batch = 500
-	w, rounds := s.dial(), 0
+	w := s.dial()
 	require.Eventually(s.t, "the snapshots", func() bool {
 		w.send(strings.Repeat(release(1, strings.Repeat("0", 128)), batch))
 		for range batch {
 			w.expect("N")
-		}
-		if before[s.nodes[0]] == "" { // release 1.0.0 lacks the metric
-			rounds++
-			return rounds == 240
 		}
 		return !slices.ContainsFunc(s.nodes, func(n *node) bool { return count(n) == before[n] })
 	})
@@ -153,16 +140,8 @@ func devices(part string) []string {
 	return []string{part + "/gpu-0", part + "/gpu-1", part + "/gpu-2"}
 }
 
-func (s *site) fillPart(part string, rules int) {
+func (s *site) fillPart(part string) {
 	w, number := s.dial(), firstNumbers[part]
-	if rules < 3 {
-		w.must("A", acquire(0, number, part+"/held"))
-		w.must("R", release(w.must("A", acquire(0, number+10, part+"/released")), part+"/released"))
-		w.must("K", "K"+u64(w.must("A", acquire(0, number+20, part+"/renewed")))+u16(5*3600)+part+"/renewed\n")
-		w.send(acquire(3600, number+30, part+"/held"))
-		w.must("N", release(1, "free"))
-		return
-	}
 	next := number + 1000
 	take := func(key string, limit, lease int) uint64 {
 		next += 10
@@ -187,7 +166,7 @@ func (s *site) fillPart(part string, rules int) {
 	w.must("A", request{lease: hour, number: number + 10, limit: 1, keys: []string{part + "/set-a", part + "/set-b"}, note: "a set"}.frame())
 	w.must("A", request{lease: hour, number: number + 20, limit: 2, keys: []string{part + "/pool-a", part + "/pool-b"}}.frame())
 	w.must("K", "P"+u64(take("/renewed", 1, hour))+u32(20*hour)+part+"/renewed\n")
-	w.ask("D" + u64(take("/done", 1, hour)) + u32(10*hour) + part + "/done\n") // the listing shows the effect
+	w.must("K", "D"+u64(take("/done", 1, hour))+u32(10*hour)+part+"/done\n")
 
 	call := "/acquire?lease=10h&key=" + part + "/called"
 	s.change(call + "&call_id=" + callID(part))
@@ -195,16 +174,14 @@ func (s *site) fillPart(part string, rules int) {
 		s.t.Fatalf("want a refusal, got %s", body)
 	}
 
-	if rules >= 5 {
-		w.must("G", acquireForJob(number+200, 0, 2, "training", devices(part)...))
-		w.must("G", acquireForJob(number+210, 0, 1, "", devices(part)...))
-		// A job enters its lock again, renews it and pins it.
-		w.must("G", acquireForJob(number+220, 0, 1, "deploy", part+"/staging"))
-		w.must("G", acquireForJob(number+230, 0, 1, "deploy", part+"/staging"))
-		w.must("G", "U"+u64(number+240)+u32(hour)+u8(1)+"deploy "+part+"/staging\n")
-		w.must("G", findByHolder(number+250, "deploy", part+"/staging"))
-		w.send(acquireForJob(number+260, hour, 1, "waiting", devices(part)...))
-	}
+	w.must("G", acquireForJob(number+200, 0, 2, "training", devices(part)...))
+	w.must("G", acquireForJob(number+210, 0, 1, "", devices(part)...))
+	// A job enters its lock again, renews it and pins it.
+	w.must("G", acquireForJob(number+220, 0, 1, "deploy", part+"/staging"))
+	w.must("G", acquireForJob(number+230, 0, 1, "deploy", part+"/staging"))
+	w.must("G", "U"+u64(number+240)+u32(hour)+u8(1)+"deploy "+part+"/staging\n")
+	w.must("G", findByHolder(number+250, "deploy", part+"/staging"))
+	w.send(acquireForJob(number+260, hour, 1, "waiting", devices(part)...))
 	w.send(request{wait: hour, lease: hour, number: number + 30, limit: 1, keys: []string{part + "/reserved", part + "/shared"}, note: "a waiter"}.frame())
 	w.send(acquire(3600, 1, part+"/held"))
 	w.must("N", release(1, "free")) // follows the waiters in the log
@@ -250,25 +227,15 @@ func (s *site) retryJobs(part string) {
 }
 
 // questions returns the requests whose answers are recorded, in the form that answers takes.
-func (s *site) questions(rules int) (lines []string) {
+func (s *site) questions() (lines []string) {
 	add := func(what, frame string) { lines = append(lines, fmt.Sprintf("%s [%x]", what, frame)) }
+	if !s.filled {
+		add("next token", acquire(0, 1, "new"))
+		return lines
+	}
 	tokens := map[string]uint64{}
 	for _, l := range get[[]api.Lock](s, s.leader(), "/locks?limit=10000") {
 		tokens[l.Key] = l.Token
-	}
-	if rules < 3 {
-		add("next token", acquire(0, 1, "new"))
-		for _, part := range parts {
-			add("release "+part+"/held", release(tokens[part+"/held"], part+"/held"))
-			if token := tokens[part+"/set-a"]; token != 0 {
-				add("release "+part+"/set", release(token, part+"/set-a"))
-			}
-		}
-		return lines
-	}
-	if len(tokens) == 0 {
-		add("next token", acquire(0, 1, "new"))
-		return lines
 	}
 	for _, part := range parts {
 		number := firstNumbers[part]
@@ -282,19 +249,11 @@ func (s *site) questions(rules int) (lines []string) {
 		add(part+": the next try", try(number, 1, 6, "/repeated"))
 		add(part+": release the set", release(tokens[part+"/set-a"], part+"/set-a"))
 		add(part+": its second key", try(number+130, 1, 0, "/set-b"))
-	}
-	for _, part := range parts {
-		if rules >= 4 {
-			lines = append(lines, fmt.Sprintf("%s: the tokens of an abandoned call [POST /acquire?key=%[1]s/called&abandoned=%s]", part, callID(part)))
-		}
-	}
-	for _, part := range parts {
-		if number := firstNumbers[part]; rules >= 5 {
-			add(part+": find the keys of a job", findByHolder(number+300, "training", devices(part)...))
-			add(part+": find a pinned grant", findByHolder(number+310, "deploy", part+"/staging"))
-			add(part+": another number of keys", acquireForJob(number+320, 0, 1, "training", devices(part)...))
-			add(part+": enter again", acquireForJob(number+330, 0, 2, "training", devices(part)...))
-		}
+		add(part+": find the keys of a job", findByHolder(number+300, "training", devices(part)...))
+		add(part+": find a pinned grant", findByHolder(number+310, "deploy", part+"/staging"))
+		add(part+": another number of keys", acquireForJob(number+320, 0, 1, "training", devices(part)...))
+		add(part+": enter again", acquireForJob(number+330, 0, 2, "training", devices(part)...))
+		lines = append(lines, fmt.Sprintf("%s: the tokens of an abandoned call [POST /acquire?key=%[1]s/called&abandoned=%s]", part, callID(part)))
 	}
 	return lines
 }

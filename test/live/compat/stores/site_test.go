@@ -36,6 +36,7 @@ type site struct {
 	secret  string   // the file with the cluster secret
 	nodes   []*node
 	opened  time.Time // when the servers were first started on an archive
+	filled  bool      // the recorder has made locks and waiters
 }
 
 type node struct {
@@ -44,7 +45,7 @@ type node struct {
 	flags           []string // of every start
 }
 
-// hosts has a mutex for each host, because the oldest archives all have the same.
+// hosts has a mutex for each host, because the oldest archives of clusters all have the same.
 var hosts sync.Map
 
 // newSite returns an empty site. It has the host to itself until the test ends, also among processes.

@@ -109,20 +109,20 @@ func TestABlackHoleIsLeftForAServerThatAnswers(t *testing.T) {
 
 func TestDialGoesOnUntilItsContextEnds(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
-		err := env.client.main.reach(t.Context())
+		err := env.client.pool.reach(t.Context())
 		wantErrors(t, err, ErrUnavailable, errRefused)
 		wantAt(t, "without a deadline", env.elapsed(), retryTime)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		err = env.client.main.reach(ctx)
+		err = env.client.pool.reach(ctx)
 		wantErrors(t, err, ErrUnavailable, errRefused, context.DeadlineExceeded)
 		wantAt(t, "with one", env.elapsed(), retryTime+time.Minute)
 
 		env.serve("b:1", grantAll)
 		ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		wantErrors(t, env.client.main.reach(ctx))
+		wantErrors(t, env.client.pool.reach(ctx))
 	})
 }
 

@@ -12,7 +12,7 @@ type callTable struct {
 
 // chain returns the link to the first call that may have this echo. The table is not empty.
 func (t *callTable) chain(echo replyKey) **call {
-	const goldenRatio = 0x9e3779b97f4a7c15 // spreads tokens and wire 3's numbers, which count up
+	const goldenRatio = 0x9e3779b97f4a7c15 // spreads tokens and the numbers of calls, which count up
 	return &t.chains[int(echo.id*goldenRatio>>33)&(len(t.chains)-1)]
 }
 

@@ -37,7 +37,7 @@ func TestTheClockAsksTheSystemOnlyWhenTheWallClockJumps(t *testing.T) {
 // Go's timers stand still during a suspend, so one that was set before it is late afterwards.
 func TestASuspendBeforeTheAcquireDelaysNoRenewal(t *testing.T) {
 	for suspend := time.Second / 2; suspend < keepAliveEvery; suspend += time.Second {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			var suspended atomic.Int64
 			env.client.now = func() time.Duration { return env.elapsed() + time.Duration(suspended.Load()) }
 			env.serve("a:1", grantAll)
@@ -53,7 +53,7 @@ func TestASuspendBeforeTheAcquireDelaysNoRenewal(t *testing.T) {
 
 // Two readings of the clock can be out of order by up to clockTolerance.
 func TestAClockThatStepsBackLosesNoAlarm(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		var readings atomic.Int32
 		env.client.now = func() time.Duration {
 			// The timer takes the first reading at that time, and the caller whom it wakes the second.

@@ -79,7 +79,7 @@ func (env *testEnv) holdMany() (wantAllHeld func()) {
 func withManyLocks(t *testing.T, test func(t *testing.T, env *testEnv, server *thriftyServer)) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would empty spareRenewals at a random moment
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))  // or the renewer may take the locks one by one, while they are being queued
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		server := new(thriftyServer)
 		env.serve("a:1", server.serve)
 		wantAllHeld := env.holdMany()
@@ -124,7 +124,7 @@ func TestAHeldLockTakesLittleMemory(t *testing.T) {
 		runtime.GC() // a sync.Pool keeps its contents through the first
 		return float64(memoryStatistics().HeapAlloc)
 	}
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", new(thriftyServer).serve)
 		env.mustAcquire() // the connection does not count
 		before := liveBytes()

@@ -32,7 +32,7 @@ func TestFromEnvironment(t *testing.T) {
 		c, err := FromEnvironment()
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprintf("%v %q %v", c.main.addresses(), c.keyring.secret(), c.keyring.tlsConfig() != nil)
+			got = fmt.Sprintf("%v %q %v", c.pool.addresses(), c.keyring.secret(), c.keyring.tlsConfig() != nil)
 		}
 		if !strings.Contains(got, tc.want) || err != nil && !errors.Is(err, ErrArgument) {
 			t.Errorf("%q: got %s, want %s", tc.variables, got, tc.want)

@@ -47,13 +47,13 @@ func TestASecretsFolderSuppliesWhatNothingElseSets(t *testing.T) {
 		c, err := FromEnvironment(tc.option)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprintf("%v %s %v %s", c.main.addresses(), c.keyring.secret(), c.keyring.tlsConfig() != nil, filepath.Base(c.keyring.caFile))
+			got = fmt.Sprintf("%v %s %v %s", c.pool.addresses(), c.keyring.secret(), c.keyring.tlsConfig() != nil, filepath.Base(c.keyring.caFile))
 		}
 		if !strings.Contains(got, tc.want) || err != nil && !errors.Is(err, ErrArgument) {
 			t.Errorf("%q: got %s, want %s", tc.variables, got, tc.want)
 		}
 	}
-	if c, err := New(nil, WithSecretsDir(dir)); err != nil || len(c.main.addresses()) != 2 {
+	if c, err := New(nil, WithSecretsDir(dir)); err != nil || len(c.pool.addresses()) != 2 {
 		t.Errorf("New does not take the folder's addresses: %v", err)
 	}
 }

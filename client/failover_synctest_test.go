@@ -32,14 +32,14 @@ func (env *testEnv) announceAt(at time.Duration, leader string) func(*session) {
 }
 
 func TestAWaiterLeavesAVanishedLeaderWhenAnotherIsAnnounced(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		first := make(chan proto.Request, 1)
-		env.serveInTurn("a:1", func(s *session) { first <- s.want(opQ); s.swallow() }, (*session).wantEnd)
+		env.serveInTurn("a:1", func(s *session) { first <- s.want(opX); s.swallow() }, (*session).wantEnd)
 		env.serveInTurn("b:1", func(s *session) {
 			pass(time.Second - env.elapsed())
 			s.send(proto.AppendLeader(nil, "b:1"))
 			s.send(notHeld(s.want(proto.OpRelease)))
-			r := s.want(opQ)
+			r := s.want(opX)
 			if r.Owner != (<-first).Owner || r.Try != 1 || r.WaitMillis != 8800 {
 				t.Errorf("got %+v", r)
 			}
@@ -77,12 +77,12 @@ func (env *testEnv) changeName(before, after []string) {
 
 // grantOnce is a leader that grants one acquire, and then keeps the connection alive.
 func grantOnce(s *session) {
-	s.send(granted(s.want(opQ), 5))
+	s.send(granted(s.want(opX), 5))
 	s.idle()
 }
 
 func TestAWaiterLeavesAVanishedLeaderWithOneNameForAllMembers(t *testing.T) {
-	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.useName("127.0.0.1", "127.0.0.2")
 		env.serveInTurn("127.0.0.1:1", (*session).swallow, (*session).wantEnd)
 		env.serveInTurn("127.0.0.2:1", env.takeOverAt(time.Second, "b.test:1"))
@@ -95,7 +95,7 @@ func TestAWaiterLeavesAVanishedLeaderWithOneNameForAllMembers(t *testing.T) {
 }
 
 func TestTheOtherIPVersionOfANameIsNoSecondMember(t *testing.T) {
-	withExtendedEnv(t, []string{"localhost:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"localhost:1"}, func(t *testing.T, env *testEnv) {
 		env.useName("127.0.0.1", "::1")
 		env.serve("127.0.0.1:1", grantAll)
 		env.mustAcquire()
@@ -107,7 +107,7 @@ func TestTheOtherIPVersionOfANameIsNoSecondMember(t *testing.T) {
 
 // Members are added to the name after the first one's last restart, so no connection breaks.
 func TestTheSecondConnectionFindsAMemberThatIsAddedToTheName(t *testing.T) {
-	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.changeName([]string{"127.0.0.1"}, []string{"127.0.0.1", "127.0.0.2"})
 		env.serveInTurn("127.0.0.1:1", grantOnce)
 		env.serve("127.0.0.2:1", (*session).idle)
@@ -119,7 +119,7 @@ func TestTheSecondConnectionFindsAMemberThatIsAddedToTheName(t *testing.T) {
 }
 
 func TestTheSecondConnectionFindsAMemberThatIsAddedToTheList(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantOnce)
 		env.serve("b:1", (*session).idle)
 		env.mustAcquire()
@@ -132,7 +132,7 @@ func TestTheSecondConnectionFindsAMemberThatIsAddedToTheList(t *testing.T) {
 }
 
 func TestTheSecondConnectionAvoidsAnAddressThatHasLeftTheName(t *testing.T) {
-	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.changeName([]string{"127.0.0.1", "127.0.0.2"}, []string{"127.0.0.1", "127.0.0.3"})
 		env.serveInTurn("127.0.0.1:1", grantOnce)
 		env.serve("127.0.0.2:1", func(*session) { pass(time.Second) }) // the first spare comes while the first lookup is fresh
@@ -146,8 +146,8 @@ func TestTheSecondConnectionAvoidsAnAddressThatHasLeftTheName(t *testing.T) {
 }
 
 func TestARefusalOfTheSecondConnectionIsNotBlamedForALoss(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
-		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)); s.swallow() })
+	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)); s.swallow() })
 		env.serveInTurn("b:1", func(s *session) { s.send(proto.AppendError(nil, proto.AuthFailed)) })
 		err := env.client.Do(t.Context(), "k", untilCancelled, WithLease(3*time.Second))
 		if wantErrors(t, err, ErrLost, ErrUnavailable); errors.Is(err, ErrAuth) {
@@ -158,7 +158,7 @@ func TestARefusalOfTheSecondConnectionIsNotBlamedForALoss(t *testing.T) {
 
 // grantAfterASlowProbe is a leader that needs longer for a probe than a deposed one gets.
 func grantAfterASlowProbe(s *session) {
-	waiter, probe := s.want(opQ), s.want(proto.OpRelease)
+	waiter, probe := s.want(opX), s.want(proto.OpRelease)
 	pass(2 * answerTimeMin)
 	s.send(notHeld(probe), granted(waiter, 5))
 	s.wantEnd()
@@ -166,7 +166,7 @@ func grantAfterASlowProbe(s *session) {
 
 // A member that restarts announces the leader when it learns of it.
 func TestASlowLeaderThatIsAnnouncedByItsOwnNameCostsNoPosition(t *testing.T) {
-	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.useName("127.0.0.1", "127.0.0.2")
 		env.serveInTurn("127.0.0.1:1", grantAfterASlowProbe)
 		env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, "a.test:1"))
@@ -178,7 +178,7 @@ func TestASlowLeaderThatIsAnnouncedByItsOwnNameCostsNoPosition(t *testing.T) {
 func TestANameForSeveralMachinesDoesNotKeepAWaiterAtAVanishedLeader(t *testing.T) {
 	for _, announced := range []string{"all.test:1", "locks.test:1"} {
 		t.Run(announced, func(t *testing.T) {
-			withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+			withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 				env.useName("127.0.0.1", "127.0.0.2")
 				env.serveInTurn("127.0.0.1:1", (*session).swallow, (*session).wantEnd)
 				env.serveInTurn("127.0.0.2:1", env.takeOverAt(time.Second, announced))
@@ -190,7 +190,7 @@ func TestANameForSeveralMachinesDoesNotKeepAWaiterAtAVanishedLeader(t *testing.T
 }
 
 func TestASlowLeaderWithBothIPVersionsCostsNoPosition(t *testing.T) {
-	withExtendedEnv(t, []string{"127.0.0.1:1", "127.0.0.2:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"127.0.0.1:1", "127.0.0.2:1"}, func(t *testing.T, env *testEnv) {
 		env.client.lookup = func(_ context.Context, host string) ([]string, error) {
 			if host == "a.test" {
 				return []string{"127.0.0.1", "::1"}, nil
@@ -204,9 +204,9 @@ func TestASlowLeaderWithBothIPVersionsCostsNoPosition(t *testing.T) {
 }
 
 func TestAnOutdatedAnnouncementCostsNoPosition(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
-			r := s.want(opQ)
+			r := s.want(opX)
 			s.send(notHeld(s.want(proto.OpRelease)))
 			pass(time.Second)
 			s.send(granted(r, 5))
@@ -221,10 +221,9 @@ func TestAShortLeaseSurvivesAVanishedLeader(t *testing.T) {
 	const lease, elected = 2 * time.Second, 1700 * time.Millisecond
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.greet = func(s *session, addr string) bool {
-			s.extended = true
 			return addr == "a:1" && env.elapsed() > 0 || s.handshake()
 		}
-		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)); s.swallow() }, (*session).swallow)
+		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)); s.swallow() }, (*session).swallow)
 		env.serve("b:1", func(s *session) {
 			if env.elapsed() >= elected {
 				grantAll(s)
@@ -245,8 +244,8 @@ func TestAShortLeaseSurvivesAVanishedLeader(t *testing.T) {
 
 func TestAReleaseWhoseAnswerWasLostSucceedsIfItWasInTime(t *testing.T) {
 	for work, want := range map[time.Duration][]error{0: nil, time.Second: {ErrNotHeld, ErrUnknownOutcome}} {
-		withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-			env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)); s.want(proto.OpRelease) },
+		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)); s.want(proto.OpRelease) },
 				func(s *session) { s.send(notHeld(s.want(proto.OpRelease))) })
 			lock, err := env.acquire(t.Context(), "k", 0, time.Second)
 			wantErrors(t, err)
@@ -260,8 +259,8 @@ func TestAReleaseWhoseAnswerWasLostSucceedsIfItWasInTime(t *testing.T) {
 func TestAServerMayBeAwayForFourTenthsOfALease(t *testing.T) {
 	for _, lease := range []time.Duration{time.Second, 30 * time.Second, 2 * time.Minute} {
 		for from := lease / 3; from > 0; from -= lease / 30 {
-			withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-				env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)) })
+			withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+				env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)) })
 				time.AfterFunc(from+lease*4/10, func() { env.serve("a:1", grantAll) })
 				lock, err := env.acquire(t.Context(), "k", 0, lease)
 				wantErrors(t, err)

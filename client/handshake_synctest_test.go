@@ -3,9 +3,11 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -107,12 +109,12 @@ func TestOnlyACallForAHeldLockAsksForTheReserveOfAFullServer(t *testing.T) {
 		call func(context.Context, *Client) error
 		asks bool
 	}{
-		"dial":                  {func(ctx context.Context, c *Client) error { return c.main.reach(ctx) }, false},
+		"dial":                  {func(ctx context.Context, c *Client) error { return c.pool.reach(ctx) }, false},
 		"ping":                  {func(ctx context.Context, c *Client) error { return c.Ping(ctx) }, false},
 		"acquire":               {func(ctx context.Context, c *Client) error { _, err := c.Acquire(ctx, "k"); return err }, false},
 		"renew":                 {func(ctx context.Context, c *Client) error { return c.Keep(ctx, "k", 7, time.Minute) }, true},
 		"release":               {func(ctx context.Context, c *Client) error { return c.Release(ctx, "k", 7) }, true},
-		"dial for ticket renew": {func(ctx context.Context, c *Client) error { return c.main.reach(caller.AsHolder(ctx)) }, true},
+		"dial for ticket renew": {func(ctx context.Context, c *Client) error { return c.pool.reach(caller.AsHolder(ctx)) }, true},
 	} {
 		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 			env.client.dialer = func(context.Context, string) (net.Conn, error) {
@@ -138,7 +140,7 @@ func TestAServerThatNeverGreetsIsLeft(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		var far net.Conn
 		env.client.dialer = func(context.Context, string) (near net.Conn, err error) { near, far = pipe(); return near, nil }
-		p := env.client.main
+		p := env.client.pool
 		p.mu.Lock()
 		a := p.startDial(&endpoint{server: p.servers[0]})
 		p.mu.Unlock()
@@ -148,5 +150,72 @@ func TestAServerThatNeverGreetsIsLeft(t *testing.T) {
 		}
 		wantAt(t, "gave up", env.elapsed(), dialLimit)
 		far.Close()
+	})
+}
+
+// Each of these greetings lacks something that the client needs of every server.
+func TestAGreetingThatOffersTooLittleIsTriedAgainAndThenNamed(t *testing.T) {
+	for _, offers := range []proto.Capabilities{{}, {Extended: true}, {Detailed: true}} {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			env.offer(func(string) proto.Capabilities { return offers })
+			env.serve("a:1", (*session).wantEnd)
+			_, acquire := env.client.TryAcquire(t.Context(), "k")
+			wantAt(t, "gave up", env.elapsed(), retryTime)
+			for _, err := range []error{acquire, env.client.pool.reach(t.Context())} {
+				wantErrors(t, err, ErrUnavailable, ErrNoLeader)
+				text := fmt.Sprint(err)
+				if !strings.Contains(text, "too old") || strings.Contains(text, "HTTP port") || errors.Is(err, ErrUnknownOutcome) {
+					t.Errorf("with %+v: %v", offers, err)
+				}
+			}
+			if n := len(env.dialled("a:1")); n < 6 || n > 50 {
+				t.Errorf("dialled %d times in %v", n, env.elapsed())
+			}
+		})
+	}
+}
+
+func TestAFreshMemberIsUsedOnceItKnowsItsRules(t *testing.T) {
+	withServer(t, func(t *testing.T, env *testEnv) {
+		env.offer(func(string) proto.Capabilities {
+			if env.elapsed() < retryTime/2 {
+				return proto.Capabilities{}
+			}
+			return today
+		})
+		env.serve("a:1", grantAll)
+		_, err := env.client.TryAcquire(t.Context(), "k")
+		wantErrors(t, err)
+	})
+}
+
+func TestALaggingMemberIsNotTakenForAnOldServer(t *testing.T) {
+	for _, lagging := range []proto.Capabilities{{}, rules4} {
+		withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+			env.offer(func(addr string) proto.Capabilities {
+				return map[string]proto.Capabilities{"a:1": lagging, "b:1": today}[addr]
+			})
+			env.serve("a:1", redirectTo("b:1"))
+			env.serve("b:1", func(s *session) { s.send(receiptFor(s.want(opS), 7, "a", time.Minute)); s.wantEnd() })
+			_, err := env.client.TryAcquireSet(t.Context(), abc, WithTake(1))
+			wantErrors(t, err)
+		})
+	}
+}
+
+func TestAnUpgradeDoesNotCloseTheConnectionThatHoldsALock(t *testing.T) {
+	withServer(t, func(t *testing.T, env *testEnv) {
+		var firstEnded atomic.Bool
+		env.offer(func(string) proto.Capabilities { return rules4 })
+		env.serveInTurn("a:1",
+			func(s *session) { grantAll(s); firstEnded.Store(true) },
+			func(s *session) { s.send(receiptFor(s.want(opS), 7, "a", time.Minute)); s.wantEnd() })
+		env.mustAcquire()
+		env.offer(func(string) proto.Capabilities { return today })
+		_, err := env.client.TryAcquireSet(t.Context(), abc, WithTake(1))
+		wantErrors(t, err)
+		if pass(2 * lingerTime); firstEnded.Load() {
+			t.Error("the first connection has ended")
+		}
 	})
 }

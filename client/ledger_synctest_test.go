@@ -43,7 +43,7 @@ func TestANestedCallWarnsOnceInTheDefaultLog(t *testing.T) {
 	defer slog.SetDefault(slog.Default())
 	var log logBook
 	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantTries)
 		for grants := range 2 {
 			wantErrors(t, env.client.Do(t.Context(), "order/7", func(context.Context, *Lock) error {
@@ -87,7 +87,7 @@ func TestOnlyALockThatIsInTheWayIsWarnedAbout(t *testing.T) {
 		"detached":               {held: []options{nil}, then: func(_ *Client, s *Set) { _, _ = s.Detach() }},
 	} {
 		var log logBook
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serve("a:1", grantTries)
 			for _, options := range tc.held {
 				set, err := env.client.TryAcquireSet(ctx, []string{"a", "b"}, options...)
@@ -107,7 +107,7 @@ func TestOnlyALockThatIsInTheWayIsWarnedAbout(t *testing.T) {
 
 func TestTheTenSecondsCountForOneUnchangedGrant(t *testing.T) {
 	var log logBook
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantTries)
 		env.running.Go(func() { env.waitFor(2*time.Minute, []string{"k"}) })
 		for range 10 {
@@ -127,7 +127,7 @@ func TestTheTenSecondsCountForOneUnchangedGrant(t *testing.T) {
 
 func TestTheLedgerIsBoundedAndKeepsWhatIsRenewed(t *testing.T) {
 	var log logBook
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantTries)
 		c := env.client
 		renewed := env.mustAcquireWith(TryOnce(), AutoRenew())

@@ -32,7 +32,7 @@ func testsAndLeaks(m *testing.M) int {
 }
 
 // common is a real server in this process, started on first use. It is for what servertest
-// does not offer: TLS, wire 3, and examples, which have no testing.TB.
+// does not offer: TLS, and examples, which have no testing.TB.
 var common realServer
 
 type realServer struct {
@@ -72,7 +72,7 @@ func (s *realServer) begin() (err error) {
 	const anyPort = "127.0.0.1:0"
 	cfg := server.DefaultConfig()
 	cfg.Memory = true
-	cfg.Addresses = server.Addresses{Listen: anyPort, TLS: anyPort, Wire3: anyPort, Wire3TLS: anyPort, HTTP: anyPort}
+	cfg.Addresses = server.Addresses{Listen: anyPort, TLS: anyPort, HTTP: anyPort}
 	if cfg.Credentials.TLS, err = credentials.ForClients(credentials.Pair{Cert: cert, Key: key}, ""); err != nil {
 		return err
 	}

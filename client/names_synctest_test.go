@@ -25,7 +25,7 @@ func TestKeyForFollowsTheSharedVectors(t *testing.T) {
 func TestEveryCallMapsItsName(t *testing.T) {
 	const name = "customer: Ada"
 	key, _ := proto.KeyFor(name)
-	withInspectingEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			want := func(op proto.Op) proto.Request {
 				r := s.want(op)
@@ -58,7 +58,7 @@ func TestEveryCallMapsItsName(t *testing.T) {
 }
 
 func TestNamesAreMappedBeforeTheyAreCountedAndSorted(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantAll)
 		key, _ := KeyFor("a b") // it sorts after "a0", and its name before
 		names := append(slices.Repeat([]string{"a b"}, SetKeysMax), key, "a0")
@@ -76,7 +76,7 @@ func TestTheDefaultNoteNamesTheProcess(t *testing.T) {
 		"":      {WithNote("")},
 		"a job": {WithNote("a job")},
 	} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serve("a:1", func(s *session) {
 				r := s.want(opX)
 				if string(r.Note) != want {

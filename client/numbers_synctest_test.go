@@ -12,13 +12,13 @@ type restoredCopy struct {
 	wallOffset time.Duration // by which its machine has corrected the wall clock
 }
 
-// number returns the request number or owner of the copy's first acquire.
-func (c restoredCopy) number(t *testing.T, extended bool) (number uint64) {
+// number returns the request number of the copy's first acquire.
+func (c restoredCopy) number(t *testing.T) (number uint64) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.client.random = func() uint64 { return 0x0123456789abcdef }
 		env.client.clock.base.Store(&reading{at: env.begun.Add(c.wallOffset)})
 		env.greet = func(s *session, _ string) bool {
-			s.nonce, s.extended = c.nonce, extended
+			s.nonce = c.nonce
 			return s.handshake()
 		}
 		env.serve("a:1", func(s *session) {
@@ -34,17 +34,15 @@ func (c restoredCopy) number(t *testing.T, extended bool) (number uint64) {
 }
 
 func TestCopiesOfAProcessUseDifferentNumbers(t *testing.T) {
-	for _, extended := range []bool{false, true} {
-		if first, second := (restoredCopy{}).number(t, extended), (restoredCopy{}).number(t, extended); first != second {
-			t.Fatal("the copies differ in something that this test does not control")
+	if first, second := (restoredCopy{}).number(t), (restoredCopy{}).number(t); first != second {
+		t.Fatal("the copies differ in something that this test does not control")
+	}
+	seen := map[uint64]restoredCopy{}
+	for _, c := range []restoredCopy{{}, {nonce: 1}, {delay: 1}, {wallOffset: 1}, {delay: 1, wallOffset: 1}, {delay: 1, wallOffset: -1}} {
+		number := c.number(t)
+		if other, taken := seen[number]; taken {
+			t.Errorf("the copies %+v and %+v both use %#x", other, c, number)
 		}
-		seen := map[uint64]restoredCopy{}
-		for _, c := range []restoredCopy{{}, {nonce: 1}, {delay: 1}, {wallOffset: 1}, {delay: 1, wallOffset: 1}, {delay: 1, wallOffset: -1}} {
-			number := c.number(t, extended)
-			if other, taken := seen[number]; taken {
-				t.Errorf("extended %v: the copies %+v and %+v both use %#x", extended, other, c, number)
-			}
-			seen[number] = c
-		}
+		seen[number] = c
 	}
 }

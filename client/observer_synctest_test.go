@@ -51,7 +51,7 @@ func TestEachAcquireIsObservedOnce(t *testing.T) {
 		"acquire [] failed 0s 0s":     {"", nil},
 	} {
 		var book eventBook
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serve("a:1", tc.server)
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
@@ -112,7 +112,7 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 		"detached":             {released, handle(func(l *Lock) { _, _ = l.Detach(); release(l) }, AutoRenew()), "detached 1s 2s", nil},
 	} {
 		var book eventBook
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", grantThen(tc.answer))
 			tc.use(env)
 			pass(2 * time.Minute)
@@ -126,7 +126,7 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 func TestTheObserverRunsInTheCall(t *testing.T) {
 	type traceKey struct{}
 	var steps []string // without a mutex, so that the race detector checks the goroutine too
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantAll)
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), traceKey{}, "trace"))
 		defer cancel()
@@ -141,7 +141,7 @@ func TestTheObserverRunsInTheCall(t *testing.T) {
 }
 
 func TestASlowObserverDelaysNoRenewal(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantAll)
 		renewed := env.mustAcquireWith(AutoRenew())
 		wantErrors(t, env.client.Do(t.Context(), "block", workFor(0)))
@@ -160,7 +160,7 @@ func TestNothingStartsLateAfterASlowObserver(t *testing.T) {
 		OutcomeExpired: func(c *Client) error { _, err := c.Acquire(context.Background(), "k"); return err },
 	} {
 		var book eventBook
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", grantAndLeave)
 			wantErrors(t, call(env.client), ErrLost)
 			if synctest.Wait(); book.String() != fmt.Sprintf("acquire [k] acquired 0s 0s; end [k] %s 0s %v", outcome, lease30) {
@@ -177,7 +177,7 @@ func TestNothingStartsLateAfterASlowObserver(t *testing.T) {
 
 func TestAnObserverThatPanicsChangesNothing(t *testing.T) {
 	var log logBook
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantAll)
 		wantErrors(t, env.client.Do(t.Context(), "k", workFor(0)))
 		env.mustAcquire()
@@ -189,7 +189,7 @@ func TestAnObserverThatPanicsChangesNothing(t *testing.T) {
 
 func TestAnObserverMayCloseItsClient(t *testing.T) {
 	var c *Client
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantAll)
 		c = env.client
 		wantErrors(t, c.Do(t.Context(), "k", workFor(0)), ErrClosed)

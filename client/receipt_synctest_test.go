@@ -20,17 +20,6 @@ const opS = proto.OpAcquireJob
 
 var abc = []string{"c", "a", "b"}
 
-// withJobsEnv is withEnv with one server, a:1, that accepts the job requests.
-func withJobsEnv(t *testing.T, test func(t *testing.T, env *testEnv), options ...Option) {
-	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-		env.greet = func(s *session, _ string) bool {
-			s.jobs = true
-			return s.handshake()
-		}
-		test(t, env)
-	}, options...)
-}
-
 // receiptFor answers r with a grant of keys, which are separated by spaces.
 func receiptFor(r proto.Request, token uint64, keys string, remaining time.Duration) []byte {
 	return proto.AppendReceipt(nil, token, r.Owner, &proto.Receipt{Keys: []byte(keys), RemainingMillis: uint32(remaining.Milliseconds())})
@@ -62,7 +51,7 @@ func (s *session) wantOnlyWithdrawal(acquire proto.Request) {
 }
 
 func TestAReceiptSaysWhatTheServerHasGranted(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		const id, name = "pull request 12", "my board"
 		holderID, _ := KeyFor(id)
 		key, _ := KeyFor(name)
@@ -85,7 +74,7 @@ func TestAReceiptSaysWhatTheServerHasGranted(t *testing.T) {
 }
 
 func TestTheFenceKnowsWhatKindOfLockAReceiptIsFor(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			for r, ok := s.next(); ok; r, ok = s.next() {
 				s.send(proto.AppendReceipt(nil, 7, r.Owner, &proto.Receipt{Keys: r.Keys, RemainingMillis: 60_000, HasPlace: r.Limit == 3, Place: 2}))
@@ -125,7 +114,7 @@ func TestAfterALongWaitAReceiptIsRenewedByItsToken(t *testing.T) {
 		"more than the lease":    {lease + time.Second, lease, guaranteedPart(lease), true},
 		"a later deadline stays": {2 * time.Second, time.Hour, guaranteedPart(time.Hour) - 2*time.Second, true},
 	} {
-		withJobsEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", func(s *session) {
 				r := s.want(opS)
 				s.keepWaiting(tc.wait)
@@ -179,7 +168,7 @@ func TestAnAcquireWithAHolderIDIsUndoneOnlyByAWithdrawal(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withJobsEnv(t, func(t *testing.T, env *testEnv) {
+			withServer(t, func(t *testing.T, env *testEnv) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				if tc.observer != nil {
@@ -201,7 +190,7 @@ func TestAnAcquireWithAHolderIDIsUndoneOnlyByAWithdrawal(t *testing.T) {
 }
 
 func TestARetryKeepsItsHolderIDAndCountsFromItsOwnSending(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		first := make(chan proto.Request, 1)
 		env.serveInTurn("a:1", func(s *session) {
 			first <- s.want(opS)
@@ -224,7 +213,7 @@ func TestARetryKeepsItsHolderIDAndCountsFromItsOwnSending(t *testing.T) {
 func TestSupersededAndHolderConflictAreFinal(t *testing.T) {
 	const day = 24 * time.Hour
 	for why, want := range map[proto.Obstacle]error{proto.ObstacleSuperseded: ErrSuperseded, proto.ObstacleHolderConflict: ErrHolderConflict} {
-		withJobsEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			var suspended atomic.Int64 // a month of keep-alives would take too long, even in virtual time
 			env.client.now = func() time.Duration { return env.elapsed() + time.Duration(suspended.Load()) }
 			env.serveInTurn("a:1", func(s *session) {
@@ -245,7 +234,7 @@ func TestSupersededAndHolderConflictAreFinal(t *testing.T) {
 }
 
 func TestARenewalByIDMayFindKeysThatItHasNotNamed(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		key, _ := KeyFor("my board")
 		env.serveInTurn("a:1", func(s *session) { s.want(proto.OpRenewHolder) }, func(s *session) {
 			r := s.want(proto.OpRenewHolder)
@@ -278,7 +267,7 @@ func TestEachAnswerToARenewalOrReleaseByID(t *testing.T) {
 		"an unknown reason": {refuse(200), ErrProtocol, ErrProtocol},
 		"busy":              {busy, ErrBusy, ErrBusy},
 	} {
-		withJobsEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", func(s *session) {
 				s.send(tc.answer(s.want(proto.OpRenewHolder)))
 				s.send(tc.answer(s.want(proto.OpFindHolder)))
@@ -295,7 +284,7 @@ func TestEachAnswerToARenewalOrReleaseByID(t *testing.T) {
 }
 
 func TestARenewalByIDThatLeavesNoTimeFails(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			r := s.want(proto.OpRenewHolder)
 			pass(time.Second)
@@ -309,7 +298,7 @@ func TestARenewalByIDThatLeavesNoTimeFails(t *testing.T) {
 
 // If the first step were repeated, it could find the lock of a later acquire with this ID.
 func TestAReleaseByIDRepeatsOnlyItsSecondStepOnceItHasTheToken(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) { s.want(proto.OpFindHolder) }, func(s *session) {
 			s.send(receiptFor(s.want(proto.OpFindHolder), 7, "b c", time.Minute))
 			s.wantByToken(proto.OpRelease, 7, "b")
@@ -324,7 +313,7 @@ func TestAReleaseByIDRepeatsOnlyItsSecondStepOnceItHasTheToken(t *testing.T) {
 }
 
 func TestBadArgumentsOfJobsSendNothing(t *testing.T) {
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		c := env.client
 		acquire := func(id string, keys []string, lease time.Duration, options ...AcquireOption) error {
 			_, err := c.AcquireAs(t.Context(), id, keys, lease, options...)
@@ -375,8 +364,9 @@ func TestAClientFindsTheJobRequestsOnceTheRulesHaveChanged(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		var hasSwitched atomic.Bool
 		env.greet = func(s *session, _ string) bool {
-			s.inspects = true
-			s.jobs = hasSwitched.Load()
+			if !hasSwitched.Load() {
+				s.offers = rules4
+			}
 			return s.handshake()
 		}
 		env.serve("a:1", func(s *session) {

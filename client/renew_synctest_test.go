@@ -13,7 +13,7 @@ import (
 )
 
 func TestABrokenConnectionHasItsLocksRenewedAtOnce(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)); pass(time.Second) }, grantThenForget)
 		wantErrors(t, env.client.Do(t.Context(), "k", untilCancelled), ErrLost, ErrNotHeld)
 		if took := env.elapsed(); took > time.Second+backoffMin {
@@ -25,7 +25,7 @@ func TestABrokenConnectionHasItsLocksRenewedAtOnce(t *testing.T) {
 // Its holder may want it to expire, so the check must not extend it.
 func TestALockOutsideHoldIsOnlyCheckedAfterABreak(t *testing.T) {
 	for _, gone := range []bool{false, true} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)) }, func(s *session) {
 				r := s.want(proto.OpRenew)
 				if r.LeaseMillis != proto.LeaseMinMillis {
@@ -45,7 +45,7 @@ func TestALockOutsideHoldIsOnlyCheckedAfterABreak(t *testing.T) {
 
 func TestHeldLocksShareTheirRenewalsAndNeedNoGoroutines(t *testing.T) {
 	const locks = 1000
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		moments := map[time.Duration]bool{}
 		env.serve("a:1", func(s *session) {
 			for token := range uint64(locks) {
@@ -81,7 +81,7 @@ func (w blockedWriter) Write(b []byte) (int, error) {
 }
 
 func TestABlockedLogHandlerStopsNoRenewal(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.client.log.logger = slog.New(slog.NewTextHandler(blockedWriter(env.over), nil))
 		env.serve("a:1", func(s *session) { // each connection ends after one request, which is logged
 			if r, _ := s.next(); r.Op == opX {
@@ -96,7 +96,7 @@ func TestABlockedLogHandlerStopsNoRenewal(t *testing.T) {
 
 func TestAnErrorThatGoesOnIsLoggedNowAndThen(t *testing.T) {
 	var log logBook
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) { s.next(); s.send(proto.AppendMoved(nil, "b:1")) })
 		ctx, cancel := context.WithTimeout(t.Context(), 5*logRepeatEvery/2)
 		defer cancel()
@@ -108,7 +108,7 @@ func TestAnErrorThatGoesOnIsLoggedNowAndThen(t *testing.T) {
 }
 
 func TestRenewalErrSaysWhyBeforeTheLockIsLost(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)); pass(time.Second) })
 		wantErrors(t, env.client.Do(t.Context(), "k", func(_ context.Context, lock *Lock) error {
 			wantErrors(t, lock.RenewalErr())
@@ -124,7 +124,7 @@ func TestRenewalErrSaysWhyBeforeTheLockIsLost(t *testing.T) {
 
 // Each answer comes after the client has sent the renewal again, but well within the lease.
 func TestALateAnswerStillRenews(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			for r, ok := s.next(); ok; r, ok = s.next() {
 				switch r.Op {

@@ -9,7 +9,7 @@ import (
 	"ticketing/test/kit/vanish"
 )
 
-// Wire 3 has no keep-alive frames, so only the kernel's probes cross an idle connection.
+// While a server stalls, only the kernel's probes may cross an idle connection.
 func TestOneLostPacketDoesNotEndAnIdleConnection(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()

@@ -41,12 +41,8 @@ func withCluster(t *testing.T, test func(t *testing.T, c *playedCluster)) {
 		"mapped ports": {addrs, []string{"127.0.0.1:9", "127.0.0.2:9", "127.0.0.3:9"}},
 	} {
 		t.Run(way, func(t *testing.T) {
-			withExtendedEnv(t, known.given, func(t *testing.T, env *testEnv) {
+			withEnv(t, known.given, func(t *testing.T, env *testEnv) {
 				env.useName(threeIPs...)
-				env.greet = func(s *session, _ string) bool { // or the client would dial now and then for an upgrade
-					s.detailed = true
-					return s.handshake()
-				}
 				c := &playedCluster{env: env, addrs: addrs, names: known.names, sessions: map[*session]int{}}
 				for member := range addrs {
 					c.start(member)
@@ -75,12 +71,12 @@ func (c *playedCluster) serve(s *session, member int) {
 		case leader < 0:
 			s.send(proto.AppendError(nil, proto.NoLeader))
 		case leader != member:
-			s.send(proto.AppendMoved(nil, c.names[leader]))
+			s.send(moved(r, c.names[leader]))
 		case r.Op == opX && string(r.Key) == "taken":
 			answer := timedOut(r)
 			time.AfterFunc(takenWait, func() { s.send(answer) })
 		default:
-			s.send(map[proto.Op][]byte{opX: granted(r, 5), proto.OpRenew: kept(r), proto.OpRelease: released(r)}[r.Op])
+			s.send(map[proto.Op][]byte{opX: granted(r, 5), proto.OpRenew: kept(r), proto.OpRelease: released(r), proto.OpRelay: notHeld(r)}[r.Op])
 		}
 	}
 	c.mu.Lock()
@@ -261,7 +257,7 @@ func TestTheOnlySpareIsReplacedSoonAndAFurtherOneSlowly(t *testing.T) {
 }
 
 func TestASpareWhoseProbeIsUnansweredIsDialledAgainAndHoldsUpNoClose(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) { grantAndLeave(s); pass(time.Second) })
 		env.serveInTurn("b:1", (*session).swallow, grantAll)
 		env.mustAcquire()
@@ -276,7 +272,7 @@ func TestASpareWhoseProbeIsUnansweredIsDialledAgainAndHoldsUpNoClose(t *testing.
 
 func TestTheNamedLeaderIsReachedInTheIPVersionOfItsSpare(t *testing.T) {
 	for range 10 { // the spare goes to either version
-		withExtendedEnv(t, []string{"127.0.0.1:1", "both.test:1"}, func(t *testing.T, env *testEnv) {
+		withEnv(t, []string{"127.0.0.1:1", "both.test:1"}, func(t *testing.T, env *testEnv) {
 			env.useName("127.0.0.2", "::1")
 			env.serveInTurn("127.0.0.1:1", func(s *session) { grantAndLeave(s); pass(time.Second) })
 			env.serve("127.0.0.2:1", env.takeOverAt(time.Second/2, "both.test:1"))
@@ -296,7 +292,7 @@ func lead(s *session) {
 }
 
 func TestABalancerWithManyAddressesGetsNoFurtherSpare(t *testing.T) {
-	withExtendedEnv(t, []string{"balancer.test:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"balancer.test:1"}, func(t *testing.T, env *testEnv) {
 		env.useName(threeIPs...)
 		for _, ip := range threeIPs {
 			env.serve(ip+":1", lead)
@@ -309,14 +305,14 @@ func TestABalancerWithManyAddressesGetsNoFurtherSpare(t *testing.T) {
 }
 
 func TestASpareThatABalancerHasTiedToAFormerLeaderIsGivenUp(t *testing.T) {
-	withExtendedEnv(t, []string{"balancer.test:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"balancer.test:1"}, func(t *testing.T, env *testEnv) {
 		env.useName(threeIPs[:2]...)
 		env.serveInTurn("127.0.0.1:1", func(s *session) { grantAndLeave(s); pass(time.Second) })
 		env.serveInTurn("127.0.0.2:1", func(s *session) {
 			s.sendKeepAlives()
 			for r, ok := s.next(); ok; r, ok = s.next() {
 				if r.Op != 0 {
-					s.send(proto.AppendMoved(nil, "127.0.0.9:1"))
+					s.send(moved(r, "127.0.0.9:1"))
 				}
 			}
 		}, lead)
@@ -331,14 +327,13 @@ func TestADialToAFollowerDoesNotOutrunTheProbeOfTheLeaderAgainAndAgain(t *testin
 	for _, tripsPerDial := range []float64{0.7, 1.5, 3.5} {
 		for roundTrip := 200 * time.Millisecond; roundTrip <= time.Second; roundTrip += 50 * time.Millisecond {
 			for _, successor := range memberAddrs[1:] {
-				withExtendedEnv(t, memberAddrs, func(t *testing.T, env *testEnv) {
+				withEnv(t, memberAddrs, func(t *testing.T, env *testEnv) {
 					var isElected atomic.Bool
 					var firstSession atomic.Pointer[session]
 					env.greet = func(s *session, _ string) bool {
 						if isElected.Load() {
 							pass(time.Duration(tripsPerDial * float64(roundTrip)))
 						}
-						s.detailed = true
 						return s.handshake()
 					}
 					for _, addr := range memberAddrs {
@@ -350,9 +345,9 @@ func TestADialToAFollowerDoesNotOutrunTheProbeOfTheLeaderAgainAndAgain(t *testin
 								if isElected.Load() {
 									leader, delay = successor, roundTrip
 								}
-								answer := map[proto.Op][]byte{opX: granted(r, 5), proto.OpRelease: notHeld(r), proto.OpWithdraw: withdrawn(r)}[r.Op]
+								answer := map[proto.Op][]byte{opX: granted(r, 5), proto.OpRelease: notHeld(r), proto.OpRelay: notHeld(r), proto.OpWithdraw: withdrawn(r)}[r.Op]
 								if addr != leader {
-									answer = proto.AppendMoved(nil, "198.51.100.1:9")
+									answer = moved(r, "198.51.100.1:9")
 								}
 								time.AfterFunc(delay, func() { s.send(answer) })
 							}

@@ -28,7 +28,7 @@ func (env *testEnv) slowLookups(d time.Duration) (broken *atomic.Bool) {
 }
 
 func TestSlowLookupsOfAllNamesFitIntoASingleTry(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:2", "c:3"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1", "b:2", "c:3"}, func(t *testing.T, env *testEnv) {
 		env.slowLookups(5 * time.Second)
 		for _, follower := range []string{"127.0.0.1:1", "127.0.0.1:2"} {
 			env.serve(follower, func(s *session) { s.next(); s.send(proto.AppendMoved(nil, "c:3")) })
@@ -41,7 +41,7 @@ func TestSlowLookupsOfAllNamesFitIntoASingleTry(t *testing.T) {
 
 func TestASlowOrBrokenNameServerCostsNoLock(t *testing.T) {
 	for _, lookupTime := range []time.Duration{0, 5 * time.Second} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			broken := env.slowLookups(lookupTime)
 			env.serveInTurn("127.0.0.1:1", func(s *session) { broken.Store(true); s.send(granted(s.want(opX), 5)) }, grantAll)
 			wantErrors(t, env.client.Do(t.Context(), "k", workFor(10*time.Second), WithLease(time.Second)))
@@ -50,16 +50,16 @@ func TestASlowOrBrokenNameServerCostsNoLock(t *testing.T) {
 }
 
 func TestASilentMemberCostsNoShortLock(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.failDials(nil, "b:1")
-		env.serve("a:1", func(s *session) { env.serve("a:1", grantAll); s.send(granted(s.want(opQ), 5)) })
+		env.serve("a:1", func(s *session) { env.serve("a:1", grantAll); s.send(granted(s.want(opX), 5)) })
 		wantErrors(t, env.client.Do(t.Context(), "k", workFor(10*time.Second), WithLease(time.Second)))
 	})
 }
 
 // A server that has waited in vain for the handshake says the same as for a wrong secret.
 func TestAStalledHandshakeIsNotAWrongSecret(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			s.want(opX)
 			pass(10 * time.Second)
@@ -71,7 +71,7 @@ func TestAStalledHandshakeIsNotAWrongSecret(t *testing.T) {
 
 // With mapped ports, members announce addresses that the client does not know.
 func TestAWaiterLeavesAVanishedLeaderWhateverAddressIsAnnounced(t *testing.T) {
-	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", (*session).swallow)
 		env.serveInTurn("b:1", env.takeOverAt(time.Second, "inside:5225"))
 		env.mustAcquire()
@@ -81,7 +81,7 @@ func TestAWaiterLeavesAVanishedLeaderWhateverAddressIsAnnounced(t *testing.T) {
 
 func TestAStalledServerCostsNoWaiterItsPosition(t *testing.T) {
 	const stall = answerTime + 2*time.Second
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			env.serve("a:1", func(s *session) { pass(stall - env.elapsed()); grantAll(s) })
 			waiter, release := s.want(opX), s.want(proto.OpRelease)
@@ -103,7 +103,7 @@ func TestAStalledServerCostsNoWaiterItsPosition(t *testing.T) {
 
 // When a paused process goes on, its alarms ring while the reader takes in the answers.
 func TestAnAnswerThatComesJustAsItIsLateCostsNoWaiterItsPosition(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			waiter := s.want(opX)
 			s.send(notHeld(s.want(proto.OpRelease)))
@@ -117,7 +117,7 @@ func TestAnAnswerThatComesJustAsItIsLateCostsNoWaiterItsPosition(t *testing.T) {
 			result <- err
 		}()
 		synctest.Wait()
-		cn := env.client.main.current.Load()
+		cn := env.client.pool.current.Load()
 		answered := cn.send(probe([]string{"k"}))
 		synctest.Wait()
 		cn.answerIsLate(answered, 0)
@@ -126,7 +126,7 @@ func TestAnAnswerThatComesJustAsItIsLateCostsNoWaiterItsPosition(t *testing.T) {
 }
 
 func TestConfirmingALateGrantEndsWithTheCallsDeadline(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			r := s.want(opX)
 			pass(3 * time.Second)

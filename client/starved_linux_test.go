@@ -99,7 +99,7 @@ func (c lookCounter) SyscallConn() (syscall.RawConn, error) {
 }
 
 func TestAClientThatReadsLateLooksAtItsSocketOnceForAllLocks(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		var lag, looks atomic.Int64
 		env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
 			starved, err := starve(t, require.Value(env.dial(ctx, addr)), &lag)

@@ -24,7 +24,7 @@ func TestWorkIsToldToStopWhileItsLockIsValid(t *testing.T) {
 		"it fails":            {func(context.Context) error { return failed }, []error{ErrLost, ErrUnavailable, failed}},
 		"it is too slow":      {func(context.Context) error { pass(stopBefore); return nil }, []error{ErrLost, ErrUnavailable}},
 	} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", grantAndLeave)
 			err := env.client.Do(t.Context(), "k", func(ctx context.Context, lock *Lock) error {
 				<-ctx.Done()
@@ -44,7 +44,7 @@ func TestWorkIsToldToStopWhileItsLockIsValid(t *testing.T) {
 }
 
 func TestHealthyWorkIsNeverToldToStop(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", answerAfter(time.Second))
 		failed := errors.New("work failed")
 		err := env.client.Do(t.Context(), "k", func(ctx context.Context, _ *Lock) error {
@@ -59,7 +59,7 @@ func TestHealthyWorkIsNeverToldToStop(t *testing.T) {
 }
 
 func TestWorkThatItsCallerHasCancelledWasNotStopped(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantAndLeave)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -75,7 +75,7 @@ func TestWorkThatItsCallerHasCancelledWasNotStopped(t *testing.T) {
 }
 
 func TestRenewalGoesOnAfterTheStopButDoesNotTakeItBack(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantAndLeave)
 		lock := env.mustAcquireWith(AutoRenew(), WithStopBefore(stopBefore))
 		<-lock.Stopping()
@@ -91,7 +91,7 @@ func TestRenewalGoesOnAfterTheStopButDoesNotTakeItBack(t *testing.T) {
 // At the pace for the whole lease, the pause before the next try would often reach past the stop.
 func TestRenewalsHurryBeforeTheStop(t *testing.T) {
 	for range 20 {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", grantAndLeave)
 			time.AfterFunc(lease30-stopBefore-50*time.Millisecond, func() { env.serve("a:1", grantAll) })
 			lock := env.mustAcquireWith(AutoRenew(), WithStopBefore(stopBefore))
@@ -103,7 +103,7 @@ func TestRenewalsHurryBeforeTheStop(t *testing.T) {
 }
 
 func TestAFixedLeaseHasATimeToStop(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", answerAfter(0))
 		lock := env.mustAcquireWith(WithStopBefore(25 * time.Second))
 		pass(2 * time.Second)
@@ -117,7 +117,7 @@ func TestAFixedLeaseHasATimeToStop(t *testing.T) {
 
 func TestStoppingIsClosedWhenTheLockEnds(t *testing.T) {
 	for _, d := range []time.Duration{0, stopBefore} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serve("a:1", grantAll)
 			lock := env.mustAcquireWith(WithStopBefore(d))
 			before := isClosed(lock.Stopping())
@@ -129,7 +129,7 @@ func TestStoppingIsClosedWhenTheLockEnds(t *testing.T) {
 }
 
 func TestWorkDoesNotStartAfterItsTimeToStop(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantAndLeave)
 		requests := env.recordRequests("a:1", lease30-time.Second)
 		wantLoss(t, env.client.Do(t.Context(), "k", func(context.Context, *Lock) error { panic("work has started") }, WithStopBefore(stopBefore)),
@@ -145,7 +145,7 @@ func TestWorkDoesNotStartAfterItsTimeToStop(t *testing.T) {
 }
 
 func TestALeaderThatWasToldToStopCampaignsAgain(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantAndLeave)
 		terms := 0
 		wantErrors(t, env.client.Elect(t.Context(), "k", func(ctx context.Context, _ uint64) error {
@@ -162,7 +162,7 @@ func TestALeaderThatWasToldToStopCampaignsAgain(t *testing.T) {
 }
 
 func TestTheTimeToStopMustFitTheLease(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		for _, options := range [][]AcquireOption{
 			{WithStopBefore(-1)}, {WithStopBefore(DefaultLease)}, {WithStopBefore(DefaultLease/2 + 1), AutoRenew()},
 			{WithStopBefore(time.Second), WithLease(time.Second)},

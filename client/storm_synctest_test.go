@@ -104,7 +104,7 @@ func TestAHolderAsksItsSparesSoonWhileAHandshakeWithTheFormerLeaderHangs(t *test
 		}
 		c.believe(1)
 		c.open(0)[0].nc.Close()
-		if pass(patientHeadStartMax + time.Second); c.env.client.main.current.Load() == nil {
+		if pass(patientHeadStartMax + time.Second); c.env.client.pool.current.Load() == nil {
 			t.Error("the client has not found the new leader")
 		}
 	})

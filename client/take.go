@@ -19,8 +19,6 @@ const PoolKeysMax = proto.PoolMaxKeys
 // Acquires are served in the order of their arrival, and one that waits reserves the free keys that it could
 // have. So small jobs do not starve a large one. In return, a job that needs more keys than can become free blocks
 // its whole pool until its wait ends.
-//
-// With a server before release 1.6.0, the call fails with ErrUnsupported.
 func WithTake(n int) AcquireOption {
 	return func(a *acquireOptions) {
 		if n < 1 || n > SetKeysMax {

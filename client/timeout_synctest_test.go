@@ -10,7 +10,7 @@ import (
 
 func TestTheLeaderTimeoutLimitsEachCall(t *testing.T) {
 	for _, timeout := range []time.Duration{300 * time.Millisecond, 20 * time.Second} {
-		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", grantAndLeave)
 			c, ctx := env.client, t.Context()
 			lock, err := c.Acquire(ctx, "k", WithLease(time.Hour))
@@ -45,14 +45,14 @@ func TestTheLeaderTimeoutMustBePositive(t *testing.T) {
 }
 
 func TestTheLongestLeaderTimeoutDoesNotOverflow(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", answerAfter(time.Second))
 		wantErrors(t, env.client.Do(t.Context(), "k", workFor(0)))
 	}, WithLeaderTimeout(1<<63-1))
 }
 
 func TestTheLeaderTimeoutDoesNotShortenRenewals(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantAndLeave)
 		time.AfterFunc(25*time.Second, func() { env.serve("a:1", answerAfter(time.Second)) })
 		wantErrors(t, env.client.Do(t.Context(), "k", workFor(time.Minute)))
@@ -60,7 +60,7 @@ func TestTheLeaderTimeoutDoesNotShortenRenewals(t *testing.T) {
 }
 
 func TestTheLeaderTimeoutDoesNotShortenTheBacklog(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", grantAndLeave)
 		wantErrors(t, env.client.Do(t.Context(), "k", workFor(0)))
 		requests := env.recordRequests("a:1", DefaultLease-patientPauseMax-time.Second)
@@ -72,7 +72,7 @@ func TestTheLeaderTimeoutDoesNotShortenTheBacklog(t *testing.T) {
 
 // No such call waits for long enough to find its answer late.
 func TestImpatientCallsLeaveADeadConnection(t *testing.T) {
-	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", (*session).swallow, answerQueries)
 		for env.client.Ping(context.Background()) != nil {
 		}

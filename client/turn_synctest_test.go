@@ -13,17 +13,6 @@ import (
 
 const opV = proto.OpAcquireStamped
 
-// withStampsEnv is withJobsEnv with a server that has rules 6.
-func withStampsEnv(t *testing.T, test func(t *testing.T, env *testEnv), options ...Option) {
-	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-		env.greet = func(s *session, _ string) bool {
-			s.stamps = true
-			return s.handshake()
-		}
-		test(t, env)
-	}, options...)
-}
-
 // tellTime answers the question for the log time, and reads the acquire that follows.
 func (s *session) tellTime(logTime, wantStamp uint64) proto.Request {
 	s.t.Helper()
@@ -55,7 +44,7 @@ func (env *testEnv) waitInTurn(arrival *caller.Arrival) (cancel func()) {
 }
 
 func TestEachTryOfAJobHasTheLowestTimeThatItWasTold(t *testing.T) {
-	withStampsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1",
 			func(s *session) { s.want(proto.OpAskTime) },
 			func(s *session) { s.tellTime(50, 50) },
@@ -84,12 +73,13 @@ func TestEachTryOfAJobHasTheLowestTimeThatItWasTold(t *testing.T) {
 
 func TestAJobHasNoStampWithoutAnArrivalOrWithAnOlderServer(t *testing.T) {
 	for _, hasStamps := range []bool{false, true} {
-		with, arrival := withStampsEnv, (*caller.Arrival)(nil)
-		if !hasStamps {
-			with, arrival = withJobsEnv, new(caller.Arrival)
-			arrival.Observe(50) // from another server
-		}
-		with(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			var arrival *caller.Arrival
+			if !hasStamps {
+				env.offer(func(string) proto.Capabilities { return rules5 })
+				arrival = new(caller.Arrival)
+				arrival.Observe(50) // from another server
+			}
 			env.serveInTurn("a:1", func(s *session) {
 				s.send(receiptFor(s.want(opS), 7, "a", time.Hour))
 				s.swallow()
@@ -105,11 +95,10 @@ func TestAJobHasNoStampWithoutAnArrivalOrWithAnOlderServer(t *testing.T) {
 
 func TestAPingTellsAJobItsArrivalIfTheServerHasStamps(t *testing.T) {
 	for _, logTime := range []uint64{50, 0} {
-		with := withStampsEnv
-		if logTime == 0 {
-			with = withJobsEnv
-		}
-		with(t, func(t *testing.T, env *testEnv) {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			if logTime == 0 {
+				env.offer(func(string) proto.Capabilities { return rules5 })
+			}
 			env.serveInTurn("a:1", func(s *session) {
 				if logTime != 0 {
 					s.send(proto.AppendTime(nil, s.want(proto.OpAskTime).Owner, logTime))
@@ -127,7 +116,7 @@ func TestAPingTellsAJobItsArrivalIfTheServerHasStamps(t *testing.T) {
 }
 
 func TestAnAcquireWithoutATakeIgnoresItsTurn(t *testing.T) {
-	withStampsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			s.send(granted(s.want(opX), 7))
 			s.swallow()
@@ -150,7 +139,7 @@ func TestTheQuestionForTheTimeFailsLikeTheAcquire(t *testing.T) {
 		var errs []error
 		var ends []time.Duration
 		for _, arrival := range []*caller.Arrival{nil, new(caller.Arrival)} {
-			withStampsEnv(t, func(t *testing.T, env *testEnv) {
+			withServer(t, func(t *testing.T, env *testEnv) {
 				env.serve("a:1", func(s *session) {
 					s.next()
 					s.send(answer)
@@ -172,7 +161,7 @@ func TestTheQuestionForTheTimeFailsLikeTheAcquire(t *testing.T) {
 }
 
 func TestACancelledQuestionWithdrawsTheEarlierTry(t *testing.T) {
-	withStampsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		first := make(chan proto.Request, 1)
 		env.serveInTurn("a:1", func(s *session) { first <- s.tellTime(50, 50) }, func(s *session) {
 			s.want(proto.OpAskTime)
@@ -186,7 +175,7 @@ func TestACancelledQuestionWithdrawsTheEarlierTry(t *testing.T) {
 }
 
 func TestAJobGivesUpItsOldRequestAndItsGrantBehindItsNewRequest(t *testing.T) {
-	withStampsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			s.sendKeepAlives()
 			s.send(receiptFor(s.tellTime(50, 50), 7, "c", time.Hour))
@@ -213,7 +202,7 @@ func TestAJobGivesUpItsOldRequestAndItsGrantBehindItsNewRequest(t *testing.T) {
 
 func TestAJobInItsTurnIsNotWarnedOfWaitingForItself(t *testing.T) {
 	var log logBook
-	withJobsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantTries)
 		_, err := env.client.TryAcquireSet(t.Context(), abc, WithLease(time.Hour))
 		wantErrors(t, err)
@@ -227,7 +216,7 @@ func TestAJobInItsTurnIsNotWarnedOfWaitingForItself(t *testing.T) {
 }
 
 func TestATryIsReadBeforeAnOlderRequestIsWithdrawnOnAnotherConnection(t *testing.T) {
-	withStampsEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		const delay = time.Second
 		env.serveInTurn("a:1", grantAll, func(s *session) {
 			pass(delay)
@@ -237,7 +226,7 @@ func TestATryIsReadBeforeAnOlderRequestIsWithdrawnOnAnotherConnection(t *testing
 		})
 		cancelOld := env.waitInTurn(nil)
 		synctest.Wait()
-		old := env.client.main.current.Load()
+		old := env.client.pool.current.Load()
 		old.mu.Lock()
 		old.retire(errRetired) // as a relay does when there is a direct way again
 		old.mu.Unlock()

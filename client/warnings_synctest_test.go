@@ -81,7 +81,7 @@ func TestEveryCallThatAWaitingPeriodRefusesIsLogged(t *testing.T) {
 	} {
 		for obstacle, lines := range map[proto.Obstacle]int{proto.ObstacleWaitingPeriod: 1, proto.ObstacleHeld: 0} {
 			t.Run(fmt.Sprint(name, "/", obstacle), func(t *testing.T) {
-				withInspectingEnv(t, func(t *testing.T, env *testEnv) {
+				withServer(t, func(t *testing.T, env *testEnv) {
 					log := withLogOf(env)
 					env.serve("a:1", refuseAll(obstacle))
 					call(env.client)
@@ -94,7 +94,7 @@ func TestEveryCallThatAWaitingPeriodRefusesIsLogged(t *testing.T) {
 }
 
 func TestAWaitingPeriodIsLoggedForTwentyKeysInTenSeconds(t *testing.T) {
-	withInspectingEnv(t, func(t *testing.T, env *testEnv) {
+	withServer(t, func(t *testing.T, env *testEnv) {
 		log := withLogOf(env)
 		env.serve("a:1", refuseAll(proto.ObstacleWaitingPeriod))
 		for round := 1; round <= 2; round++ {

@@ -171,7 +171,7 @@ func capabilities(c proto.Challenge) proto.Capabilities {
 }
 
 func TestRejectedHasNoSpace(t *testing.T) {
-	for _, r := range []proto.Reason{proto.TooManyConnections, proto.ShuttingDown, proto.HTTPPort} {
+	for _, r := range []proto.Reason{proto.TooManyConnections, proto.ShuttingDown} {
 		line := proto.AppendRejected(nil, r)
 		c := proto.Challenge{Nonce: random}
 		n, ok := proto.ParseChallenge(line, &c)

@@ -110,7 +110,7 @@ func TestPageNamesEveryReason(t *testing.T) {
 	page := readPage(t)
 	for _, r := range []proto.Reason{
 		proto.AuthFailed, proto.NoLeader, proto.NotActive, proto.BadFrame, proto.BadKey, proto.BadLease,
-		proto.TooManyConnections, proto.ShuttingDown, proto.HTTPPort,
+		proto.TooManyConnections, proto.ShuttingDown,
 	} {
 		if !strings.Contains(page, "`"+string(r)+"`") {
 			t.Errorf("nothing about %s", r)

@@ -26,7 +26,4 @@ const (
 const (
 	TooManyConnections Reason = "too_many_connections"
 	ShuttingDown       Reason = "shutting_down"
-	// HTTPPort: this is the HTTP port of a server; clients connect elsewhere. Only servers up to
-	// release 1.5.0 send it.
-	HTTPPort Reason = "this_is_the_http_port"
 )

@@ -87,7 +87,7 @@ func warnIfHeldAsName(ctx context.Context, o *output.Streams, c *client.Client, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, nameCheckTimeout)
 	defer cancel()
-	// The acquire goes ahead without an answer, as from a server that is too old for the question.
+	// The acquire goes ahead without an answer.
 	if found, err := c.Inspect(ctx, string(l)); err == nil && found.Holders > 0 {
 		o.Warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, input.AdviceForNames)
 	}

@@ -1,14 +1,13 @@
 package client
 
 import (
-	"fmt"
 	"time"
 
 	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
-// request is what the client asks of a server, in either protocol.
+// request is what the client asks of a server.
 type request struct {
 	op      proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpAskTime, OpRenewHolder or OpFindHolder
 	keys    []string      // sorted
@@ -39,15 +38,14 @@ type request struct {
 	holderID string // in the form of a key; empty if there is none
 
 	// The rest is for acquires.
-	timeout       time.Duration // the caller's whole wait; 0 tries once
-	began         time.Duration // when that wait began, by the client's clock
-	wait          time.Duration // the part of it that the latest try asked for
-	limit         uint16        // the most holders; 0 means any number
-	tries         uint16        // how often it has been sent with this id as an extended request
-	take          uint8         // see WithTake; 0 if the caller has not given it
-	note          []byte
-	atLeast       time.Duration // see WithAtLeast
-	releasesLater bool          // the grant is of no use unless the server accepts OpReleaseLater
+	timeout time.Duration // the caller's whole wait; 0 tries once
+	began   time.Duration // when that wait began, by the client's clock
+	wait    time.Duration // the part of it that the latest try asked for
+	limit   uint16        // the most holders; 0 means any number
+	tries   uint16        // how often it has been sent with this id
+	take    uint8         // see WithTake; 0 if the caller has not given it
+	note    []byte
+	atLeast time.Duration // see WithAtLeast
 
 	turn  *caller.Turn // see turn.go; usually nil
 	stamp uint64       // of the latest try, or 0
@@ -68,6 +66,14 @@ const (
 	probingSpare                   // it asks whether a spare's member leads, and leaves it a spare; see spare_probe.go
 	requestingRelay                // it does that too, and asks a follower to relay the connection; see relay.go
 )
+
+// noToken never holds a lock: tokens start far above it.
+const noToken = proto.ProbeToken
+
+// probe is a request that has no effect, and that only a leader answers.
+func probe(keys []string) request {
+	return request{op: proto.OpRelease, keys: keys[:1], id: noToken, purpose: probing}
+}
 
 // hasEffect reports whether it matters that a try of r may have reached a server.
 func (r *request) hasEffect() bool { return r.purpose == acting }
@@ -93,6 +99,14 @@ func (r *request) findsByHolder() bool {
 // isJobRequest reports whether r needs one of the frames for pools and holder IDs.
 func (r *request) isJobRequest() bool { return r.take != 0 || r.holderID != "" }
 
+// needs returns what a server must offer for r.
+func (r *request) needs() features {
+	if r.isJobRequest() {
+		return jobFeatures
+	}
+	return lockFeatures
+}
+
 // nowFor is the present time, or a little earlier.
 func (c *Client) nowFor(r *request) time.Duration {
 	if r.readAt != 0 {
@@ -101,85 +115,14 @@ func (c *Client) nowFor(r *request) time.Duration {
 	return c.now()
 }
 
-// codec encodes and decodes the frames of one connection. The handshake chooses it.
-type codec interface {
-	features() *features
-	// salt sets the connection's request numbers apart from those of all others. See conn.newNumber.
-	salt() uint64
-	// maxLease is the limit on leases that the server has announced, or 0.
-	maxLease() time.Duration
-	// relays reports whether the server accepts a request for a relay.
-	relays() bool
-	// stamps reports whether the server tells its log time, and accepts acquires with a stamp.
-	stamps() bool
-	// append adds the frame of a call to b, and returns what its answer will echo.
-	append(b []byte, cl *call) ([]byte, replyKey)
-	// parse reads the first frame of b. It returns 0, true if that is incomplete.
-	parse(b []byte, f *serverFrame) (n int, ok bool)
-}
-
-// features describes what a codec can express.
-type features struct {
-	keepAlives bool // both sides send them, so silence means a dead connection
-	renewal    bool
-	sets       bool
-	extended   bool // limits, notes, withdrawal, and retries that replace earlier tries
-	detailed   bool // release later, and refusals that say why
-	inspects   bool
-	jobs       bool // pools and holder IDs
-
-	unit, maxWait, maxLease time.Duration // waits and leases are multiples of unit
-
-	remedy string // how the user gets what is missing
-}
-
-// check returns ErrUnsupported if r cannot be expressed. A note is simply left out.
-func (f *features) check(r *request) error {
-	var missing string
-	switch {
-	case r.isJobRequest() && !f.jobs:
-		if f.renewal {
-			return unsupportedError("pools and holder IDs require rules 5 on the server: install the current ticketd, then run `ticket upgrade`")
-		}
-		missing = "a pool"
-	case (r.op == proto.OpReleaseLater || r.releasesLater) && !f.detailed:
-		if f.renewal {
-			return unsupportedError("a release after a delay " + extendedFeatures.remedy)
-		}
-		missing = "a release after a delay"
-	case r.op == proto.OpInspect && !f.inspects:
-		return unsupportedError("Inspect requires a server newer than release 1.2.0: install the current ticketd, then run `ticket upgrade`")
-	case len(r.keys) > 1 && !f.sets:
-		missing = "a key set"
-	case r.op == proto.OpAcquire && r.limit != 1 && !f.extended:
-		missing = "a key with several holders"
-	case r.op == proto.OpWithdraw && !f.extended:
-		missing = "withdrawal"
-	case r.op == proto.OpKeep && !f.renewal:
-		missing = "renewal"
-	case r.lease%f.unit != 0 || r.lease > f.maxLease:
-		missing = fmt.Sprint("a lease of ", r.lease)
-	case r.timeout%f.unit != 0:
-		missing = fmt.Sprint("a wait of ", r.timeout)
-	default:
-		return nil
-	}
-	return unsupportedError(missing + " " + f.remedy)
-}
-
-// exceeds reports whether f can express more than other, of the same protocol.
-func (f *features) exceeds(other *features) bool {
-	return f.extended && !other.extended || f.detailed && !other.detailed || f.inspects && !other.inspects || f.jobs && !other.jobs
-}
-
-// explains reports whether a server with these features says why it refuses the acquire r. The
+// explains reports whether the server is asked to say why it refuses the acquire r. The
 // HTTP gateway does not ask if it has the choice: it looks up the holder itself, within the rights of its own caller.
-func explains(f *features, r *request) bool { return f.detailed && r.caller == nil || r.isJobRequest() }
+func explains(r *request) bool { return r.caller == nil || r.isJobRequest() }
 
 // replyKey is the number that an answer echoes of its request. Requests with the same replyKey
 // and the same key, such as a renewal and a release of one lock, are answered in order.
 type replyKey struct {
-	op uint64 // a proto.Op, in wire 2 only; renewals and delayed releases count as OpRelease, and all job requests as OpAcquire
+	op uint64 // a proto.Op; renewals and delayed releases count as OpRelease, and all job requests as OpAcquire
 	id uint64
 }
 
@@ -193,15 +136,10 @@ type serverFrame struct {
 	to       replyKey
 	key      []byte // the first key of the request, if the answer echoes it; it aliases the buffer
 	answer
-	forOne, forSet bool  // the answer fits only a request for one key, or for several
-	rejected       error // why the request was not decided
 }
 
 // answers reports whether f is a possible answer to r.
 func (f *serverFrame) answers(r *request) bool {
-	if set := len(r.keys) > 1; set && f.forOne || !set && f.forSet {
-		return false
-	}
 	switch f.op {
 	case proto.ReplyAcquired:
 		return r.op == proto.OpAcquire && !r.isJobRequest()

@@ -168,7 +168,7 @@ public final class Client implements AutoCloseable {
      * @throws HolderConflictException if the ID has several locks at the keys; none is renewed then
      * @throws UnavailableException if no server answered; the renewal may have taken effect
      * @throws LeaseTooLongException if the lease is above the server's limit
-     * @throws ServerTooOldException if the servers are older than release 1.6.0, or have not yet switched to its rules
+     * @throws ServerTooOldException if the servers have not switched to rules 5
      */
     public Receipt renewAs(String holderId, String name, Duration lease) throws InterruptedException {
         return renewAs(holderId, List.of(name), lease);
@@ -189,7 +189,7 @@ public final class Client implements AutoCloseable {
      * @return whether there was a lock. It is no error if there was none
      * @throws HolderConflictException if the ID has several locks at the keys; nothing has changed then
      * @throws UnavailableException if no server answered; the release may have taken effect, and is not repeated in the background
-     * @throws ServerTooOldException if the servers are older than release 1.6.0, or have not yet switched to its rules
+     * @throws ServerTooOldException if the servers have not switched to rules 5
      */
     public boolean releaseAs(String holderId, String name) {
         return releaseAs(holderId, List.of(name));
@@ -219,7 +219,6 @@ public final class Client implements AutoCloseable {
      *
      * @throws DeniedException if the secret has no right to read the key
      * @throws LockHeldException if the servers are in a waiting period, and an earlier holder may still be at work
-     * @throws ServerTooOldException if the leader is older than release 1.3.0
      * @throws UnavailableException if no server answered
      */
     public Inspection inspect(String name) throws InterruptedException {

@@ -21,11 +21,9 @@ final class Greetings {
         wasAccepted = true;
     }
 
-    /** Records the first line of a connection. A rejection is a greeting too, but the word of an older server's HTTP port is none. */
-    void received(String line) {
-        if (line.startsWith("sha256 ") || line.equals("too_many_connections") || line.equals("shutting_down")) {
-            wasGreeted = true;
-        }
+    /** Records that an address has sent a challenge or a rejection. */
+    void greeted() {
+        wasGreeted = true;
     }
 
     /** Records a failure of TLS. A rejected certificate explains the lack of a greeting, even at the right port. */

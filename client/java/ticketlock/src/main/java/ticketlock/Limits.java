@@ -12,7 +12,7 @@ final class Limits {
     static final long LEASE_MIN = 50 * MILLISECOND;
     static final long LEASE_MAX = 0xFFFF_FFFFL * MILLISECOND;
 
-    /** How long the answers may take that are under way when a connection or the client is closed. */
+    /** How long the answers may take that are under way when the client is closed. */
     static final long LINGER_TIME = 2 * SECOND;
     /** How often the client asks for a thread again while the process can start none. */
     static final long THREAD_RETRY_EVERY = 100 * MILLISECOND;

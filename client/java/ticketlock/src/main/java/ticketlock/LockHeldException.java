@@ -18,7 +18,7 @@ public final class LockHeldException extends LockException {
                 + Clock.describe(remainingMillis) + ", so that any earlier lease can end", null);
     }
 
-    /** Returns who was in the way. It is empty if only earlier waiters were, or if the server is older than release 1.2.0. */
+    /** Returns who was in the way. It is empty if only earlier waiters were, or in a waiting period. */
     public Optional<Holder> holder() {
         return Optional.ofNullable(holder);
     }

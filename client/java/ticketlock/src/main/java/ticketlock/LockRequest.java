@@ -81,8 +81,7 @@ public final class LockRequest {
 
     /**
      * Makes the names a pool: the request locks any this many of them, from 1 to 16, all at once. {@link Held#names} says which it has
-     * got. It cannot be combined with {@link #shared} or a {@link #limit}, and needs servers of release 1.6.0. For more than 16 names,
-     * begin with {@link Client#pool}.
+     * got. It cannot be combined with {@link #shared} or a {@link #limit}. For more than 16 names, begin with {@link Client#pool}.
      *
      * <p>Requests are served in the order of their arrival, and one that waits reserves the free keys that it could have. So one that
      * needs more keys than can become free blocks its whole pool until its wait ends.
@@ -185,7 +184,7 @@ public final class LockRequest {
      * @throws IllegalArgumentException if the ID is empty, the request has no {@link #lease}, or it has an option that needs a {@link Held}
      * @throws SupersededException if a later acquire or a release with this ID has ended the wait
      * @throws HolderConflictException if the ID holds or waits for any of the keys with other keys, another limit or another take
-     * @throws ServerTooOldException if the servers are older than release 1.6.0, or have not yet switched to its rules
+     * @throws ServerTooOldException if the servers have not switched to rules 5
      */
     public Receipt acquireAs(String holderId) throws InterruptedException {
         Options forHolder = new Options(options);

@@ -1,6 +1,5 @@
 package ticketlock;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -10,13 +9,6 @@ import org.junit.jupiter.api.Test;
 /** What the exception says when no leader has served a call. */
 class CausesTest extends Scene {
     private static final String FULL = "too_many_connections";
-
-    private static void sendInPlaceOfChallenge(FakeServer server, String line) throws Exception {
-        try (Socket socket = server.stallNextDial()) {
-            socket.getOutputStream().write((line + "\n").getBytes(UTF_8));
-            socket.getInputStream().readAllBytes(); // the client closes when it has dealt with the line
-        }
-    }
 
     private UnavailableException giveUp(Caller<Void> caller) throws Exception {
         pass(Timers.RETRY_TIME);
@@ -33,7 +25,7 @@ class CausesTest extends Scene {
     void aFollowersRedirectDoesNotReplaceTheLeadersFailure() throws Exception {
         setName(a, b);
         Caller<Void> ping = Caller.running(client::ping);
-        sendInPlaceOfChallenge(a, FULL);
+        a.greetNextDial(FULL);
         pass(SECOND);
         redirect(b, "a.test");
         UnavailableException error = giveUp(ping);
@@ -45,7 +37,7 @@ class CausesTest extends Scene {
     @Test
     void aRedirectThroughALoadBalancerDoesNotReplaceItEither() throws Exception {
         Caller<Void> ping = Caller.running(client::ping);
-        sendInPlaceOfChallenge(a, FULL);
+        a.greetNextDial(FULL);
         pass(SECOND);
         redirect(a, "b.test");
         String message = giveUp(ping).getMessage();
@@ -57,7 +49,7 @@ class CausesTest extends Scene {
         setName(a, b);
         b.close();
         Caller<Void> ping = Caller.running(client::ping);
-        sendInPlaceOfChallenge(a, FULL);
+        a.greetNextDial(FULL);
         pass(SECOND);
         awaitWarning("refused");
         String message = giveUp(ping).getMessage();
@@ -66,9 +58,12 @@ class CausesTest extends Scene {
     }
 
     @Test
-    void theHttpPortIsSuggestedAfterTheWordOfAnOlderServer() throws Exception {
+    void theHttpPortIsSuggestedWithoutAGreeting() throws Exception {
         Caller<Void> ping = Caller.running(client::ping);
-        sendInPlaceOfChallenge(a, "this_is_the_http_port");
+        try (Socket silent = a.stallNextDial()) {
+            silent.shutdownOutput();
+            silent.getInputStream().readAllBytes(); // the client closes when it has dealt with the end
+        }
         String message = giveUp(ping).getMessage();
         assertTrue(message.contains("HTTP port"), message);
     }
@@ -76,7 +71,7 @@ class CausesTest extends Scene {
     @Test
     void theHttpPortIsSuggestedAfterAnAnswerInHttp() throws Exception {
         Caller<Void> ping = Caller.running(client::ping);
-        sendInPlaceOfChallenge(a, "HTTP/1.1 400 Bad Request\r");
+        a.greetNextDial("HTTP/1.1 400 Bad Request\r");
         String message = ping.failsWith(LockException.class).getMessage();
         assertTrue(message.contains("HTTP port"), message);
     }

@@ -2,7 +2,6 @@ package ticketlock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -34,15 +33,15 @@ class ClientTest {
     private FakeServer server;
     private Client client;
 
-    private LockRequest request(String nonceSuffix) throws IOException {
-        server = new FakeServer(nonceSuffix);
+    private LockRequest request() throws IOException {
+        server = new FakeServer();
         client = server.client().build(clock, InetAddress::getAllByName, new Threads());
         return client.lock("k").lease(HOUR);
     }
 
-    private Held hold(LockRequest request, char op) throws Exception {
+    private Held hold(LockRequest request) throws Exception {
         Caller<Held> caller = new Caller<>(request::acquire);
-        server.answer(server.expect(op), 'A');
+        server.answer(server.expect('X'), 'A');
         return caller.get();
     }
 
@@ -71,51 +70,42 @@ class ClientTest {
 
     @Test
     void aRefusalNamesTheWaitingPeriod() throws Exception {
-        Caller<Held> caller = new Caller<>(request(".d.q").tryOnce()::acquire);
+        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
         server.refuse(server.expect('X'), Reply.OBSTACLE_WAITING_PERIOD);
         assertTrue(caller.failsWith(LockHeldException.class).getMessage().contains("grant no lock for another 1.5 s"));
     }
 
     @Test
     void aLockWithoutANoteNamesTheProcess() throws Exception {
-        LockRequest request = request(".q");
+        LockRequest request = request();
         new Caller<>(request::acquire);
-        String text = server.expect('Q').text();
+        String text = server.expect('X').text();
         assertTrue(text.matches("k [^ @]+@[^ @]+ pid " + ProcessHandle.current().pid()), text);
         new Caller<>(request.note("")::acquire);
-        assertEquals("k", server.expect('Q').text());
+        assertEquals("k", server.expect('X').text());
     }
 
     @Test
-    void aServerWithoutNotesGetsNone() throws Exception {
-        new Caller<>(request("")::acquire);
-        assertEquals("k", server.expect('A').text());
-    }
-
-    @Test
-    void aRetryKeepsItsNumberUnlessServersHaveListedIt() throws Exception {
-        Caller<Held> caller = new Caller<>(request("")::acquire);
-        long listed = server.expect('A').id();
-        assertEquals(listed, nextTry('A').id());
-        server.nonceSuffix = ".q";
-        long secret = nextTry('Q').id();
-        assertNotEquals(listed, secret);
-        Frame last = nextTry('Q');
-        assertEquals(secret, last.id());
+    void aRetryKeepsItsNumber() throws Exception {
+        Caller<Held> caller = new Caller<>(request()::acquire);
+        long number = server.expect('X').id();
+        assertEquals(number, nextTry().id());
+        Frame last = nextTry();
+        assertEquals(number, last.id());
         server.answer(last, 'A');
         caller.get();
     }
 
-    private Frame nextTry(char op) throws Exception {
+    private Frame nextTry() throws Exception {
         server.hangUp();
-        Caller<Frame> repeated = new Caller<>(() -> server.expect(op));
+        Caller<Frame> repeated = new Caller<>(() -> server.expect('X'));
         passTimeUntil(repeated);
         return repeated.get();
     }
 
     @Test
     void anInterruptWithdrawsTheAcquire() throws Exception {
-        Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
+        Caller<Held> caller = new Caller<>(request()::acquire);
         Frame acquire = server.expect('X');
         caller.thread.interrupt();
         caller.failsWith(InterruptedException.class);
@@ -126,8 +116,8 @@ class ClientTest {
 
     @Test
     void anInterruptedThreadStillReleasesAndLeavesTheConnectionOpen() throws Exception {
-        LockRequest request = request(".d.q");
-        Held held = hold(request, 'X');
+        LockRequest request = request();
+        Held held = hold(request);
         Caller<Boolean> caller = new Caller<>(() -> {
             Thread.currentThread().interrupt();
             held.close();
@@ -136,14 +126,14 @@ class ClientTest {
         server.answer(server.expect('R'), 'R');
         assertTrue(caller.get());
         held.close();
-        assertTrue(hold(request, 'X').isValid());
+        assertTrue(hold(request).isValid());
     }
 
     @Test
     void closingTheClientEndsAWaitAndTellsHolders() throws Exception {
-        LockRequest request = request(".d.q");
+        LockRequest request = request();
         CountDownLatch told = new CountDownLatch(1);
-        hold(request, 'X').onLost(told::countDown);
+        hold(request).onLost(told::countDown);
         Caller<Held> waiter = new Caller<>(request::acquire);
         server.expect('X');
         Caller<Void> closing = Caller.running(client::close);
@@ -156,7 +146,7 @@ class ClientTest {
 
     @Test
     void validityIsAskedOfTheClock() throws Exception {
-        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        Held held = hold(request().renewOnlyOnRequest());
         assertTrue(held.remaining().compareTo(HOUR.minusSeconds(7)) < 0, "the lease must be shortened for drift");
         clock.now += held.remaining().toNanos() - 1;
         assertTrue(held.isValid());
@@ -171,7 +161,7 @@ class ClientTest {
 
     @Test
     void aRenewalOnRequestCountsFromWhenItWasSent() throws Exception {
-        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        Held held = hold(request().renewOnlyOnRequest());
         Caller<Duration> caller = new Caller<>(() -> {
             held.renew(HOUR.multipliedBy(2));
             return held.remaining();
@@ -184,7 +174,7 @@ class ClientTest {
 
     @Test
     void aLateRenewalStillCounts() throws Exception {
-        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        Held held = hold(request().renewOnlyOnRequest());
         Caller<Duration> caller = new Caller<>(() -> {
             held.renew(HOUR.multipliedBy(2));
             return held.remaining();
@@ -202,7 +192,7 @@ class ClientTest {
 
     @Test
     void aBreakChecksALockOnRequestWithoutProlongingIt() throws Exception {
-        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        Held held = hold(request().renewOnlyOnRequest());
         CountDownLatch lost = new CountDownLatch(1);
         held.onLost(lost::countDown);
         server.hangUp();
@@ -216,7 +206,7 @@ class ClientTest {
 
     @Test
     void aJumpOfTheWallClockLosesNothingIfTheServerConfirms() throws Exception {
-        Held held = hold(request(".d.q"), 'X');
+        Held held = hold(request());
         clock.wall += 2 * HOUR.toNanos();
         assertFalse(held.isValid());
         Caller<Void> checking = Caller.running(held::check);
@@ -227,17 +217,17 @@ class ClientTest {
 
     @Test
     void aSuspendIsNoticedWithoutBeingAskedAndACallbackThatBlocksStopsNoRenewal() throws Exception {
-        LockRequest request = request(".d.q");
+        LockRequest request = request();
         Semaphore entered = new Semaphore(0);
         Semaphore mayReturn = new Semaphore(0);
-        hold(request, 'X').onLost(() -> {
+        hold(request).onLost(() -> {
             entered.release();
             mayReturn.acquireUninterruptibly();
         });
         clock.wall += 2 * HOUR.toNanos();
         server.answer(server.expect('P'), 'N');
         entered.acquire();
-        hold(request, 'X');
+        hold(request);
         clock.now += HOUR.toNanos() / 1000;
         clock.wall += HOUR.toNanos();
         server.answer(server.expect('P'), 'K');
@@ -245,15 +235,8 @@ class ClientTest {
     }
 
     @Test
-    void releaseAfterLeavesTheLockHeldIfTheServerIsTooOld() throws Exception {
-        Held held = hold(request(".q"), 'Q');
-        assertThrows(ServerTooOldException.class, () -> held.releaseAfter(HOUR));
-        assertTrue(held.isValid());
-    }
-
-    @Test
     void aRenewalOnRequestIsNotRepeatedAfterAReleaseLater() throws Exception {
-        Held held = hold(request(".d.q"), 'X');
+        Held held = hold(request());
         Caller<Void> renewing = new Caller<>(() -> {
             held.renew(HOUR);
             return null;
@@ -271,7 +254,7 @@ class ClientTest {
 
     @Test
     void closingTheClientGivesBackAGrantThatNoCallerHasYet() throws Exception {
-        Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
+        Caller<Held> caller = new Caller<>(request()::acquire);
         Frame acquire = server.expect('X');
         Semaphore entered = new Semaphore(0);
         Semaphore mayGoOn = new Semaphore(0);
@@ -298,7 +281,7 @@ class ClientTest {
     /** An interrupt closes the channel that its thread is using, and a FileChannel then waits for the disk. */
     @Test
     void anInterruptThatBlocksStopsNoOtherLock() throws Exception {
-        LockRequest request = request(".d.q");
+        LockRequest request = request();
         Semaphore entered = new Semaphore(0);
         Semaphore mayReturn = new Semaphore(0);
         FutureTask<Held> acquiring = new FutureTask<>(request.interruptOnLoss()::acquire);
@@ -315,7 +298,7 @@ class ClientTest {
         server.answer(server.expect('P'), 'N');
         entered.acquire();
         try {
-            assertTrue(hold(request, 'X').isValid());
+            assertTrue(hold(request).isValid());
         } finally {
             mayReturn.release();
         }
@@ -324,7 +307,7 @@ class ClientTest {
     /** Before Java 24, a virtual thread that waits on a monitor keeps its carrier. Thread.join waits in that way. */
     @Test
     void closingDoesNotWaitOnAMonitor() throws Exception {
-        Caller<Held> waiter = new Caller<>(request(".d.q")::acquire);
+        Caller<Held> waiter = new Caller<>(request()::acquire);
         server.expect('X');
         Caller<Void> closing = Caller.running(client::close);
         waiter.failsWith(ClientClosedException.class);
@@ -339,7 +322,7 @@ class ClientTest {
 
     @Test
     void anUnsetVariableKeepsTheAddressesThatWereGivenInCode() throws Exception {
-        server = new FakeServer(".d.q");
+        server = new FakeServer();
         Client.Builder builder = server.client();
         Environment.apply(Map.of("TICKET_ADDR", " "), builder);
         client = builder.build(clock, InetAddress::getAllByName, new Threads());
@@ -349,22 +332,8 @@ class ClientTest {
     }
 
     @Test
-    void aServerWithoutWithdrawalGetsItsLateGrantBack() throws Exception {
-        Caller<Held> caller = new Caller<>(request("")::acquire);
-        Frame acquire = server.expect('A');
-        caller.thread.interrupt();
-        caller.failsWith(InterruptedException.class);
-        server.expectEnd();
-        server.answer(acquire, 'A');
-        server.hangUp();
-        Frame release = server.expect('R');
-        assertEquals(FakeServer.TOKEN, release.id());
-        server.answer(release, 'R');
-    }
-
-    @Test
     void aMalformedFrameFailsTheCall() throws Exception {
-        Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
+        Caller<Held> caller = new Caller<>(request()::acquire);
         server.expect('X');
         server.send("?\n");
         assertTrue(caller.failsWith(LockException.class).getMessage().startsWith("protocol error"));

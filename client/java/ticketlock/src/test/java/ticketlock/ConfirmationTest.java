@@ -211,7 +211,7 @@ class ConfirmationTest extends Scene {
     @Test
     void aNewLimitOnLeasesLeavesTheDeadline() throws Exception {
         Held held = grantedAfter(WAIT, fixed());
-        a.nonceSuffix = ".m5000.d.q";
+        a.nonceSuffix = FakeServer.withMaxLease(5000);
         a.hangUp();
         answer(a, expectRenewal(a, Limits.LEASE_MIN), 'K');
         passUntil(HALF);

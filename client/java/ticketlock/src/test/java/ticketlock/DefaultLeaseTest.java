@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 /** The calls for a default lease that the conformance suite does not make. */
 class DefaultLeaseTest extends Scene {
     private static final long LIMIT = 6 * SECOND;
-    private static final String LIMITED = ".m6000.d.q";
-    private static final String UNLIMITED = ".d.q";
+    private static final String LIMITED = FakeServer.withMaxLease(6000);
+    private static final String UNLIMITED = FakeServer.TODAY;
 
     private void answerRenewal(long lease, char op) throws Exception {
         FakeServer.Frame renewal = a.expect('P');

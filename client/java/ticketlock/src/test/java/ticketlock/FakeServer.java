@@ -18,6 +18,12 @@ import javax.net.ServerSocketFactory;
 /** A server that the test plays by hand, one frame at a time. */
 final class FakeServer implements AutoCloseable {
     static final long TOKEN = 42;
+    /** How the nonce of a member of today's cluster ends. See proto/handshake.go. */
+    static final String TODAY = ".ijsr.d.q";
+    /** The same for a cluster that stays on rules 4. */
+    static final String RULES_4 = ".ir.d.q";
+    /** The same for a member that has yet to apply its first log entry. */
+    static final String BARE = "";
     private static final int DIGEST_LINE_BYTES = 44;
 
     /** A request, with its number or token. */
@@ -28,29 +34,34 @@ final class FakeServer implements AutoCloseable {
     }
 
     /** What the next connection offers. */
-    volatile String nonceSuffix;
+    volatile String nonceSuffix = TODAY;
 
     private final ServerSocket listener;
     private Socket socket;
     private DataInputStream in;
 
-    FakeServer(String nonceSuffix) throws IOException {
-        this(nonceSuffix, InetAddress.getLoopbackAddress(), 0, ServerSocketFactory.getDefault());
+    FakeServer() throws IOException {
+        this(InetAddress.getLoopbackAddress(), 0, ServerSocketFactory.getDefault());
     }
 
-    FakeServer(String nonceSuffix, InetAddress ip, int port, ServerSocketFactory sockets) throws IOException {
-        this(nonceSuffix, sockets.createServerSocket(port, 50, ip));
+    FakeServer(InetAddress ip, int port, ServerSocketFactory sockets) throws IOException {
+        this(sockets.createServerSocket(port, 50, ip));
         listener.setSoTimeout(60_000);
     }
 
-    private FakeServer(String nonceSuffix, ServerSocket listener) {
-        this.nonceSuffix = nonceSuffix;
+    private FakeServer(ServerSocket listener) {
         this.listener = listener;
+    }
+
+    /** Returns the suffix of today's server with this --max-lease. */
+    static String withMaxLease(long millis) {
+        return TODAY.replace(".d.q", "m" + millis + ".d.q");
     }
 
     /** Waits for a further connection to this server, and returns a server that plays that one. */
     FakeServer another() throws IOException {
-        FakeServer other = new FakeServer(nonceSuffix, listener);
+        FakeServer other = new FakeServer(listener);
+        other.nonceSuffix = nonceSuffix;
         other.awaitConnection();
         return other;
     }
@@ -90,18 +101,23 @@ final class FakeServer implements AutoCloseable {
         char op = (char) got;
         ByteBuffer header = ByteBuffer.wrap(in.readNBytes(switch (op) {
             case 'S' -> 23;
-            case 'Q', 'X' -> 21;
+            case 'X' -> 21;
             case 'U' -> 13;
-            case 'A', 'P', 'D' -> 12;
-            case 'K' -> 10;
+            case 'P', 'D' -> 12;
             case 'O' -> 9;
+            case 'Y' -> 1;
             default -> 8;
         }));
         StringBuilder text = new StringBuilder();
         for (int next = in.readUnsignedByte(); next != '\n'; next = in.readUnsignedByte()) {
             text.append((char) next);
         }
-        return new Frame(op, header, header.getLong(op == 'Q' || op == 'X' || op == 'S' ? 8 : op == 'A' ? 4 : 0), text.toString());
+        long id = switch (op) {
+            case 'X', 'S' -> header.getLong(8);
+            case 'Y' -> Request.NO_TOKEN;
+            default -> header.getLong(0);
+        };
+        return new Frame(op, header, id, text.toString());
     }
 
     void awaitConnection() throws IOException {
@@ -126,6 +142,14 @@ final class FakeServer implements AutoCloseable {
         Socket stalled = listener.accept();
         stalled.setSoTimeout(60_000);
         return stalled;
+    }
+
+    /** Sends this line to the next dial, and returns all that the client has sent once it has closed that connection. */
+    String greetNextDial(String line) throws IOException {
+        try (Socket dial = stallNextDial()) {
+            dial.getOutputStream().write((line + "\n").getBytes(UTF_8));
+            return new String(dial.getInputStream().readAllBytes(), UTF_8);
+        }
     }
 
     /** Fails if a request has arrived. */

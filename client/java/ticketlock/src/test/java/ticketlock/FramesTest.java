@@ -39,9 +39,9 @@ class FramesTest {
         }
     }
 
-    private static void assertWrites(String name, Request request, long wait, Features features) {
+    private static void assertWrites(String name, Request request, long wait) {
         ByteBuffer out = ByteBuffer.allocate(Frames.REQUEST_BYTES_MAX);
-        Frames.write(out, request, wait, features, Limits.FOREVER);
+        Frames.write(out, request, wait, Limits.FOREVER);
         assertArrayEquals(VECTORS.get(name), Arrays.copyOf(out.array(), out.position()), name);
     }
 
@@ -57,22 +57,16 @@ class FramesTest {
 
     @Test
     void writesRequests() {
-        assertWrites("c acquire", request(Kind.ACQUIRE, 0x1122334455667788L, 30 * SECOND, "order-1"), 5 * SECOND, Features.BASIC);
-        assertWrites("c acquire, all limits", request(Kind.ACQUIRE, -1, 65535 * SECOND, "k"), 65535 * SECOND, Features.BASIC);
-        assertWrites("c acquire, utf-8", request(Kind.ACQUIRE, 1, 30 * SECOND, "주문/1"), 0, Features.BASIC);
-        assertWrites("c release", request(Kind.RELEASE, 42, 0, "order-1"), 0, Features.BASIC);
-        assertWrites("c keep", request(Kind.RENEW, 42, 30 * SECOND, "order-1"), 30 * SECOND, Features.BASIC);
-        assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 1500 * MILLISECOND, Features.EXTENDED);
-        assertWrites("c withdraw", request(Kind.WITHDRAW, 7, 0, "k"), 0, Features.EXTENDED);
-        assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 0, "k"), 1500 * MILLISECOND, Features.DETAILED);
-        assertWrites("c inspect", request(Kind.INSPECT, 7, 0, "k"), 0, Features.INSPECTING);
+        assertWrites("c release", request(Kind.RELEASE, 42, 0, "order-1"), 0);
+        assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 1500 * MILLISECOND);
+        assertWrites("c withdraw", request(Kind.WITHDRAW, 7, 0, "k"), 0);
+        assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 0, "k"), 1500 * MILLISECOND);
+        assertWrites("c inspect", request(Kind.INSPECT, 7, 0, "k"), 0);
         Request set = request(Kind.ACQUIRE, 7, 50 * MILLISECOND, "l", "k");
         set.limit = 3;
         set.tries = 1;
         set.note = Frames.note("a b");
-        assertWrites("c extended acquire", set, 5 * SECOND, Features.EXTENDED);
-        assertWrites("c detailed acquire", set, 5 * SECOND, Features.DETAILED);
-        assertWrites("c detailed acquire", set, 5 * SECOND, Features.INSPECTING);
+        assertWrites("c detailed acquire", set, 5 * SECOND);
         assertArrayEquals(VECTORS.get("c digest"), Frames.digest("secret", "aB3dEf_g"));
     }
 
@@ -86,14 +80,14 @@ class FramesTest {
 
     @Test
     void writesJobRequests() {
-        assertWrites("c pool", jobRequest(Kind.ACQUIRE, 2, null, "", "c", "a", "b"), 1500 * MILLISECOND, Features.JOBS);
+        assertWrites("c pool", jobRequest(Kind.ACQUIRE, 2, null, "", "c", "a", "b"), 1500 * MILLISECOND);
         Request semaphore = jobRequest(Kind.ACQUIRE, 0, "j1", "x y", "a");
         semaphore.limit = 3;
         semaphore.tries = 10;
-        assertWrites("c holder", semaphore, 0, Features.JOBS);
-        assertWrites("c pool and holder", jobRequest(Kind.ACQUIRE, 1, "j1", "j1", "a", "b"), Limits.FOREVER, Features.JOBS);
-        assertWrites("c renew by holder", jobRequest(Kind.RENEW_HOLDER, 0, "j1", "", "a", "b"), 0, Features.JOBS);
-        assertWrites("c find by holder", jobRequest(Kind.FIND_HOLDER, 0, "j1", "", "a"), 0, Features.JOBS);
+        assertWrites("c holder", semaphore, 0);
+        assertWrites("c pool and holder", jobRequest(Kind.ACQUIRE, 1, "j1", "j1", "a", "b"), Limits.FOREVER);
+        assertWrites("c renew by holder", jobRequest(Kind.RENEW_HOLDER, 0, "j1", "", "a", "b"), 0);
+        assertWrites("c find by holder", jobRequest(Kind.FIND_HOLDER, 0, "j1", "", "a"), 0);
     }
 
     @Test
@@ -138,11 +132,14 @@ class FramesTest {
     }
 
     @Test
-    void readsTheLettersOfANonce() {
-        Map.of("if", Features.BASIC, "if.f", Features.BASIC, "if.i.q", Features.EXTENDED, "if.d.q", Features.DETAILED,
-                "if.f.d.q", Features.DETAILED, "if.i.d.q", Features.INSPECTING, "if.zfi.d.q", Features.INSPECTING,
-                "j.i.d.q", Features.INSPECTING, "if.j.d.q", Features.DETAILED, "if.ijm50.d.q", Features.JOBS)
-                .forEach((nonce, features) -> assertEquals(features, Features.of(nonce), nonce));
+    void readsTheLettersOfANonce() throws IOException {
+        for (String nonce : List.of("if", "if.f", "if.i.q", "if.d.q", "if.f.d.q", "if.j.d.q")) {
+            assertThrows(IOException.class, () -> Features.of(nonce), nonce);
+        }
+        for (String nonce : List.of("if.i.d.q", "if.zfi.d.q", "j.i.d.q")) {
+            assertEquals(Features.BASE, Features.of(nonce), nonce);
+        }
+        assertEquals(Features.JOBS, Features.of("if.ijm50.d.q"));
         Map.of("if", false, "is-full-x.d.q", false, "if.i.d.q", false, "x.f", true, "x.f.q", true, "x.if.d.q", true)
                 .forEach((nonce, full) -> assertEquals(full, Features.hasLetter(nonce, 'f'), nonce));
     }

@@ -105,7 +105,7 @@ class FuzzTest {
 
     @Provide
     Arbitrary<String> greetings() {
-        return damaged(List.of("sha256 aB3dEf_g.d.q\n", "this_is_the_http_port\n", "HTTP/1.1 400 Bad Request\r\n"));
+        return damaged(List.of("sha256 aB3dEf_g.ijsr.d.q\n", "too_many_connections\n", "HTTP/1.1 400 Bad Request\r\n"));
     }
 
     /** Starts from a certificate that the JDK trusts. */

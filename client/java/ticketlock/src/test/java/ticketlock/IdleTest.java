@@ -67,7 +67,7 @@ class IdleTest extends Scene {
     /** A server answers a renewal above its limit with "not held", although it still has the grant. */
     @Test
     void aGrantKeepsItsConnectionOpenAfterARenewalThatWasTooLong() throws Exception {
-        a.nonceSuffix = ".m" + HOUR.toMillis() + ".d.q";
+        a.nonceSuffix = FakeServer.withMaxLease(HOUR.toMillis());
         Held held = hold(request().renewOnlyOnRequest(), a);
         Caller<Void> byHandle = Caller.running(() -> held.renew(HOUR.plusMillis(1)));
         a.answer(a.expect('P'), 'N');

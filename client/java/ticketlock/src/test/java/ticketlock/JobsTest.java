@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -26,11 +25,6 @@ class JobsTest extends Scene {
             events.add(event);
             clock.wall += observerTime;
         });
-    }
-
-    @BeforeEach
-    void offerJobs() {
-        a.nonceSuffix = ".ij.d.q";
     }
 
     private Caller<Receipt> acquireAsJob() {
@@ -119,7 +113,7 @@ class JobsTest extends Scene {
 
     @Test
     void aRenewalAboveTheLimitNamesIt() throws Exception {
-        a.nonceSuffix = ".ijm60000.d.q";
+        a.nonceSuffix = FakeServer.withMaxLease(60_000);
         Caller<Receipt> caller = new Caller<>(() -> client.renewAs("job", "k", HOUR));
         a.answer(a.expect('U'), 'B');
         assertEquals(Duration.ofMinutes(1), caller.failsWith(LeaseTooLongException.class).maxLease());

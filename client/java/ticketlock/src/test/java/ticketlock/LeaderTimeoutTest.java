@@ -31,7 +31,6 @@ class LeaderTimeoutTest extends Scene {
 
     @Test
     void itLimitsAnInspection() throws Exception {
-        a.nonceSuffix = ".i.d.q";
         endsAfter(SECOND, 'I', () -> client.inspect("k")).failsWith(UnavailableException.class);
     }
 
@@ -71,8 +70,7 @@ class LeaderTimeoutTest extends Scene {
     }
 
     @Test
-    void aPingWorksWithTheOldestServer() throws Exception {
-        a.nonceSuffix = "";
+    void aPingReturnsOnceALeaderAnswers() throws Exception {
         Caller<Void> ping = Caller.running(client::ping);
         a.answer(a.expect('R'), 'N');
         ping.get();

@@ -32,7 +32,7 @@ class MemoryTest {
     @BeforeEach
     void startServer() throws IOException {
         logger.setFilter(record -> false);
-        server = new FakeServer(".d.q");
+        server = new FakeServer();
         new Caller<Void>(this::serveNextConnection);
     }
 

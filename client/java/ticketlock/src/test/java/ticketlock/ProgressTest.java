@@ -251,7 +251,6 @@ class ProgressTest extends Scene {
 
     @Test
     void aConnectionThatHasCarriedRequestsIsNotAskedForARelay() throws Exception {
-        a.nonceSuffix = ".r.d.q";
         holdWithSpare(shortLease());
         Frame late = expectRenewal();
         passAlive(Timers.ANSWER_TIME, b);

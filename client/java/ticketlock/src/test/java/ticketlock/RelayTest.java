@@ -283,7 +283,7 @@ class RelayTest extends Scene {
         assertTrue(runUntil(() -> !cluster.asked.isEmpty(), Timers.DIAL_LIMIT + 2 * Timers.BACKOFF_MAX));
         for (Session session : cluster.open()) {
             if (session.member == first) {
-                session.send("sha256 nonce\nEauth_failed\n");
+                session.send("sha256 nonce" + FakeServer.TODAY + "\nEauth_failed\n");
             }
         }
         run(2 * Timers.BACKOFF_MAX);
@@ -312,7 +312,7 @@ class RelayTest extends Scene {
     @Test
     void aServerThatOffersNoRelayIsNotAsked() throws Exception {
         give(List.of(second));
-        second.nonceSuffix = ".ij.d.q";
+        second.nonceSuffix = FakeServer.TODAY.replace("r", "");
         errorOfAFreeKey();
         assertEquals(List.of(), cluster.asked);
     }

@@ -28,7 +28,7 @@ final class RelayingCluster implements AutoCloseable {
     final class Member {
         final String address;
         Greeting greeting = Greeting.CHALLENGE;
-        String nonceSuffix = ".r.d.q";
+        String nonceSuffix = FakeServer.TODAY;
         /** A frozen member sends nothing, but its system still accepts dials. */
         boolean isFrozen;
         boolean knowsLeader = true;

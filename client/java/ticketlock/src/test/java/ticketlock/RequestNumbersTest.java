@@ -15,20 +15,19 @@ class RequestNumbersTest {
 
     @Test
     void copiesOfAProcessUseDifferentNumbers() throws Exception {
-        for (String features : List.of("", ".d.q")) {
-            long first = numberOfCopy(features, 0, 0);
-            assertEquals(first, numberOfCopy(features, 0, 0), "the copies differ in something that this test does not control");
-            // Copies that have inherited a connection have the same nonce.
-            List<Long> numbers = List.of(first, numberOfCopy("2" + features, 0, 0), numberOfCopy(features, 1, 0),
-                    numberOfCopy(features, 0, 1), numberOfCopy(features, 1, 1), numberOfCopy(features, 1, -1));
-            assertEquals(numbers.stream().distinct().toList(), numbers);
-        }
+        long first = numberOfCopy("", 0, 0);
+        assertEquals(first, numberOfCopy("", 0, 0), "the copies differ in something that this test does not control");
+        // Copies that have inherited a connection have the same nonce.
+        List<Long> numbers = List.of(first, numberOfCopy("2", 0, 0), numberOfCopy("", 1, 0), numberOfCopy("", 0, 1), numberOfCopy("", 1, 1),
+                numberOfCopy("", 1, -1));
+        assertEquals(numbers.stream().distinct().toList(), numbers);
     }
 
     /** Returns the number of the first acquire of a client that is restored from the snapshot, and whose clocks have moved on so far. */
-    private long numberOfCopy(String nonceSuffix, long elapsed, long elapsedOnWall) throws Exception {
+    private long numberOfCopy(String random, long elapsed, long elapsedOnWall) throws Exception {
         TestClock clock = new TestClock();
-        try (FakeServer server = new FakeServer(nonceSuffix)) {
+        try (FakeServer server = new FakeServer()) {
+            server.nonceSuffix = random + FakeServer.TODAY;
             Client client = server.client().build(clock, InetAddress::getAllByName, new Threads());
             Object numbers = field(Router.class, "numbers").get(field(Client.class, "router").get(client));
             for (Field field : RequestNumbers.class.getDeclaredFields()) {
@@ -38,7 +37,7 @@ class RequestNumbersTest {
             clock.now += elapsed;
             clock.wall += elapsedOnWall;
             Caller<Held> caller = new Caller<>(client.lock("k")::acquire);
-            Frame acquire = server.expect(nonceSuffix.endsWith(".q") ? 'X' : 'A');
+            Frame acquire = server.expect('X');
             server.answer(acquire, 'A');
             caller.get();
             clock.close(client);

@@ -97,9 +97,9 @@ abstract class Scene {
         for (int tries = 1; c == null; tries++) {
             int port = ThreadLocalRandom.current().nextInt(FIRST_PORT, LAST_PORT);
             try {
-                b = new FakeServer(".d.q", InetAddress.getByName("127.0.0.2"), port, sockets());
-                a = new FakeServer(".d.q", InetAddress.getLoopbackAddress(), port, sockets());
-                c = new FakeServer(".d.q", InetAddress.getByName("127.0.0.3"), port, sockets());
+                b = new FakeServer(InetAddress.getByName("127.0.0.2"), port, sockets());
+                a = new FakeServer(InetAddress.getLoopbackAddress(), port, sockets());
+                c = new FakeServer(InetAddress.getByName("127.0.0.3"), port, sockets());
             } catch (BindException e) {
                 closeMembers();
                 if (tries == PORT_TRIES) {

@@ -54,7 +54,7 @@ class SearchTest extends Scene {
             pass(5 * SECOND);
             pass(5 * SECOND);
             assertEquals(2, count("dial"));
-            slow.getOutputStream().write("sha256 nonce.d.q\n".getBytes());
+            slow.getOutputStream().write(("sha256 nonce" + FakeServer.TODAY + "\n").getBytes());
             assertEquals('P', slow.getInputStream().readNBytes(45)[44]);
         }
     }
@@ -121,7 +121,7 @@ class SearchTest extends Scene {
             assertEquals(1, count("dial"));
             pass(SECOND);
             try (Socket second = a.stallNextDial()) {
-                slow.getOutputStream().write("sha256 nonce.d.q\n".getBytes());
+                slow.getOutputStream().write(("sha256 nonce" + FakeServer.TODAY + "\n").getBytes());
                 assertEquals('X', slow.getInputStream().readNBytes(45)[44]);
                 assertEquals(-1, second.getInputStream().read());
             }
@@ -146,7 +146,7 @@ class SearchTest extends Scene {
     void aChallengeThatArrivesTogetherWithItsTimeoutIsNoProtocolError() throws Exception {
         new Caller<>(request()::acquire);
         try (Socket stalled = a.stallNextDial()) {
-            stalled.getOutputStream().write("sha256 nonce.d.q\nEauth_failed\n".getBytes());
+            stalled.getOutputStream().write(("sha256 nonce" + FakeServer.TODAY + "\nEauth_failed\n").getBytes());
             a.expect('X');
         }
     }

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.NullSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.FakeServer.Frame;
@@ -51,12 +50,10 @@ class SilentAcquireTest extends Scene {
         assertTrue(caller.get().isValid());
     }
 
-    @ParameterizedTest
-    @CsvSource({".d.q, PT1S, X", "'', PT1M, A"})
-    void aShortWaitAndABasicServerGetNoProbe(String nonceSuffix, Duration wait, char op) throws Exception {
-        a.nonceSuffix = nonceSuffix;
-        new Caller<>(request().waitAtMost(wait)::acquire);
-        a.expect(op);
+    @Test
+    void aShortWaitGetsNoProbe() throws Exception {
+        new Caller<>(request().waitAtMost(Duration.ofSeconds(1))::acquire);
+        a.expect('X');
         pass(3 * SECOND);
         a.expectNothing();
     }

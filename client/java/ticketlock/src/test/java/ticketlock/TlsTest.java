@@ -131,7 +131,7 @@ class TlsTest extends Scene {
     @Test
     void theWaitForASilentServerDoesCount() throws Exception {
         a.close();
-        a = new FakeServer(".d.q", a.ip(), a.port(), ServerSocketFactory.getDefault());
+        a = new FakeServer(a.ip(), a.port(), ServerSocketFactory.getDefault());
         Caller<Void> ping = Caller.running(client::ping);
         try (Socket silent = a.stallNextDial()) {
             assertTrue(silent.getInputStream().read() > 0); // the client has sent its hello

@@ -23,7 +23,7 @@ class VirtualThreadsTest {
     @Test
     void waitingCallersLetGoOfTheirCarriers() throws Exception {
         var threads = (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
-        try (FakeServer server = new FakeServer(".d.q"); Client client = server.client().build()) {
+        try (FakeServer server = new FakeServer(); Client client = server.client().build()) {
             List<Future<?>> calls = new ArrayList<>();
             List<FakeServer.Frame> requests = new ArrayList<>();
             for (int i = 0; i < CALLERS; i++) {

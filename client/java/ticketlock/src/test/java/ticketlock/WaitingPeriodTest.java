@@ -42,7 +42,6 @@ class WaitingPeriodTest extends Scene {
 
     @Test
     void eachKindOfCallThatThrowsWarnsToo() throws Exception {
-        a.nonceSuffix = ".i.d.q";
         List<Caller.Action> calls = List.of(client.lock("plain")::acquire, client.lock("view").asLock()::lock);
         for (Caller.Action call : calls) {
             Caller<Void> caller = Caller.running(call);

@@ -17,7 +17,6 @@ import ticketlock.Held;
 import ticketlock.LeaseTooLongException;
 import ticketlock.LockException;
 import ticketlock.LockLostException;
-import ticketlock.ServerTooOldException;
 import ticketlock.UnavailableException;
 
 /**
@@ -179,7 +178,7 @@ public final class JobLock {
         } catch (LockLostException e) {
             LOG.log(Level.WARNING, "the job " + quote(name()) + " has lost its lock, so another run may have overlapped: "
                     + e.getMessage());
-        } catch (ServerTooOldException | LeaseTooLongException e) { // an extension has asked for a delay, or the limit is new
+        } catch (LeaseTooLongException e) { // an extension has asked for a delay, or the limit is new
             LOG.log(Level.WARNING, "the job " + quote(name()) + " stays locked until lockAtMostFor ends: " + e.getMessage());
         } finally {
             onRelease.run();

@@ -79,8 +79,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
     /**
      * Tries once to get the lock.
      *
-     * @throws LockException if no server answers, or it refuses the secret, is too old, or has a {@code --max-lease} below
-     *     {@code lockAtMostFor}
+     * @throws LockException if no server answers, or it refuses the secret, or has a {@code --max-lease} below {@code lockAtMostFor}
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
@@ -146,7 +145,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
         LockRequest request = client.lock(keyFor(prefix + configuration.getName()))
                 .lease(JobLock.leaseFor(configuration))
                 .renewOnlyOnRequest()
-                .atLeast(JobLock.delayFor(configuration)) // so that an old server is refused before the job runs
+                .atLeast(JobLock.delayFor(configuration)) // so that a delay above --max-lease is refused before the job runs
                 .note("ShedLock: " + configuration.getName());
         while (true) {
             try {

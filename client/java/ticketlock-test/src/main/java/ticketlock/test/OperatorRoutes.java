@@ -36,10 +36,7 @@ record OperatorRoutes(InetSocketAddress address) {
         while (true) {
             String status = call("GET", "/status");
             Matcher rules = RULES.matcher(status);
-            if (!rules.find()) {
-                throw new IOException("ticketd is too old: the client needs release 1.1.0 or later");
-            }
-            if (READY.matcher(status).find() && rules.group(1).equals(rules.group(2))) {
+            if (READY.matcher(status).find() && rules.find() && rules.group(1).equals(rules.group(2))) {
                 return;
             }
             if (System.nanoTime() - deadline > 0) {

@@ -34,14 +34,14 @@ func TestTheFenceKeepsItsPromises(t *testing.T) {
 	if *programs < 1 {
 		t.Fatalf("the number of programs must be at least 1, and not %d", *programs)
 	}
-	jars := buildJars(t, root)
+	jars := buildJars(t)
 	for _, boot := range need.Size([]string{boot4}, []string{boot3, boot4}) {
 		t.Run("Boot "+boot, func(t *testing.T) {
 			classPath := compile(t, jars, boot)
 			for _, server := range database.SpringServers {
 				t.Run(server.Name, func(t *testing.T) {
 					t.Parallel()
-					output, err := runPrograms(t, classPath, server, *firstSeed, *programs, "claim", "fence")
+					output, err := runPrograms(t, classPath, server)
 					t.Log("\n" + output)
 					if err != nil {
 						t.Errorf("%v; to run one program again: %smake jpa SEED=N JPA_PROGRAMS=1", err, need.Size("", "NIGHTLY=1 "))
@@ -52,35 +52,10 @@ func TestTheFenceKeepsItsPromises(t *testing.T) {
 	}
 }
 
-// Its fence knew only PostgreSQL, so a failure on MariaDB would show nothing.
-func TestRelease130Fails(t *testing.T) {
-	need.Nightly(t)
-	classPath := compile(t, buildJars(t, cluster.Release130.Source(t)), boot4)
-	output, err := runPrograms(t, classPath, database.PostgreSQLForSpring, 1, 60, "fence")
-	if err == nil {
-		t.Error("the test has passed")
-	}
-	faults, _, _ := strings.Cut(output, "Wrong fences") // those are found with every starter
-	for _, want := range []string{
-		"it rests on version",
-		"the database differs from the reported commits",
-		"but without the fence it ends normally",
-		"but that step is right with no fence",
-		"the statements grow faster than the list",
-	} {
-		if !strings.Contains(faults, want) {
-			t.Errorf("no fault says %q", want)
-		}
-	}
-	if t.Failed() {
-		t.Log("\n" + output)
-	}
-}
-
-// buildJars returns the class path of the Java artifacts in a source tree.
-func buildJars(t *testing.T, source string) string {
+// buildJars returns the class path of the Java artifacts.
+func buildJars(t *testing.T) string {
 	dir := t.TempDir()
-	run(t, filepath.Join(source, "deploy/packaging/jars"), "0", dir)
+	run(t, filepath.Join(root, "deploy/packaging/jars"), "0", dir)
 	return filepath.Join(dir, "*")
 }
 
@@ -99,7 +74,7 @@ func compile(t *testing.T, jars, boot string) string {
 }
 
 // runPrograms returns the output of jpa.Main, and an error if that has found a fault.
-func runPrograms(t *testing.T, classPath string, kind database.SpringServer, seed int64, count int, calls ...string) (string, error) {
+func runPrograms(t *testing.T, classPath string, kind database.SpringServer) (string, error) {
 	server, err := kind.Start()
 	require.NoError(t, err)
 	defer func() { require.NoError(t, server.Stop()) }()
@@ -107,8 +82,7 @@ func runPrograms(t *testing.T, classPath string, kind database.SpringServer, see
 	require.NoError(t, err)
 	// The application must not find the user's own lock server in its environment.
 	inherited := slices.DeleteFunc(os.Environ(), func(setting string) bool { return strings.HasPrefix(setting, "TICKET") })
-	args := append([]string{"-cp", classPath, "jpa.Main", fmt.Sprint(seed), fmt.Sprint(count)}, calls...)
-	cmd := exec.CommandContext(t.Context(), "java", args...)
+	cmd := exec.CommandContext(t.Context(), "java", "-cp", classPath, "jpa.Main", fmt.Sprint(*firstSeed), fmt.Sprint(*programs))
 	cmd.Env = slices.Concat(inherited, settings, []string{
 		"JAVA_TOOL_OPTIONS=" + quickJVM, "TICKETLOCK_TICKETD=" + cluster.Build(t, "ticketing/cmd/ticketd"),
 	})

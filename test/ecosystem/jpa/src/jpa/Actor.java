@@ -4,17 +4,15 @@ import jakarta.persistence.EntityManager;
 import jakarta.persistence.LockModeType;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import jpa.Key.Cell;
-import org.hibernate.Hibernate;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import ticketlock.CommittedLockLostException;
 import ticketlock.Held;
 import ticketlock.spring.CurrentLock;
 import wallets.Amounts;
@@ -39,17 +37,13 @@ final class Actor {
     private final Run run;
     private final Application application;
     private final EntityManager entities;
-    private final boolean openInView;
     private final Map<Key, Wallet> variables = new HashMap<>();
-    /** The variables that hold a lazy reference whose version the program has not seen yet. */
-    private final Set<Key> unloaded = new HashSet<>();
     private final Map<Cell, Amounts> kept = new HashMap<>();
     private final List<Key> locks = new ArrayList<>();
     private boolean inTransaction;
 
-    Actor(Run run, boolean openInView) {
+    Actor(Run run) {
         this.run = run;
-        this.openInView = openInView;
         application = run.application;
         entities = application.entities;
         referee = new Referee(run.ledger, application.isMariaDB());
@@ -69,14 +63,12 @@ final class Actor {
 
     void inLockedMethod(Key key, List<Step> body) {
         locks.add(key);
-        referee.entersLockedMethod();
         call(work -> application.methods.locked(key.toString(), work), body);
-        referee.leftLockedMethod();
         locks.remove(locks.size() - 1);
     }
 
     void inLockedNewTransaction(Key key, List<Step> body) {
-        Actor inner = new Actor(run, false);
+        Actor inner = new Actor(run);
         inner.locks.add(key);
         inner.call(work -> application.methods.lockedInNewTransaction(key.toString(), work), body);
     }
@@ -90,50 +82,35 @@ final class Actor {
         referee.began();
         try {
             method.accept(() -> perform(body));
-        } catch (RuntimeException e) {
-            if (Fencing.saysCommitted(e)) {
-                referee.committed(true);
-            }
+        } catch (CommittedLockLostException e) {
+            referee.committed(true);
             throw e;
         }
         referee.committed(false);
         inTransaction = false;
-        if (!openInView) {
-            referee.contextCleared();
-        }
     }
 
     void letRivalRun(Step call) {
         if (run.hasRivals) {
-            CompletableFuture.runAsync(() -> new Actor(run, false).actAsRival(call), work -> new Thread(work).start()).join();
+            CompletableFuture.runAsync(() -> new Actor(run).actAsRival(call), work -> new Thread(work).start()).join();
         }
     }
 
+    /** The program stands still, so a rival that needs one of its row locks can only give up. */
     private void actAsRival(Step call) {
-        Map<Cell, Long> before = run.ledger.sums();
         try {
             perform(List.of(call));
         } catch (RuntimeException e) {
-            run.rivalFailed(e);
+            run.rivalGaveUp = true;
             return;
         }
-        run.ledger.rivalChangedSums(before);
-        variables.forEach((key, wallet) -> { // a rival has one variable
-            run.ledger.rivalCommitted(key);
-            if (!run.ledger.exists(key)) {
-                run.ledger.rivalLeftVersion(key, Long.MAX_VALUE);
-            } else if (wallet.version() != referee.knownVersion(key)) {
-                run.ledger.rivalLeftVersion(key, wallet.version());
-            }
-        });
+        variables.keySet().forEach(run.ledger::rivalCommitted); // a rival has one variable
     }
 
-    void fence(List<Key> named) {
-        List<Key> present = named.stream().filter(key -> variable(key) != null).toList();
+    void fence() {
         referee.callsFence(locks);
-        run.fencing.fence(present.stream().map(variables::get).toList());
+        run.fencing.call().run();
         referee.passedFence(locks);
-        present.forEach(key -> referee.namedInFence(key, variables.get(key).version()));
     }
 
     void loseLock(Key key, Moment moment, List<Step> successor) {
@@ -169,7 +146,7 @@ final class Actor {
 
     void lookUp(Key key, Lookup lookup) {
         long before = application.driver.statements();
-        assign(key, lookup.get(entities, key));
+        variables.put(key, lookup.get(entities, key));
         if (lookup != Lookup.FIND_FOR_UPDATE) { // a locking read takes no snapshot
             noteReads(before);
         }
@@ -180,30 +157,11 @@ final class Actor {
         List<? extends Wallet> found = entities.createQuery("SELECT w FROM " + type.getSimpleName() + " w WHERE w.id IN :ids", type)
                 .setParameter("ids", keys.stream().map(Key::id).toList()).getResultList();
         referee.readDatabase();
-        keys.forEach(key -> assign(key, found.stream().filter(wallet -> wallet.id() == key.id()).findAny().orElse(null)));
-    }
-
-    private void assign(Key key, Wallet wallet) {
-        variables.put(key, wallet);
-        unloaded.remove(key);
-        if (!Hibernate.isInitialized(wallet)) {
-            unloaded.add(key);
-        } else if (wallet != null) {
-            referee.lookedUp(key, wallet.version());
-        }
-    }
-
-    private Wallet variable(Key key) {
-        Wallet wallet = variables.get(key);
-        referee.used(key);
-        if (unloaded.remove(key)) {
-            referee.lookedUp(key, wallet.version());
-        }
-        return wallet;
+        keys.forEach(key -> variables.put(key, found.stream().filter(wallet -> wallet.id() == key.id()).findAny().orElse(null)));
     }
 
     private void use(Key key, Consumer<Wallet> action) {
-        Wallet wallet = variable(key);
+        Wallet wallet = variables.get(key);
         if (wallet != null) {
             action.accept(wallet);
         }
@@ -211,11 +169,7 @@ final class Actor {
 
     void read(Cell cell) {
         long before = application.driver.statements();
-        use(cell.key(), wallet -> {
-            long sum = wallet.amounts(cell.part()).sum();
-            referee.read(cell, sum);
-            run.reads.add(cell + " = " + Rows.amounts(sum));
-        });
+        use(cell.key(), wallet -> run.reads.add(cell + " = " + Rows.amounts(wallet.amounts(cell.part()).sum())));
         noteReads(before);
     }
 
@@ -245,18 +199,11 @@ final class Actor {
     }
 
     private Amounts toChange(Wallet wallet, Cell cell, boolean isKept) {
-        if (!isKept) {
-            return wallet.amounts(cell.part());
-        }
-        referee.changesKeptObject(cell);
-        return kept.get(cell);
+        return isKept ? kept.get(cell) : wallet.amounts(cell.part());
     }
 
     void checkVersion(Key key) {
-        use(key, wallet -> {
-            referee.checkedVersion(key);
-            entities.lock(wallet, LockModeType.OPTIMISTIC_FORCE_INCREMENT);
-        });
+        use(key, wallet -> entities.lock(wallet, LockModeType.OPTIMISTIC_FORCE_INCREMENT));
     }
 
     void save(Key key) {
@@ -267,7 +214,7 @@ final class Actor {
         Wallet wallet = key.newWallet();
         entities.persist(wallet);
         referee.created(key);
-        assign(key, wallet);
+        variables.put(key, wallet);
     }
 
     void delete(Key key) {
@@ -292,6 +239,5 @@ final class Actor {
     void flushAndClear() {
         flush();
         entities.clear();
-        referee.contextCleared();
     }
 }

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /** Runs programs with one fence, and compares that with its promises and with other runs of the same program. */
 final class Comparison {
@@ -28,23 +27,32 @@ final class Comparison {
     /** Alone, a program reads the same, ends in the same way and leaves the same rows as without the fence. */
     Verdict alone(Program program) {
         Run fenced = Run.alone(application, program, fencing);
-        List<String> faults = objections(program, fenced);
-        count("alone", fenced);
-        if (fenced.excuse.isPresent()) { // it has lost a lock
-            return new Verdict(faults, fenced.failure);
+        Run plain = Run.alone(application, program, Fencing.NONE);
+        List<String> faults = new ArrayList<>(fenced.ledger.faults);
+        // Hibernate by itself gets a few programs wrong. For example, it keeps a line that is added, inserted by a merge and removed again
+        // before the flush.
+        List<String> wrongRows = new ArrayList<>(fenced.differencesFromLedger());
+        if (wrongRows.removeAll(plain.differencesFromLedger())) {
+            count("alone, and wrong without the fence too");
         }
-        faults.addAll(differences(fenced, Run.alone(application, program, Fencing.NONE)));
+        wrongRows.forEach(difference -> faults.add("the database differs from the reported commits: " + difference));
+        if (fenced.excuse.isPresent()) {
+            count("alone, stopped by a lost lock");
+        } else {
+            count("alone, compared with no fence");
+            faults.addAll(differences(fenced, plain));
+        }
         return new Verdict(faults, fenced.failure);
     }
 
     /**
-     * A fence that only claims promises no fresh entities, and the programs do not refresh theirs. So beside rivals too, a program does
-     * what it does without the fence, unless its lock has been lost or its claim is refused. A stale holder must never commit.
+     * The claim promises no fresh entities, and the programs do not refresh theirs. So beside rivals too, a program does what it
+     * does without the fence, unless its lock has been lost or its claim is refused. A stale holder must never commit.
      */
-    Verdict besideRivalsWithoutRefresh(Program program) {
+    Verdict besideRivals(Program program) {
         Run fenced = Run.besideRivals(application, program, fencing);
-        List<String> faults = new ArrayList<>(fenced.ledger.faultsOfTheClaim);
-        if (fenced.excuseOfTheClaim.isPresent()) {
+        List<String> faults = new ArrayList<>(fenced.ledger.faults);
+        if (fenced.excuse.isPresent()) {
             count("beside rivals, stopped by a lost lock or an old snapshot");
         } else if (fenced.declined && fenced.overtakenHolders > 0) {
             // A run without the fence loses no lock, so its rows would lack what the successor has committed.
@@ -69,42 +77,8 @@ final class Comparison {
         return differences;
     }
 
-    /**
-     * Beside rivals, the {@link Referee} must not object. A program may fail only if the referee has an excuse, or if the program
-     * is right neither without the fence nor with the refresh of release 1.3.0.
-     */
-    Verdict besideRivals(Program program) {
-        Run fenced = Run.besideRivals(application, program, fencing);
-        List<String> faults = objections(program, fenced);
-        count("beside rivals", fenced);
-        if (fenced.failure != null && fenced.excuse.isEmpty()) {
-            Stream.of(Fencing.NONE, Fencing.refreshingEverything(application.entities))
-                    .filter(other -> Run.besideRivals(application, program.firstSteps(fenced.stepsBegun), other).isRight()).findFirst()
-                    .ifPresent(other -> faults.add("the program " + fenced.outcome() + ", but that step is right with " + other));
-        }
-        return new Verdict(faults, fenced.failure);
-    }
-
-    /**
-     * Hibernate by itself gets a few programs wrong. For example, it keeps a line that is added, inserted by a merge and removed again
-     * before the flush. So an objection does not count if the referee has the very same one with neither fence nor rival.
-     */
-    private List<String> objections(Program program, Run fenced) {
-        List<String> objections = new ArrayList<>(fenced.ledger.faults);
-        if (!objections.isEmpty() && objections.removeAll(Run.alone(application, program, Fencing.NONE).ledger.faults)) {
-            tally.merge("runs of a program that is wrong with neither fence nor rival", 1, Integer::sum);
-        }
-        return objections;
-    }
-
     private void count(String kindOfRun) {
         tally.merge(kindOfRun, 1, Integer::sum);
-    }
-
-    private void count(String how, Run run) {
-        String end = run.failure == null ? "ended normally" : run.excuse.isPresent() ? "failed with an excuse" : "failed otherwise";
-        count(how + ", " + end);
-        countRivals(run);
     }
 
     private void countRivals(Run run) {

@@ -13,8 +13,8 @@ import jpa.Key.Kind;
 import wallets.Part;
 
 /**
- * Draws a program from a seed. Every program keeps the rules of the manual, so that a lost update is the fence's fault: it changes a
- * wallet that a rival also uses only after that wallet's fence, or where a version protects the change, or directly before the fence.
+ * Draws a program from a seed. It changes a wallet that a rival also uses only after that wallet's fence, or where a version protects the
+ * change, or directly before the fence.
  *
  * <p>A program uses few wallets and few of their parts, so that it often meets the rival.
  */
@@ -170,7 +170,7 @@ final class Generator {
             body.add(Step.loseLock(key, Moment.NOW, hasSuccessor ? List.of(Step.rival(rivalsCall(key))) : List.of()));
         }
         if (fences) {
-            body.add(Step.fence(wallets.stream().filter(variables::contains).filter(wallet -> chance(12)).toList()));
+            body.add(Step.fence());
             transaction.fenced.addAll(calls);
         }
         if (loses && !losesFirst) {
@@ -216,7 +216,7 @@ final class Generator {
     }
 
     private static List<Step> asInTheGuide(Key key, List<Step> changes) {
-        return Stream.concat(Stream.of(Step.fence(List.of()), Step.lookUp(key, Lookup.FIND)), changes.stream()).toList();
+        return Stream.concat(Stream.of(Step.fence(), Step.lookUp(key, Lookup.FIND)), changes.stream()).toList();
     }
 
     /** Adds steps that change nothing. */

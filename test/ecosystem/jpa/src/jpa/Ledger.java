@@ -2,10 +2,8 @@ package jpa;
 
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import jpa.Key.Cell;
 import wallets.Part;
 
@@ -15,12 +13,8 @@ final class Ledger {
 
     /** The promises that the run has broken. */
     final List<String> faults = new ArrayList<>();
-    /** Those of the faults that no outdated entity can explain. Even a fence that refreshes nothing must have none. */
-    final List<String> faultsOfTheClaim = new ArrayList<>();
     private final Map<Cell, Long> sums = new HashMap<>();
     private final Map<Key, Integer> lastRivalCommit = new HashMap<>();
-    private final Map<Key, Long> rivalsVersion = new HashMap<>();
-    private final Set<Cell> changedByRivals = new HashSet<>();
     private int rivalCommits;
     /** The sum of all amounts that the wallets began with, or that a reported commit has added. */
     private long everCommitted = INITIAL_SUM;
@@ -33,11 +27,6 @@ final class Ledger {
         for (Part part : Part.values()) {
             sums.put(key.cell(part), INITIAL_SUM);
         }
-    }
-
-    void addFaultOfTheClaim(String fault) {
-        faults.add(fault);
-        faultsOfTheClaim.add(fault);
     }
 
     /** Returns a copy. A deleted wallet has no cells. */
@@ -58,10 +47,6 @@ final class Ledger {
         return (everCommitted & amount) != 0;
     }
 
-    boolean exists(Key key) {
-        return sums.containsKey(key.cell(Part.BALANCE));
-    }
-
     /** Time is measured in the commits of rivals. */
     int now() {
         return rivalCommits;
@@ -72,24 +57,7 @@ final class Ledger {
         lastRivalCommit.put(key, rivalCommits);
     }
 
-    void rivalChangedSums(Map<Cell, Long> before) {
-        before.keySet().stream().filter(cell -> !before.get(cell).equals(sums.get(cell))).forEach(changedByRivals::add);
-    }
-
-    boolean wasChangedByRival(Cell cell) {
-        return changedByRivals.contains(cell);
-    }
-
-    void rivalLeftVersion(Key key, long version) {
-        rivalsVersion.put(key, version);
-    }
-
     boolean rivalCommittedSince(Key key, int time) {
         return lastRivalCommit.getOrDefault(key, 0) > time;
-    }
-
-    /** Says whether a rival has changed the version, or deleted the versioned wallet, since it had this version. */
-    boolean isOutdated(Key key, long version) {
-        return key.isVersioned() && version < rivalsVersion.getOrDefault(key, 0L);
     }
 }

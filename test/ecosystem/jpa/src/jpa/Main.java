@@ -1,7 +1,7 @@
 package jpa;
 
 import java.util.List;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import jpa.Comparison.Verdict;
@@ -9,16 +9,13 @@ import jpa.Comparison.Verdict;
 /**
  * Runs the checks, prints what they find, and exits with 1 after a fault. The database is that of SPRING_DATASOURCE_URL.
  *
- * <pre>java jpa.Main FIRST_SEED PROGRAMS CALL...</pre>
- *
- * <p>A call is {@code claim} or {@code fence}.
+ * <pre>java jpa.Main FIRST_SEED PROGRAMS</pre>
  */
 public final class Main {
     private static final int PRINTED_PROGRAMS = 5;
     private static final int PRINTED_FRAMES = 8;
     /** A wrong fence must be caught by one of so many programs. Their seeds are always the same. */
     private static final int PROGRAMS_FOR_A_WRONG_FENCE = 100;
-    private static final boolean IS_NIGHTLY = "1".equals(System.getenv("NIGHTLY"));
 
     private final Application application;
     private int faults;
@@ -33,42 +30,23 @@ public final class Main {
             Main main = new Main(application);
             long firstSeed = Long.parseLong(arguments[0]);
             int count = Integer.parseInt(arguments[1]);
-            for (String call : List.of(arguments).subList(2, arguments.length)) {
-                switch (call) {
-                    case "claim" -> main.checkClaim(firstSeed, count);
-                    case "fence" -> main.checkFence(firstSeed, count);
-                    default -> throw new IllegalArgumentException("the starter has no call " + call);
-                }
-            }
+            Fencing claim = Fencing.claiming(application.fence);
+            main.checkPrograms(claim, firstSeed, count);
+            main.checkStaleHolders(claim, firstSeed, count);
+            main.checkPayments(claim);
+            main.checkThatWrongFencesAreCaught();
             faults = main.faults;
         }
         System.out.println(faults + " faults");
         System.exit(faults == 0 ? 0 : 1);
     }
 
-    private void checkClaim(long firstSeed, int count) {
-        Fencing claim = Fencing.claiming(application.fence);
-        checkPrograms(claim, firstSeed, count, comparison -> comparison::besideRivalsWithoutRefresh);
-        if (IS_NIGHTLY) {
-            checkStaleHolders(claim, firstSeed, count);
-            checkPayments(claim);
-            checkThatWrongClaimsAreCaught();
-        }
-    }
-
-    private void checkFence(long firstSeed, int count) {
-        Fencing fence = Fencing.refreshing(application.fence);
-        checkPrograms(fence, firstSeed, count, comparison -> comparison::besideRivals);
-        checkPayments(fence);
-        checkThatWrongFencesAreCaught();
-    }
-
-    private void checkPrograms(Fencing fencing, long firstSeed, int count, Function<Comparison, Function<Program, Verdict>> besideRivals) {
+    private void checkPrograms(Fencing fencing, long firstSeed, int count) {
         Comparison comparison = new Comparison(application, fencing);
         for (long seed = firstSeed; seed < firstSeed + count; seed++) {
             Program program = Generator.program(seed);
             report(program, "with " + fencing + ", alone, without the steps of rivals", comparison.alone(program));
-            report(program, "with " + fencing + ", beside rivals", besideRivals.apply(comparison).apply(program));
+            report(program, "with " + fencing + ", beside rivals", comparison.besideRivals(program));
         }
         System.out.println(count + " programs from seed " + firstSeed + ", with " + fencing + ": " + comparison.tally);
     }
@@ -77,7 +55,7 @@ public final class Main {
         Comparison comparison = new Comparison(application, fencing);
         for (long seed = firstSeed; seed < firstSeed + count; seed++) {
             Program program = Generator.programWithStaleHolders(seed);
-            report(program, "with " + fencing + ", and many stale holders", comparison.besideRivalsWithoutRefresh(program));
+            report(program, "with " + fencing + ", and many stale holders", comparison.besideRivals(program));
         }
         System.out.println(count + " programs with many stale holders, with " + fencing + ": " + comparison.tally);
     }
@@ -112,32 +90,18 @@ public final class Main {
     /** Shows that the checks can fail. */
     private void checkThatWrongFencesAreCaught() {
         System.out.println("Wrong fences, which must be caught:");
-        wantCaught(Fencing.ALWAYS_THROWS, "but without the fence it ends normally", comparison -> comparison::alone);
-        wantCaught(Fencing.ALWAYS_THROWS, "but that step is right with no fence", comparison -> comparison::besideRivals);
-        if (IS_NIGHTLY) {
-            checkThatSubtlerFencesAreCaught();
-        }
-    }
-
-    /** These need more programs than CI has time for. */
-    private void checkThatSubtlerFencesAreCaught() {
         Fencing refreshing = Fencing.refreshingEverything(application.entities);
-        wantCaught(Fencing.NONE, "the database differs from the reported commits", comparison -> comparison::besideRivals);
-        wantCaught(Fencing.NONE, "but that step is right with " + refreshing, comparison -> comparison::besideRivals);
-        wantCaught(refreshing, "the database differs from the reported commits", comparison -> comparison::alone);
-        wantCaught(refreshing, "it rests on version", comparison -> comparison::besideRivals);
+        wantCaught(Fencing.ALWAYS_THROWS, "but without the fence it ends normally", Comparison::alone);
+        wantCaught(Fencing.CLAIMS_NOTHING, "although a newer holder had claimed", Comparison::besideRivals);
+        wantCaught(refreshing, "the database differs from the reported commits", Comparison::alone);
+        wantCaught(refreshing, "only with the fence", Comparison::besideRivals);
     }
 
-    private void checkThatWrongClaimsAreCaught() {
-        System.out.println("Wrong claims, which must be caught:");
-        wantCaught(Fencing.CLAIMS_NOTHING, "although a newer holder had claimed", comparison -> comparison::besideRivalsWithoutRefresh);
-        wantCaught(Fencing.refreshing(application.fence), "only with the fence", comparison -> comparison::besideRivalsWithoutRefresh);
-    }
-
-    private void wantCaught(Fencing wrong, String fault, Function<Comparison, Function<Program, Verdict>> check) {
-        Function<Program, Verdict> judge = check.apply(new Comparison(application, wrong));
+    private void wantCaught(Fencing wrong, String fault, BiFunction<Comparison, Program, Verdict> check) {
+        Comparison comparison = new Comparison(application, wrong);
         LongStream.rangeClosed(1, PROGRAMS_FOR_A_WRONG_FENCE)
-                .filter(seed -> judge.apply(Generator.program(seed)).faults().stream().anyMatch(found -> found.contains(fault)))
+                .filter(seed -> check.apply(comparison, Generator.programWithStaleHolders(seed)).faults().stream()
+                        .anyMatch(found -> found.contains(fault)))
                 .findFirst()
                 .ifPresentOrElse(seed -> System.out.println("with " + wrong + ", seed " + seed + " finds \"" + fault + "\""),
                         () -> fail("with " + wrong + ", no program finds \"" + fault + "\""));

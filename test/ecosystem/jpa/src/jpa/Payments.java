@@ -52,7 +52,7 @@ record Payments(Application application, Fencing fencing, boolean inOneTransacti
         for (Refund refund : application.entities.createQuery("SELECT r FROM Refund r ORDER BY r.id", Refund.class).getResultList()) {
             refund.amounts(Part.LINES).sum();
             application.methods.locked("account" + (ACCOUNTS + refund.id()), () -> {
-                fencing.fence(List.of());
+                fencing.call().run();
                 Account account = application.entities.find(Account.class, ACCOUNTS + refund.id());
                 List.of(Part.BALANCE, Part.ITEMS, Part.CARD).forEach(part -> account.amounts(part).add(4));
             });

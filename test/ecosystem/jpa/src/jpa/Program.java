@@ -4,10 +4,6 @@ import java.util.List;
 
 /** One request to an application. It ends at its first exception. The wallets are those that exist before it. */
 record Program(long seed, boolean openInView, List<Key> wallets, List<Step> steps) {
-    Program firstSteps(int count) {
-        return new Program(seed, openInView, wallets, steps.subList(0, count));
-    }
-
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder("// seed " + seed + ", open-in-view " + (openInView ? "on" : "off")

@@ -1,16 +1,11 @@
 package jpa;
 
-import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /** One run of a program on new rows, and what came of it. */
 final class Run {
-    private static final String POSTGRESQL_LOCK_TIMEOUT = "55P03";
-    private static final int MARIADB_LOCK_TIMEOUT = 1205;
-
     final Application application;
     final Fencing fencing;
     final boolean hasRivals;
@@ -23,10 +18,8 @@ final class Run {
     boolean declined;
     /** Is null if the program has ended normally, or with its own exception. */
     RuntimeException failure;
-    /** Why a perfect fence might have let that happen. */
+    /** Why the fence may have caused that. */
     Optional<String> excuse = Optional.empty();
-    /** Why even a fence that refreshes nothing might have let it happen. */
-    Optional<String> excuseOfTheClaim = Optional.empty();
     boolean rivalGaveUp;
     /** How often a lock of the program has been taken away, and granted to a rival. */
     int overtakenHolders;
@@ -49,7 +42,7 @@ final class Run {
 
     private Run perform(Program program) {
         application.startOver(program.wallets());
-        Actor actor = new Actor(this, program.openInView());
+        Actor actor = new Actor(this);
         try {
             application.request(program.openInView(), () -> program.steps().forEach(step -> {
                 stepsBegun++;
@@ -60,34 +53,20 @@ final class Run {
         } catch (RuntimeException e) {
             failure = e;
             excuse = actor.referee.excuse();
-            excuseOfTheClaim = actor.referee.excuseOfTheClaim();
         }
         rows = Rows.read(application.jdbc);
-        for (String difference : rows.withoutVersions().differencesFrom(Rows.of(ledger.sums()))) {
-            ledger.faults.add("the database differs from the reported commits: " + difference);
-        }
         rows.withoutVersions().contents().forEach((name, amounts) -> {
             if (!amounts.stream().allMatch(ledger::wasEverCommitted)) {
-                ledger.addFaultOfTheClaim(name + " is " + amounts + ", with an amount from a transaction that has not reported a commit");
+                ledger.faults.add(name + " is " + amounts + ", with an amount from a transaction that has not reported a commit");
             }
         });
-        application.changedSettings().forEach(change -> ledger.addFaultOfTheClaim("a connection's setting was not restored: " + change));
+        application.changedSettings().forEach(change -> ledger.faults.add("a connection's setting was not restored: " + change));
         return this;
     }
 
-    /** The program stands still, so a rival that needs one of its row locks can only give up. The database may lock more than it must. */
-    void rivalFailed(RuntimeException e) {
-        rivalGaveUp = true;
-        boolean waited = Stream.<Throwable>iterate(e, cause -> cause != null, Throwable::getCause).anyMatch(cause ->
-                cause instanceof SQLException sql
-                        && (POSTGRESQL_LOCK_TIMEOUT.equals(sql.getSQLState()) || sql.getErrorCode() == MARIADB_LOCK_TIMEOUT));
-        if (!waited) {
-            ledger.faults.add("a rival, which does what the guide does, has failed with " + e);
-        }
-    }
-
-    boolean isRight() {
-        return failure == null && ledger.faults.isEmpty() && !rivalGaveUp;
+    /** Beside rivals, these may be updates that the program has lost by writing an outdated entity. */
+    List<String> differencesFromLedger() {
+        return rows.withoutVersions().differencesFrom(Rows.of(ledger.sums()));
     }
 
     String outcome() {

@@ -41,8 +41,8 @@ record Step(String text, List<Step> body, Consumer<Actor> action) {
         return new Step("meanwhile, a rival", List.of(call), actor -> actor.letRivalRun(call));
     }
 
-    static Step fence(List<Key> named) {
-        return new Step(named.isEmpty() ? "fence()" : "fenceAndRefresh(" + named + ")", actor -> actor.fence(named));
+    static Step fence() {
+        return new Step("claim()", Actor::fence);
     }
 
     /** The successor is a rival's call, or empty. */

@@ -16,11 +16,6 @@ public class Refund extends Wallet {
     private List<Line> lines = new ArrayList<>();
 
     @Override
-    public long version() {
-        return version;
-    }
-
-    @Override
     protected List<Line> lines() {
         return lines;
     }

@@ -53,11 +53,6 @@ public abstract class Wallet {
         return id;
     }
 
-    /** Returns 0 if the wallet has no version. */
-    public long version() {
-        return 0;
-    }
-
     /** The result stays with the object that the part is now, as a program's variable would. It loads nothing that is lazy. */
     public Amounts amounts(Part part) {
         return switch (part) {

@@ -63,8 +63,7 @@ func TestSpring(t *testing.T) {
 					app.useDatabase(t, server)
 					t.Run("its own tests", func(t *testing.T) { maven{t, repository}.run(app.dir, "test", "-DfailIfNoTests") })
 					t.Run("fewer libraries", app.testFewerLibraries)
-					t.Run("the claim loads no frozen code and no Hibernate", app.testClaimLoadsNoFrozenCodeAndNoHibernate)
-					t.Run("a Hibernate that fence() cannot use", app.testUnusableHibernate)
+					t.Run("the claim loads no Hibernate", app.testClaimLoadsNoHibernate)
 					t.Run("two processes", app.testTwoProcesses)
 				})
 			}
@@ -154,8 +153,8 @@ func (a *springApplication) testLeaseAboveTheLimit(t *testing.T) {
 func (a *springApplication) testFewerLibraries(t *testing.T) {
 	server := cluster.Serve(t, "--memory")
 	for want, without := range map[string][]string{
-		claimHasCommitted + fenceHasCommitted + "beans: [ticketlockFence]": slices.Concat(jpaJars, []string{"shedlock"}),
-		"with claim(): locked\nwith fence(): locked\nbeans: []":            databaseJars,
+		claimHasCommitted + "beans: [ticketlockFence]": slices.Concat(jpaJars, []string{"shedlock"}),
+		"with claim(): locked\nbeans: []":              databaseJars,
 	} {
 		got := run(t, a.dir, "java", "-cp", a.classPath(without...), "minimal.Minimal", "--ticketlock.addresses="+server.Addr)
 		if !strings.Contains(got, want+"\n") {

@@ -1,7 +1,5 @@
 package older;
 
-import jakarta.persistence.Embeddable;
-import jakarta.persistence.Embedded;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Id;
@@ -15,24 +13,13 @@ import org.springframework.transaction.support.TransactionTemplate;
 import ticketlock.spring.TicketLock;
 import ticketlock.spring.TransactionFence;
 
-/** Loads two entities, changes their rows behind Hibernate's back, and prints what it sees after claim() and after fence(). */
+/** Loads an entity, changes its row behind Hibernate's back, and then claims and refreshes as docs/SPRING.md says. */
 @EnableAutoConfiguration
 public class Shop {
     @PersistenceContext private EntityManager entities;
     @Autowired private JdbcTemplate jdbc;
     @Autowired private TransactionTemplate transactions;
     @Autowired private TransactionFence fence;
-
-    @Embeddable
-    public static class Address {
-        String city;
-    }
-
-    @Entity(name = "Cart")
-    public static class Cart {
-        @Id long id;
-        @Embedded Address address;
-    }
 
     @Entity(name = "Refund")
     public static class Refund {
@@ -50,23 +37,14 @@ public class Shop {
     @TicketLock(key = "'shop'")
     public void work() {
         transactions.executeWithoutResult(status -> {
-            fence.fence();
-            print("with nothing loaded");
-            fence.fence();
-        });
-        transactions.executeWithoutResult(status -> {
-            Address kept = entities.find(Cart.class, 1L).address;
-            print("at first");
-            jdbc.batchUpdate("UPDATE cart SET city = 'new'", "UPDATE refund SET version = 1, amount = 20");
+            Refund refund = entities.find(Refund.class, 1L);
+            jdbc.update("UPDATE refund SET version = 1, amount = 20");
             fence.claim();
-            print("after claim()");
-            fence.fence();
-            print("after fence()");
-            System.out.println("the kept address: " + kept.city);
+            System.out.println("after claim(): " + refund.amount);
+            entities.flush();
+            entities.refresh(refund);
+            System.out.println("after the refresh: " + refund.amount);
+            refund.amount++;
         });
-    }
-
-    private void print(String when) {
-        System.out.println(when + ": " + entities.find(Cart.class, 1L).address.city + ", " + entities.find(Refund.class, 1L).amount);
     }
 }

@@ -45,7 +45,7 @@ final class MySqlTransaction implements FencedTransaction {
             FROM ticket_fences AS tokens, ticket_fences AS counter
             WHERE tokens.lock_key = ? AND tokens.lock_place = ? AND counter.lock_key = ? AND counter.lock_place = ?""";
     private static final String READ_LATEST = READ_SNAPSHOT + " FOR UPDATE";
-    /** Today's procedure counts too, for the holders in other languages, but that of release 1.3.0 does not. */
+    /** The procedure counts too, for the holders in other languages. But a database may still have an earlier one that does not. */
     private static final String COUNT_AND_MARK =
             "UPDATE ticket_fences SET writer_token = writer_token + ?, highest_token = ? WHERE lock_key = ? AND lock_place = ?";
 

@@ -3,40 +3,91 @@ package starter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import example.shop.Refunds;
 import example.shop.Shop.Cart;
 import example.shop.Shop.Line;
 import example.shop.Shop.Money;
 import example.shop.Shop.Payment;
 import example.shop.Shop.Product;
 import example.shop.Shop.Refund;
+import jakarta.persistence.LockModeType;
 import java.util.List;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
+import org.hibernate.Hibernate;
+import org.hibernate.SessionFactory;
 import org.hibernate.stat.Statistics;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.core.io.ClassPathResource;
 import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
 import ticketlock.FencedOffException;
 import ticketlock.spring.CurrentLock;
 
 /** The claim leaves JPA alone. Most tests are programs that a refresh of the loaded entities can get wrong. */
-class ClaimTest extends WithShop {
+class ClaimTest extends WithDatabase {
     private static final Money FREE = new Money(0);
 
-    enum Call { CLAIM, CLAIM_A_LOCK, CLAIM_A_GRANT, FENCE, FENCE_A_LOCK, FENCE_A_GRANT, FENCE_AND_REFRESH }
+    enum Call { CLAIM, CLAIM_A_LOCK, CLAIM_A_GRANT }
 
     /** How a caller comes back to a refund that it has read. */
     enum Access { BY_ID, AS_A_REFERENCE, IN_A_LIST }
+
+    @Autowired
+    Refunds refunds;
+
+    @BeforeEach
+    void resetShop() {
+        new ResourceDatabasePopulator(new ClassPathResource("shop.sql")).execute(jdbc.getDataSource());
+    }
+
+    private void rival(String... statements) {
+        elsewhere(() -> jdbc.batchUpdate(statements));
+    }
+
+    private long number(String query) {
+        return jdbc.queryForObject(query, Long.class);
+    }
+
+    private List<String> texts(String query) {
+        return jdbc.queryForList(query + " ORDER BY 1", String.class);
+    }
+
+    private Refund refund() {
+        return entities.find(Refund.class, 1L);
+    }
+
+    private Cart wholeCart() {
+        Cart cart = entities.find(Cart.class, 1L);
+        Stream.of(cart.items, cart.lines).forEach(Hibernate::initialize);
+        return cart;
+    }
+
+    private Line newLine(long id, Cart cart) {
+        Line line = new Line();
+        line.id = id;
+        line.cart = cart;
+        return line;
+    }
+
+    /** Returns Hibernate's counters, which begin at zero now. */
+    private Statistics statistics() {
+        Statistics statistics = factory.unwrap(SessionFactory.class).getStatistics();
+        statistics.setStatisticsEnabled(true);
+        statistics.clear();
+        return statistics;
+    }
 
     private void call(Call call) {
         switch (call) {
             case CLAIM -> fence.claim();
             case CLAIM_A_LOCK -> fence.claim(registry.obtain(KEY));
             case CLAIM_A_GRANT -> fence.claim(CurrentLock.held());
-            case FENCE -> fence.fence();
-            case FENCE_A_LOCK -> fence.fence(registry.obtain(KEY));
-            case FENCE_A_GRANT -> fence.fence(CurrentLock.held());
-            case FENCE_AND_REFRESH -> fence.fenceAndRefresh(counter());
             default -> throw new AssertionError(call);
         }
     }
@@ -101,18 +152,78 @@ class ClaimTest extends WithShop {
         assertThat(texts("SELECT id FROM payment")).isEmpty();
     }
 
-    /** Applications move to the claim one method at a time. */
     @Test
-    void aClaimDoesNotKeepALaterFenceFromRefreshing() {
+    void whatIsNotLoadedStaysSoAndThenShowsTheRivalsChange() {
         inRequest(() -> {
-            Cart cart = wholeCart();
-            rival("UPDATE cart SET total = 20");
+            Refund proxy = entities.getReference(Refund.class, 1L);
+            Cart cart = entities.find(Cart.class, 1L);
+            rival("UPDATE refund SET version = 1, amount = 20", "INSERT INTO cart_item VALUES (1, 'c')");
             in.lockedTransaction(() -> {
                 fence.claim();
-                fence.fence();
-                assertThat(cart.total).isEqualTo(20);
+                assertThat(List.of(proxy, cart.items, cart.lines)).noneMatch(Hibernate::isInitialized);
+                assertThat(proxy.amount()).isEqualTo(20);
+                assertThat(cart.items).hasSize(3);
             });
         });
+    }
+
+    @Test
+    void thePartsThatAProgramHasKeptStillBelongToTheirEntity() {
+        in.transaction(() -> {
+            Cart cart = wholeCart();
+            var items = cart.items;
+            var lines = cart.lines;
+            var address = cart.address;
+            items.add("c");
+            lines.add(newLine(3, cart));
+            in.lock(KEY, fence::claim);
+            items.remove("a");
+            lines.remove(1);
+            address.city = "new";
+        });
+        assertThat(texts("SELECT city FROM cart")).containsExactly("new");
+        assertThat(texts("SELECT item FROM cart_item")).containsExactly("b", "c");
+        assertThat(texts("SELECT id FROM line")).containsExactly("1", "3");
+    }
+
+    @Test
+    void aChangeToAnEntityThatARivalHasDeletedFailsTheCommit() {
+        inRequest(() -> {
+            Payment deleted = entities.find(Payment.class, 1L);
+            rival("DELETE FROM payment");
+            assertThatThrownBy(() -> in.lockedTransaction(() -> {
+                fence.claim();
+                deleted.amount++;
+            })).isInstanceOf(OptimisticLockingFailureException.class);
+        });
+    }
+
+    @Test
+    void anOptimisticLockOnAnOutdatedEntityFailsTheCommit() {
+        inRequest(() -> {
+            Refund kept = refund();
+            rival("UPDATE refund SET version = 1");
+            assertThatThrownBy(() -> in.lockedTransaction(() -> {
+                fence.claim();
+                entities.lock(kept, LockModeType.OPTIMISTIC);
+                refund();
+            })).isInstanceOf(OptimisticLockingFailureException.class);
+        });
+    }
+
+    @Test
+    void aLockOfTheClientCanBeClaimed() {
+        Lock lock = SERVER.client().lock(KEY).asLock();
+        lock.lock();
+        try {
+            in.transaction(() -> {
+                fence.claim(lock);
+                counter().increment();
+            });
+        } finally {
+            lock.unlock();
+        }
+        assertThat(total()).isOne();
     }
 
     private List<Cart> cartsWithTheirLargeLines() {
@@ -121,7 +232,7 @@ class ClaimTest extends WithShop {
 
     @Test
     void aPayoutPaysOnlyTheLinesThatItsQueryHasFetched() {
-        rival("INSERT INTO cart (id, total, settings) VALUES (2, 0, 'red')", "INSERT INTO line VALUES (3, 5, 2, NULL), (4, 40, 2, NULL)");
+        rival("INSERT INTO cart VALUES (2, 0, 'old')", "INSERT INTO line VALUES (3, 5, 2), (4, 40, 2)");
         in.transaction(() -> {
             for (Cart cart : cartsWithTheirLargeLines()) {
                 for (Line line : cart.lines) {

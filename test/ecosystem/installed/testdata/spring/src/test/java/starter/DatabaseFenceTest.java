@@ -279,6 +279,7 @@ class DatabaseFenceTest extends WithServer {
         });
     }
 
+    /** Upgrading the starter does not replace the procedure that a database has. */
     @Test
     @DisabledIf("starter.Database#isPostgreSQL")
     void aProcedureThatDoesNotCountTransactionsWillDo() throws IOException {
@@ -287,7 +288,7 @@ class DatabaseFenceTest extends WithServer {
         String procedure = script.substring(script.indexOf("DELIMITER //") + "DELIMITER //".length(), script.lastIndexOf("//"));
         assertThat(procedure).contains("IF NOT shared THEN");
         try {
-            jdbc.batchUpdate("DROP PROCEDURE ticket_fence", procedure.replace("IF NOT shared THEN", "IF false THEN")); // as in 1.3.0
+            jdbc.batchUpdate("DROP PROCEDURE ticket_fence", procedure.replace("IF NOT shared THEN", "IF false THEN"));
             assertAMissedSecondTransactionIsNoticed(this::fencedIncrement);
         } finally {
             jdbc.batchUpdate("DROP PROCEDURE IF EXISTS ticket_fence", procedure);
@@ -332,7 +333,7 @@ class DatabaseFenceTest extends WithServer {
                 });
                 assertThat(timeouts(ownJdbc)).isEqualTo(before);
             }
-            assertThatThrownBy(() -> transactions.executeWithoutResult(status -> ownFence.fence(stale)))
+            assertThatThrownBy(() -> transactions.executeWithoutResult(status -> ownFence.claim(stale)))
                     .isInstanceOf(FencedOffException.class);
             assertThat(timeouts(ownJdbc)).isEqualTo(before);
         }

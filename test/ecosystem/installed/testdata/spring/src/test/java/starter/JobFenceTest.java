@@ -29,7 +29,6 @@ class JobFenceTest extends WithDatabase {
     @Test
     void aLateJobIsFencedOff() {
         List<Runnable> writes = List.of(this::fencedWrite, () -> job("inner", this::fencedWrite),
-                () -> in.transaction(() -> fence.fenceAndRefresh(counter())),
                 () -> in.lockedTransaction(() -> fence.claim(JobLock.current().held())));
         for (Runnable write : writes) {
             assertThatThrownBy(() -> lateJob(write)).isInstanceOf(FencedOffException.class);
@@ -48,7 +47,6 @@ class JobFenceTest extends WithDatabase {
         job("report", () -> in.transaction(() -> {
             fence.claim();
             in.lockedNewTransaction(this::fencedWrite);
-            job("refreshing", () -> in.newTransaction(fence::fenceAndRefresh));
             job("inner", () -> in.newTransaction(this::fencedWrite));
         }));
         assertThat(total()).isEqualTo(2);

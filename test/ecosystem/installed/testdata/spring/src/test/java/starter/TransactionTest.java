@@ -115,7 +115,6 @@ class TransactionTest extends WithDatabase {
         in.lockedTransaction(() -> {
             fence.claim();
             inner.run();
-            in.newTransactionUnderAnotherLock(() -> fence.fenceAndRefresh(counter()));
         });
         assertThat(total()).isOne();
         assertThatThrownBy(() -> in.lockedTransaction(() -> { // without its own fence, the outer transaction keeps nobody out
@@ -226,7 +225,6 @@ class TransactionTest extends WithDatabase {
     @Test
     void theFenceNeedsALockAndOneTransaction() {
         assertThatThrownBy(() -> in.transaction(fence::claim)).hasMessageContaining("no @TicketLock method");
-        assertThatThrownBy(() -> in.transaction(() -> fence.fenceAndRefresh(counter()))).hasMessageContaining("no @TicketLock method");
         assertThatThrownBy(() -> in.lock(KEY, fence::claim)).isInstanceOf(IllegalTransactionStateException.class);
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
             fence.claim();
@@ -235,18 +233,19 @@ class TransactionTest extends WithDatabase {
     }
 
     @Test
-    void anEntityThatWasLoadedBeforeTheLockIsRefreshedInPlace() {
+    void aSecondClaimKeepsWhatWasRefreshedAndChanged() {
         inRequest(() -> {
             Counter loaded = counter();
             assertThat(loaded.labels()).isEmpty();
             elsewhere(this::fencedIncrement);
             jdbc.update("INSERT INTO label VALUES (1, 'c')");
             in.lockedTransaction(() -> {
-                fence.fence();
+                fence.claim();
+                entities.refresh(loaded);
                 assertThat(loaded.total()).isEqualTo(1);
                 assertThat(loaded.labels()).hasSize(1);
                 loaded.increment();
-                fence.fence(registry.obtain(KEY)); // the same token, so this neither throws nor undoes the change
+                fence.claim(registry.obtain(KEY)); // the same token, so this neither throws nor undoes the change
                 assertThat(counter()).isSameAs(loaded);
             });
         });
@@ -254,11 +253,12 @@ class TransactionTest extends WithDatabase {
     }
 
     @Test
-    void requestsThatLookBeforeTheyLockLoseNothing() throws Exception {
+    void requestsThatLookBeforeTheyLockLoseNothingIfTheyRefresh() throws Exception {
         concurrently(200, () -> inRequest(() -> {
             counter();
             in.lockedTransaction(() -> {
-                fence.fence();
+                fence.claim();
+                entities.refresh(counter());
                 counter().increment();
             });
         }));

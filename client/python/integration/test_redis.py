@@ -213,12 +213,14 @@ def test_extend_adds_to_an_extension_from_elsewhere(new_lock):
         assert remaining() == pytest.approx(3000, abs=PATIENCE)
 
 
-def test_extend_adds_on_a_server_that_is_too_old_for_inspect(new_lock, monkeypatch):
+def test_extend_adds_without_the_right_to_read(new_lock, monkeypatch):
+    def deny(*_):
+        raise ticketlock.Denied("the secret has no right to read it")
+
     with monkeypatch.context() as patch:
-        patch.setattr("ticketlock._wire.rules_of", lambda _: ticketlock._wire.RULES_RELEASE_LATER)
+        patch.setattr("ticketlock._client.inspect_call", deny)
         lock = new_lock(timeout=1000)
         assert lock.acquire() and lock.extend(1000) and lock.extend(1000)
-    ticketlock.reset_default_client()
     assert remaining() == pytest.approx(3000, abs=PATIENCE)
 
 

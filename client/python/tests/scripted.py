@@ -10,6 +10,7 @@ from ticketd import free_port
 
 from ticketlock import Client, _system, lock
 
+NONCE = b"nonce.ijsr.d.q"  # as a member of a cluster greets
 TOKEN = b"\n" * 8
 Acquire = collections.namedtuple("Acquire", "wait lease number limit try_ keys")
 
@@ -46,7 +47,7 @@ class ScriptedCase(Case):
     def lock(self, **options):
         return lock("k", lease=1000, client=self.new_client(), **options)
 
-    def accept(self, nonce=b"nonce.q", listener=None):
+    def accept(self, nonce=NONCE, listener=None):
         self.peer = self.enterContext((listener or self.listener).accept()[0])
         self.peer.settimeout(PATIENCE)
         self.input = self.enterContext(self.peer.makefile("rb"))
@@ -55,9 +56,9 @@ class ScriptedCase(Case):
 
     def expect(self, op):
         self.assertEqual(self.input.read(1), op)
-        header = self.input.read({b"Q": 21, b"X": 21, b"S": 23, b"P": 12, b"D": 12, b"U": 13, b"O": 9}.get(op, 8))
+        header = self.input.read({b"X": 21, b"S": 23, b"P": 12, b"D": 12, b"U": 13, b"O": 9}.get(op, 8))
         self.text = self.input.readline()
-        return Acquire(*struct.unpack_from(">II8sHHB", header)) if op in b"QXS" else header[:8]
+        return Acquire(*struct.unpack_from(">II8sHHB", header)) if op in b"XS" else header[:8]
 
     def send(self, head):
         self.peer.sendall(head + b"k\n")
@@ -66,7 +67,7 @@ class ScriptedCase(Case):
         self.send(response + self.expect(request))
 
     def grant(self):
-        acquire = self.expect(b"Q")
+        acquire = self.expect(b"X")
         self.send(b"A" + TOKEN + acquire.number)
         return acquire
 

@@ -35,7 +35,7 @@ class Member:
         self.silent = False  # it sends nothing
         self.unreachable = False  # the client's dials get no TCP connection
         self.refuses_secret = False
-        self.rejection = b""  # the line that it sends in place of a challenge
+        self.rejection = b""  # the line that it sends in place of its usual challenge
         self.connect_time = 0
         self.handshake_time = 0
         self.answer_time = 0
@@ -71,9 +71,9 @@ class Link:
 
     def connect(self):
         self.connects = True
-        letters = b"r" if self.world.offers_relays else b""
+        letters = b"ijsr" if self.world.offers_relays else b"ijs"
         letters += b"m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
-        challenge = b"sha256 nonce%b.d.q\n" % (letters and b"." + letters)
+        challenge = b"sha256 nonce.%b.d.q\n" % letters
         self.say(self.member.rejection or challenge, self.member.handshake_time)
         self.world.after(10, self.keep_alive)
 
@@ -86,6 +86,10 @@ class Link:
     @property
     def is_open(self):
         return self.closed_at is None and not self.hung_up
+
+    @property
+    def answer_time(self):
+        return sum(self.world.members[ip].answer_time for ip in (self.ip, self.relayed_to) if ip)
 
     def say(self, data, delay=0):
         def arrive():
@@ -161,7 +165,7 @@ class World:
         self.leader, self.leader_name = A, None
         self.is_balanced = False  # every address leads to the leader
         self.picks = []  # the members at which the next dials to BALANCER arrive; the last one stays
-        self.offers_relays, self.relay_refusal = False, b""
+        self.offers_relays, self.relay_refusal = True, b""
         self.stalled_until = 0
         self.hosts, self.lookup_time, self.lookups = {}, 0, []
         self.has_threads = True
@@ -199,7 +203,7 @@ class World:
             if op == "P" and int.from_bytes(header[8:]) > (link.member.max_lease_ms or math.inf):
                 held = False
             answer = b"W" if op == "W" else b"N" if not held else b"K" if op == "P" else b"R"
-            link.say(answer + header[:8] + key + b"\n", link.member.answer_time)
+            link.say(answer + header[:8] + key + b"\n", link.answer_time)
             if answer in b"RW":
                 self.forget(key, header[:8])
                 self.hand_on(key)
@@ -225,7 +229,7 @@ class World:
             link, number = self.queues[key].pop(0)
             if link.is_open:
                 self.holders[key] = token, _ = next(self._numbers).to_bytes(8), number
-                link.say(b"A" + token + number + key + b"\n", link.member.answer_time)
+                link.say(b"A" + token + number + key + b"\n", link.answer_time)
 
     def address_of_leader(self):
         return (self.leader_name or f"{self.leader}:1").encode()

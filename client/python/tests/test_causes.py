@@ -25,13 +25,20 @@ class Causes(SimulatedCase):
     def test_a_redirect_through_a_load_balancer_does_not_replace_the_leaders_failure(self):
         def lead_to_a_follower():
             self.world.members[A].rejection = b""
-            self.world.leader = B
+            self.world.leader, self.world.relay_refusal = B, b"the leader is full"
 
         self.world.members[A].rejection = FULL
         self.assertRegex(self.failure(lead_to_a_follower), f"--max-conns.*the leader is {B}")
 
+    def test_a_server_that_only_ever_greets_bare_is_named(self):
+        self.world.members[A].rejection = b"sha256 nonce\n"
+        message = self.failure()
+        self.assertRegex(message, f"{A}:1: .* lacks rules 4")
+        self.assertNotIn("HTTP port", message)
+        self.assertEqual(self.world.frames, [])
+
     def test_the_http_port_is_suggested_for_whatever_accepts_and_does_not_greet(self):
-        for line in b"no whole line", b"this_is_the_http_port\n", b"HTTP/1.1 400 Bad Request\r\n":
+        for line in b"no whole line", b"HTTP/1.1 400 Bad Request\r\n":
             with self.subTest(line):
                 self.router = self.new_router(self.addresses)
                 self.world.members[A].rejection = line

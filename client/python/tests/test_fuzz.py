@@ -131,12 +131,12 @@ class Fuzz(unittest.TestCase):
     def test_responses(self, data, piece):
         self.check_responses(data, piece)
 
-    @fuzz(damaged([b"sha256 aB3dEf_g.d.q", b"this_is_the_http_port", b"HTTP/1.1 400 Bad Request\r"]))
+    @fuzz(damaged([b"sha256 aB3dEf_g.ijsr.d.q", b"too_many_connections", b"HTTP/1.1 400 Bad Request\r"]))
     def test_greeting(self, greeting):
         try:
             nonce = _connection._nonce(greeting)
         except _connection.Disconnected:
-            self.assertNotRegex(greeting, rb"\Asha256 [\w.-]+\Z")
+            self.assertNotRegex(greeting, rb"\Asha256 [\w-]+\.\w*i\w*\.d\.q\Z")
         else:
             self.assertRegex(greeting, rb"\A\s*sha256\s+" + re.escape(nonce) + rb"\s*\Z")
 

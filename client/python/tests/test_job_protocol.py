@@ -8,13 +8,13 @@ import unittest
 from collections.abc import Callable
 from concurrent.futures import Future
 
-from scripted import TOKEN, ScriptedCase
+from scripted import NONCE, TOKEN, ScriptedCase
 from support import PATIENCE, in_thread
 
 from ticketlock import Busy, Client, LeaseTooLong, LockLost, Receipt, Unavailable, Unsupported, _wire, lock
 from ticketlock._stream import Stream
 
-JOBS = b"nonce.ij.d.q"
+RULES_4 = b"nonce.ir.d.q"
 LEASE = 1000
 VECTORS = pathlib.Path(__file__).parents[3] / "proto/testdata/jobs.txt"
 
@@ -62,7 +62,7 @@ class JobProtocol(ScriptedCase):
     def send_receipt(self, number: bytes, keys: bytes = b"b", remaining: int = LEASE) -> None:
         self.peer.sendall(b"G" + TOKEN + number + struct.pack(">IHB", remaining * 1000, 65535, 0) + keys + b"\n")
 
-    def acquire_as(self, nonce: bytes = JOBS) -> Future[Receipt]:
+    def acquire_as(self, nonce: bytes = NONCE) -> Future[Receipt]:
         client = self.new_client()
         caller = in_thread(lambda: client.acquire_as("j", "a", "b", take=1, lease=LEASE))
         self.accept(nonce)
@@ -77,7 +77,7 @@ class JobProtocol(ScriptedCase):
         first = self.expect(b"S")
         self.time += 500
         self.peer.shutdown(socket.SHUT_RDWR)
-        self.accept(JOBS)
+        self.accept()
         self.assertEqual(self.expect(b"S"), first._replace(try_=1))
         self.assertEqual(self.text, b"j a b j\n")
         self.time += 90
@@ -107,7 +107,7 @@ class JobProtocol(ScriptedCase):
             self.assertRaises(LockLost, caller.result, PATIENCE)
 
     def test_busy_is_withdrawn_because_an_earlier_try_may_be_in_effect(self) -> None:
-        for nonce, error in (JOBS, Busy), (b"nonce.ijm60000.d.q", LeaseTooLong):
+        for nonce, error in (NONCE, Busy), (b"nonce.ijsrm60000.d.q", LeaseTooLong):
             caller = self.acquire_as(nonce)
             number = self.expect(b"S").number
             self.send(b"B" + number)
@@ -139,7 +139,7 @@ class JobProtocol(ScriptedCase):
         self.patch("_holder_calls.HURRIED_EXIT_TIME", 2 * PATIENCE)  # the call must not wait for an answer
         for call in blocking, with_asyncio:
             caller = in_thread(written_before_the_error, call)
-            self.accept(JOBS)
+            self.accept()
             number = self.expect(b"S").number
             self.time += leader_timeout
             self.assertIn(b"W" + number, caller.result(PATIENCE))
@@ -148,7 +148,7 @@ class JobProtocol(ScriptedCase):
     def test_a_grant_of_other_keys_than_were_asked_for_is_refused(self) -> None:
         def pool() -> Future[object]:
             caller = in_thread(lock("a", "b", take=1, client=self.new_client()).__enter__)
-            self.accept(JOBS)
+            self.accept()
             return caller
 
         for start in pool, self.acquire_as:
@@ -165,7 +165,7 @@ class JobProtocol(ScriptedCase):
     def test_a_pool_whose_grant_has_expired_queues_again_for_all_its_keys(self) -> None:
         held = lock("a", "b", "c", take=1, lease=LEASE, note="", client=self.new_client())
         entering = in_thread(held.__enter__)
-        self.accept(JOBS)
+        self.accept()
         number = self.expect(b"S").number
         self.time += 2 * LEASE
         self.send_receipt(number, b"b")
@@ -182,29 +182,28 @@ class JobProtocol(ScriptedCase):
 
     def test_a_release_that_has_the_token_repeats_only_its_second_step(self) -> None:
         caller = in_thread(self.new_client().release_as, "j", "a", "b")
-        self.accept(JOBS)
+        self.accept()
         self.send_receipt(self.expect(b"O"))
         self.expect(b"R")
         self.peer.sendall(f"M{self.address}\n".encode())
-        self.accept(JOBS)
+        self.accept()
         self.assertEqual((self.expect(b"R"), self.text), (TOKEN, b"b\n"))
         self.send(b"N" + TOKEN)
         self.assertIs(caller.result(PATIENCE), True)
 
     def test_an_unknown_refusal_does_not_pass_for_nothing_held(self) -> None:
         caller = in_thread(self.new_client().release_as, "j", "a")
-        self.accept(JOBS)
+        self.accept()
         self.send(b"H" + self.expect(b"O") + bytes([99]) + bytes(16))
         self.assertRaisesRegex(Unavailable, "does not know", caller.result, PATIENCE)
 
     def test_a_renewal_above_the_limit(self) -> None:
         caller = in_thread(lambda: self.new_client().renew_as("j", "a", lease=LEASE))
-        self.accept(b"nonce.ijm60000.d.q")
+        self.accept(b"nonce.ijsrm60000.d.q")
         self.answer(b"U", b"B")
         self.assertRaises(LeaseTooLong, caller.result, PATIENCE)
 
-    def test_an_older_server_is_dialled_once_more(self) -> None:
-        older = b"nonce.i.d.q"
+    def test_a_server_without_rules_5_is_dialled_once_more(self) -> None:
         for call in (
             lambda client: client.acquire("a", take=1),
             lambda client: client.acquire_as("j", "a", lease=LEASE),
@@ -212,12 +211,35 @@ class JobProtocol(ScriptedCase):
             lambda client: client.release_as("j", "a"),
         ):
             caller = in_thread(call, self.new_client())
-            self.accept(older)
+            self.accept(RULES_4)
             self.answer(b"R", b"N")
-            self.accept(older)
+            self.accept(RULES_4)
             self.assertRaisesRegex(Unsupported, "rules 5", caller.result, PATIENCE)
-        caller = self.acquire_as(older)
+        caller = self.acquire_as(RULES_4)
         self.answer(b"R", b"N")
-        self.accept(JOBS)
+        self.accept()
+        self.send_receipt(self.expect(b"S").number)
+        self.assertEqual(caller.result(PATIENCE).names, ("b",))
+
+    def test_an_upgrade_is_found_without_closing_the_connection(self) -> None:
+        client = self.new_client()
+        acquiring = in_thread(lambda: client.acquire("k", lease=LEASE))
+        self.accept(RULES_4)
+        self.grant()
+        held, first = acquiring.result(PATIENCE), self.peer
+        releasing = in_thread(client.release_as, "j", "a")
+        self.answer(b"R", b"N")
+        self.accept()
+        self.send(b"H" + self.expect(b"O") + bytes([_wire.REASON_NOTHING_HELD]) + bytes(16))
+        self.assertFalse(releasing.result(PATIENCE))
+        first.setblocking(False)
+        self.assertRaises(BlockingIOError, first.recv, 1)
+        held.detach()
+
+    def test_a_follower_without_rules_5_does_not_keep_a_call_from_the_leader(self) -> None:
+        caller = self.acquire_as(RULES_4)
+        self.expect(b"R")
+        self.peer.sendall(f"M{self.address}\n".encode())
+        self.accept()
         self.send_receipt(self.expect(b"S").number)
         self.assertEqual(caller.result(PATIENCE).names, ("b",))

@@ -107,6 +107,7 @@ class OneName(SimulatedCase):
         for second_is_silent in True, False:
             self.setUp()
             self.world.members[B].silent = second_is_silent
+            self.world.relay_refusal = b"it is Monday"
             self.world.elect(C, "c.test:1")
             hold = self.ask(wait=0)
             self.wait(7)

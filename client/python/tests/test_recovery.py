@@ -189,7 +189,7 @@ class SilenceIsNoticed(SimulatedCase):
         self.freeze(1)
         self.keeper._turn()  # its tick reads the answer
         self.assertHeld(hold)
-        lane = self.router.lanes.borrow("the next caller", 0, self.world.time)
+        lane = self.router.lanes.borrow("the next caller", self.world.time)
         self.wait(0.01)
         self.assertTrue(lane.is_taken_by("the next caller"))
 

@@ -12,7 +12,6 @@ REPAIR_TIME = timers.DIAL_LIMIT + timers.FURTHER_SPARE_DELAY_MAX + 3
 class RelayCase(SimulatedCase):
     def setUp(self, *ips):
         super().setUp()
-        self.world.offers_relays = True
         if ips:
             self.router = self.new_router([f"{ip}:1" for ip in ips])
 

@@ -17,7 +17,7 @@ class SparesCase(SimulatedCase):
         return hold
 
     def lose_the_leader(self):
-        self.world.leader = None
+        self.world.leader, self.world.relay_refusal = None, b"the follower does not reach the leader either"
         self.world.kill(A)
 
     def ops_on(self, link):
@@ -92,7 +92,7 @@ class Election(SparesCase):
                     caller = self.ask("other")
                     self.wait(4)
                     for link in self.spares.values():
-                        self.assertEqual(set(self.ops_on(link)), {"probe"})
+                        self.assertEqual(set(self.ops_on(link)), {"probe", "Y"} if old_leader_is_named else {"probe"})
                     self.world.elect(successor)
                     self.wait(0.02)
                     self.assertHeld(caller)
@@ -186,8 +186,8 @@ class Election(SparesCase):
 
     def test_spares_that_keep_naming_a_stranger_are_dialled_anew(self):
         self.hold_with_spares()
-        self.world.kill(A)
-        self.world.leader_name = "198.51.100.1:1"
+        self.lose_the_leader()
+        self.world.leader, self.world.leader_name = A, "198.51.100.1:1"
         self.ask("other")
         self.wait(1.9)
         self.assertTrue(all(link.is_open for link in self.spares.values()))
@@ -220,7 +220,7 @@ class LongRoundTrips(SparesCase):
 
     @contextlib.contextmanager
     def slow_network(self, round_trip: int, trips_per_dial: float) -> Iterator[None]:
-        self.world.leader_name = "unknown.test:1"
+        self.world.leader_name, self.world.relay_refusal = "unknown.test:1", b"a relay would end the search"
         for member in self.world.members.values():
             member.handshake_time = (trips_per_dial - 1) * round_trip / 1000
         with mock.patch("simulated.TRIP", round_trip / 1000):
@@ -256,6 +256,6 @@ class LongRoundTrips(SparesCase):
                     self.wait(0.1)
             return len(self.dials_since(began))
 
-        for round_trip in self.round_trips:
-            with self.subTest(round_trip=round_trip):
-                self.assertLessEqual(dials(round_trip, True), dials(round_trip, False) + 1)
+        # At a single round trip, a dial more or less depends on whether it falls due just before the answer.
+        with_lane, without = ([dials(each, has_lane) for each in self.round_trips] for has_lane in (True, False))
+        self.assertLessEqual(max(with_lane), max(without))

@@ -173,8 +173,6 @@ class Keeper:
         deadline = time.monotonic() + PATIENCE
         while True:
             status = self._call("GET", "/status")
-            if "rules" not in status:
-                raise Failure(f"{self._program} is too old: the client needs release 1.1.0 or later")
             if status["ready"] and status["rules"]["active"] == status["rules"]["newest"]:
                 return
             if time.monotonic() > deadline:

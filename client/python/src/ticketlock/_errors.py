@@ -40,7 +40,7 @@ class LockError(Exception):
 class LockTimeout(LockError):
     """The lock was not granted within the wait."""
 
-    holder: Holder | None = None  # None if nobody holds the key, or if the server is too old to say
+    holder: Holder | None = None  # None if nobody holds the key
     _refused_in_waiting_period: str | None = None  # what was refused, if the servers grant nothing yet
 
 
@@ -96,7 +96,7 @@ class AuthFailed(LockError):
 
 
 class Unsupported(LockError):
-    """The server is too old for this package, or for this call."""
+    """The server lacks rules 5, which pools and holder IDs need."""
 
 
 def waiting_period(refusal: str, left: float) -> LockTimeout:

@@ -42,8 +42,7 @@ def lock(
         shared: Take a read lock, which any number can hold together.
         note: What listings and others' errors show as the holder, cut to 120 bytes. "" sends none.
             Default: program, host and process ID.
-        at_least: Seconds from the grant for which the key stays held, even if the block ends sooner. If the server
-            is too old for that, Unsupported is raised before anything is acquired.
+        at_least: Seconds from the grant for which the key stays held, even if the block ends sooner.
         stop_before: Tell the work to stop when only this many seconds are left of a lease that could not be renewed:
             an `async with` block is cancelled, Lock.sleep raises LockLost, and the callbacks of Lock.on_lost run.
             The lock stays valid, and work that still ends normally is a success. At most half of the lease.

@@ -39,9 +39,9 @@ export interface Held extends AsyncDisposable {
   release(): Promise<void>;
 
   /**
-   * Like `release`, but the key stays taken for `delayMs`, which replaces `atLeastMs`. For this client the lock ends at once. With a server before
-   * release 1.2.0, it rejects with `UnsupportedError` and the lock is unchanged. A delay above the server's `--max-lease`
-   * gives `LeaseTooLongError`. The lock is then unchanged too, unless the client had to reconnect: it then ends with its lease.
+   * Like `release`, but the key stays taken for `delayMs`, which replaces `atLeastMs`. For this client the lock ends at once.
+   * A delay above the server's `--max-lease` gives `LeaseTooLongError`. The lock is then unchanged, unless the client had to reconnect:
+   * it then ends with its lease.
    */
   releaseAfter(delayMs: number): Promise<void>;
 }

@@ -204,11 +204,11 @@ export class TestServer implements AsyncDisposable {
     }
   }
 
-  /** Until they are active, the server refuses some kinds of request. A server of release 1.0.0 lists none. */
+  /** Until they are active, the server refuses some kinds of request. */
   async #awaitNewestRules(): Promise<void> {
     for (;;) {
-      const { rules } = (await this.#ask("GET", "/status")) as { rules?: { active: number; newest: number } };
-      if (rules?.active === rules?.newest) {
+      const { rules } = (await this.#ask("GET", "/status")) as { rules: { active: number; newest: number } };
+      if (rules.active === rules.newest) {
         return;
       }
       await new Promise((resolve) => setTimeout(resolve, 5));

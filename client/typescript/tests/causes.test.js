@@ -31,13 +31,27 @@ test("a redirect through a load balancer does not replace the leader's failure",
   world.after(100, () => {
     balancer.greeting = other.greeting;
     world.leader = other;
+    world.relayRefusal = "the leader is full";
   });
   assert.match((await failure(world, world.client(balancer.address))).message, /too_many_connections.*the leader is/);
 });
 
+test("a server that only ever greets bare is named, and a call outlasts such greetings", async (t) => {
+  const world = new World(t, 1);
+  const client = world.client();
+  const { greeting } = world.leader;
+  world.leader.greeting = "sha256 nonce\n";
+  const { name, message } = await failure(world, client);
+  assert.equal(name, "UnavailableError");
+  assert.match(message, /192.0.2.1:5225: .* lacks rules 4/);
+  assert.doesNotMatch(message, /HTTP port/);
+  assert.deepEqual(world.requests, []);
+  world.after(1000, () => (world.leader.greeting = greeting));
+  await world.within(3000, client.acquire("k", { waitMs: 0 }));
+});
+
 const NO_GREETINGS = {
   "no whole line": "UnavailableError",
-  "this_is_the_http_port\n": "UnavailableError",
   "HTTP/1.1 400 Bad Request\r\n": "ProtocolError",
 };
 for (const [line, type] of Object.entries(NO_GREETINGS)) {

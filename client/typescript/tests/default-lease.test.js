@@ -4,7 +4,7 @@ const { test } = require("node:test");
 const { World } = require("./simulation.js");
 
 const LIMIT = 6000;
-const LIMITED = `sha256 nonce.im${LIMIT}.d.q\n`;
+const LIMITED = `sha256 nonce.ijsrm${LIMIT}.d.q\n`;
 
 const leasesOfRenewals = (world) => world.sent("renew").map(({ lease }) => lease);
 
@@ -42,11 +42,4 @@ test("a limit that comes after the grant is warned of once", async (t) => {
   world.cut(world.leader);
   await world.pass(5000);
   assert.equal(world.logged.filter((line) => line.includes("--max-lease")).length, 1);
-});
-
-test("a limit is rounded down for a server that counts in seconds", async (t) => {
-  const world = new World(t, 1);
-  world.leader.greeting = `sha256 nonce.m${LIMIT + 500}\n`;
-  const held = await world.within(10, world.client().acquire("k"));
-  assert.ok(held.remainingMs > LIMIT - 100 && held.remainingMs < LIMIT, `${held.remainingMs} ms are left`);
 });

@@ -124,14 +124,6 @@ describe("A silent acquire", () => {
     assert.ok(times.slice(1).every((at, i) => at - times[i] >= 1000), `${times}`);
   });
 
-  test("gets no probe on a basic connection", async (t) => {
-    const world = new World(t, 2);
-    world.members.forEach((member) => (member.greeting = "sha256 basic\n"));
-    world.client().acquire("taken");
-    await world.pass(60_000);
-    assert.deepEqual([world.links.length, operations(world.requests)], [2, ["acquire"]]);
-  });
-
   test("is the exception: acquires that are answered at once set hardly more alarms than single tries", async (t) => {
     const { world, client } = await quietHolder(t);
     await world.pass(2000);
@@ -224,15 +216,13 @@ describe("The grace of a silent connection", () => {
 });
 
 describe("A burst of acquires", () => {
-  for (const [name, greeting, waitMs, positions] of [
-    ["has a probe behind every 256th", "sha256 nonce.i.d.q\n", Infinity, [256, 513]],
-    ["with short waits has them too", "sha256 nonce.i.d.q\n", 500, [256, 513]],
-    ["that are single tries has no probe", "sha256 nonce.i.d.q\n", 0, []],
-    ["has no probe on a basic connection", "sha256 basic\n", Infinity, []],
+  for (const [name, waitMs, positions] of [
+    ["has a probe behind every 256th", Infinity, [256, 513]],
+    ["with short waits has them too", 500, [256, 513]],
+    ["that are single tries has no probe", 0, []],
   ]) {
     test(name, async (t) => {
       const world = new World(t, 1);
-      world.leader.greeting = greeting;
       const client = world.client();
       await world.within(STEPS, Promise.all(Array.from({ length: 600 }, (_, i) => client.acquire(`k${i}`, { waitMs }))));
       assert.deepEqual(world.sent("probe").map((probe) => world.requests.indexOf(probe)), positions);
@@ -259,7 +249,6 @@ describe("After a late answer", () => {
   async function holderWithOldConnection(t, leaseMs, members = 1) {
     const world = new World(t, members);
     const { leader } = world;
-    world.members.forEach((member) => (member.greeting = "sha256 nonce.ir.d.q\n"));
     const client = world.client();
     const held = await world.within(100, client.acquire("k", { leaseMs }));
     leader.answerMs = leaseMs / 3 + 100;

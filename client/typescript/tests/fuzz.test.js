@@ -109,9 +109,9 @@ function unlessRefused(message, parse) {
 }
 
 test("only a challenge is answered", () => {
-  fuzz(["sha256 aB3dEf_g.d.q", "this_is_the_http_port", "HTTP/1.1 400 Bad Request\r"], (line) => {
-    const result = unlessRefused(/^unexpected greeting|^the server rejected/, () => answerChallenge(line, Buffer.from("secret")));
-    assert.ok(result ? line.startsWith("sha256 ") && /^[\w-]{43}\n$/.test(result.answer) : !/^sha256 [\w.-]+$/.test(line));
+  fuzz(["sha256 aB3dEf_g.ijsr.d.q", "too_many_connections", "HTTP/1.1 400 Bad Request\r"], (line) => {
+    const result = unlessRefused(/^unexpected greeting|^the server rejected|lacks rules 4/, () => answerChallenge(line, Buffer.from("secret")));
+    assert.ok(result ? line.startsWith("sha256 ") && /^[\w-]{43}\n$/.test(result.answer) : !/^sha256 [\w-]+\.\w*i\w*\.d\.q$/.test(line));
   });
 });
 

@@ -307,26 +307,6 @@ describe("Who holds it", () => {
       assert.match(logged[0], new RegExp(`"${key}" .* in a waiting period`));
     }
   });
-
-  test("in a rolling upgrade, the leader decides whether the server is too old", async (t) => {
-    const world = new World(t, 3);
-    const [old, upgraded] = [world.members[1], world.members[0]];
-    old.greeting = "sha256 nonce.d.q\n";
-    world.leader = old;
-    const client = world.client();
-    await assert.rejects(world.within(1000, client.inspect("k")), { name: "UnsupportedError", message: /inspect requires/ });
-    assert.ok(world.sent("inspect").every(({ link }) => link.member !== old));
-    world.leader = upgraded;
-    assert.equal((await world.within(1000, client.inspect("k"))).holders, 0);
-  });
-
-  test("a server without inspect is not dialled again while nobody asks for that", async (t) => {
-    const world = new World(t, 1);
-    world.leader.greeting = "sha256 nonce.d.q\n";
-    await world.within(100, world.client().acquire("k"));
-    await world.pass(200_000);
-    assert.deepEqual([world.links.length, world.sent("probe")], [1, []]);
-  });
 });
 
 describe("Fails fast", () => {

@@ -174,11 +174,11 @@ test("bad arguments are refused, and nothing is sent", async (t) => {
 });
 
 const LEASE = 100_000;
+const RULES_4 = "sha256 nonce.ir.d.q\n";
 
 /** The simulated leader grants the last keys of a pool. */
 function simulate(t) {
   const world = new World(t, 1);
-  world.leader.greeting = "sha256 nonce.ij.d.q\n";
   const client = world.client();
   return {
     world,
@@ -275,8 +275,10 @@ test("a signal ends a renewal or a release, and keeps no listener", async (t) =>
   await Promise.all(calls.map((call) => assert.rejects(call, { name: "AbortError" })));
 });
 
-test("an older server is dialled once more, so a client needs no restart after the switch", async (t) => {
+test("a server without rules 5 is dialled once more, so a client needs no restart after the switch", async (t) => {
   const world = new World(t, 1);
+  const { greeting } = world.leader;
+  world.leader.greeting = RULES_4;
   const client = world.client();
   const calls = [
     () => client.acquire("a", { take: 1 }),
@@ -288,10 +290,30 @@ test("an older server is dialled once more, so a client needs no restart after t
     await assert.rejects(world.within(1000, call()), UnsupportedError);
   }
   assert.ok(world.requests.every(({ operation }) => operation === "probe"));
-  world.leader.greeting = "sha256 nonce.ij.d.q\n";
+  world.leader.greeting = greeting;
   for (const call of calls) {
     await world.within(1000, call());
   }
+});
+
+test("the leader decides whether rules 5 are lacking", async (t) => {
+  const world = new World(t, 3);
+  const [upgraded, lagging] = world.members;
+  lagging.greeting = RULES_4;
+  world.leader = lagging;
+  const client = world.client();
+  await assert.rejects(world.within(1000, client.acquireAs("job", "a", forAnHour)), { name: "UnsupportedError", message: /rules 5/ });
+  assert.ok(world.sent("acquire").every(({ link }) => link.member !== lagging));
+  world.leader = upgraded;
+  await world.within(1000, client.acquireAs("job", "a", forAnHour));
+});
+
+test("a server without rules 5 is not dialled again while nobody needs them", async (t) => {
+  const world = new World(t, 1);
+  world.leader.greeting = RULES_4;
+  await world.within(100, world.client().acquire("k"));
+  await world.pass(200_000);
+  assert.deepEqual([world.links.length, world.sent("probe")], [1, []]);
 });
 
 test("a pool waits for itself only if the client's own locks leave too few keys", async (t) => {

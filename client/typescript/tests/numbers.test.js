@@ -8,6 +8,7 @@ const { performance } = require("node:perf_hooks");
 const { test } = require("node:test");
 
 const DIGEST_LINE_BYTES = 44;
+const BYTES_BEFORE_NUMBER = 9;
 const NANOSECOND = 1e-6;
 
 function loadAgain() {
@@ -42,7 +43,7 @@ async function numberOfCopy(t, nonce, { elapsed = 0, elapsedOnWall = 0 } = {}) {
       break;
     }
   }
-  const number = received.subarray(DIGEST_LINE_BYTES + (nonce.endsWith(".q") ? 9 : 5)).subarray(0, 8);
+  const number = received.subarray(DIGEST_LINE_BYTES + BYTES_BEFORE_NUMBER).subarray(0, 8);
   socket.write(Buffer.concat([Buffer.from("T"), number, Buffer.from("k\n")]));
   await refused;
   await client.close();
@@ -52,15 +53,14 @@ async function numberOfCopy(t, nonce, { elapsed = 0, elapsedOnWall = 0 } = {}) {
   return number.toString("hex");
 }
 
-for (const nonce of ["nonce", "nonce.d.q"]) {
-  test(`copies of a process use different numbers after the challenge ${nonce}`, async (t) => {
-    const numbers = [await numberOfCopy(t, nonce)];
-    assert.equal(await numberOfCopy(t, nonce), numbers[0], "the copies differ in something that this test does not control");
-    numbers.push(await numberOfCopy(t, `another-${nonce}`));
-    // Copies that have inherited a connection have the same nonce.
-    for (const clocks of [{ elapsed: 1.5 * NANOSECOND }, { elapsedOnWall: 1000 }, { elapsedOnWall: 1001 }, { elapsed: 1, elapsedOnWall: 1001 }]) {
-      numbers.push(await numberOfCopy(t, nonce, clocks));
-    }
-    assert.deepEqual([...new Set(numbers)], numbers);
-  });
-}
+test("copies of a process use different numbers", async (t) => {
+  const nonce = "nonce.ijs.d.q";
+  const numbers = [await numberOfCopy(t, nonce)];
+  assert.equal(await numberOfCopy(t, nonce), numbers[0], "the copies differ in something that this test does not control");
+  numbers.push(await numberOfCopy(t, `another-${nonce}`));
+  // Copies that have inherited a connection have the same nonce.
+  for (const clocks of [{ elapsed: 1.5 * NANOSECOND }, { elapsedOnWall: 1000 }, { elapsedOnWall: 1001 }, { elapsed: 1, elapsedOnWall: 1001 }]) {
+    numbers.push(await numberOfCopy(t, nonce, clocks));
+  }
+  assert.deepEqual([...new Set(numbers)], numbers);
+});

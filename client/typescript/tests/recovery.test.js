@@ -303,6 +303,7 @@ describe("Released in the end", () => {
     const client = world.client("locks:5225");
     const [a, b] = await world.within(100, Promise.all(["a", "b"].map((key) => client.acquire(key, { leaseMs: HOUR }))));
     world.cut(old, "down");
+    world.relayRefusal = "the follower does not reach the leader either";
     await world.within(RELEASE_TIME, a.release());
     await world.within(RELEASE_TIME, b.release());
     world.lookupMs = 5000;
@@ -313,7 +314,7 @@ describe("Released in the end", () => {
     assert.equal(world.lookups.length, 1);
     world.leader = next;
     await world.pass(4000);
-    assert.deepEqual(world.links.at(-1).requests.map(({ key }) => key), ["a", "b"]);
+    assert.deepEqual(world.links.at(-1).requests.filter(({ operation }) => operation === "release").map(({ key }) => key), ["a", "b"]);
   });
 
   test("a closed client dials no more", async (t) => {

@@ -14,14 +14,13 @@ const BACK_TO_DIRECT = DIAL_LIMIT + FURTHER_SPARE_DELAY_MAX + TIDY_TIME;
 const FIRST_DIAL_TO_ASK = RELAY_AFTER - 1;
 const BALANCER = "192.0.2.9:5225";
 
-/** Three members that offer relays. The first leads. */
+/** Three members. The first leads. */
 class RelayingWorld extends World {
   /** The members at which the next connections to the balancer arrive. The last one stays. */
   balanced = [];
 
   constructor(t) {
     super(t, 3);
-    this.members.forEach((member) => (member.greeting = "sha256 nonce.ir.d.q\n"));
   }
 
   memberAt(ip) {
@@ -131,7 +130,7 @@ describe("Asking for a relay", () => {
   for (const [name, change] of Object.entries({
     "full": { greeting: "too_many_connections\n" },
     "slow to greet": { handshakeMs: HOUR },
-    "slow to admit": { greeting: "sha256 nonce.ifr.d.q\n" },
+    "slow to admit": { greeting: "sha256 nonce.ijsrf.d.q\n" },
   })) {
     for (const address of ["192.0.2.1:5225", "198.51.100.1:1"]) {
       test(`a leader at ${address} that is ${name} gets no relayed clients`, async (t) => {
@@ -205,6 +204,7 @@ describe("Asking for a relay", () => {
 
   test("a server that offers no relay is not asked", async (t) => {
     const world = new World(t, 3);
+    world.members.forEach((member) => (member.greeting = "sha256 nonce.ijs.d.q\n"));
     world.leader.state = "vanished";
     await assert.rejects(world.within(7000, world.client().tryAcquire("free")), { name: "UnavailableError" });
     assert.deepEqual(world.sent("relay"), []);

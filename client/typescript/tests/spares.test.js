@@ -16,6 +16,7 @@ async function holderWithSpares(t) {
 function loseLeader(world) {
   world.cut(world.leader, "down");
   world.leader = undefined;
+  world.relayRefusal = "the follower does not reach the leader either";
 }
 
 function operations(link) {
@@ -79,7 +80,7 @@ describe("An election", () => {
       world.leader = refusal === "a redirect" ? leader : undefined;
       const other = client.acquire("other");
       await world.pass(4000);
-      assert.deepEqual(new Set(spares.flatMap(operations)), new Set(["probe"]));
+      assert.deepEqual(new Set(spares.flatMap(operations)), new Set(refusal === "a redirect" ? ["probe", "relay"] : ["probe"]));
       await world.pass(1000, () => world.requests.at(-1).at < world.time - 1); // until no refusal is on its way
       world.elect(spares[winner].member);
       await world.within(10, other);

@@ -4,7 +4,7 @@ const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { ProtocolError } = require("ticketlock");
-const { answerChallenge, Level, MAX_RECEIPT_BYTES, readReply, Reply, writeRequest } = require("../dist/wire.js");
+const { answerChallenge, MAX_RECEIPT_BYTES, readReply, Reply, writeRequest } = require("../dist/wire.js");
 
 const vectors = new Map(
   ["frames.txt", "jobs.txt"]
@@ -19,40 +19,28 @@ const OWNER = 0x1122334455667788n;
 const set = { wait: 5000, lease: 50, limit: 3, tries: 1, keys: ["k", "l"], note: "a b" };
 const tooShort = { wait: 0, lease: 49, limit: 0 };
 
-// Each is the level, the operation, the ID, and the other fields.
+// Each is the operation, the ID, and the other fields.
 const requests = {
-  "c acquire": [Level.Basic, "acquire", OWNER, { wait: 5000, keys: ["order-1"] }],
-  "c acquire, wait 0": [Level.Basic, "acquire", 7n, { lease: 1000 }],
-  "c acquire, all limits": [Level.Basic, "acquire", 2n ** 64n - 1n, { wait: 65_535_000, lease: 65_535_000 }],
-  "c acquire, newlines": [Level.Basic, "acquire", NEWLINES, { wait: 2_570_000, lease: 2_570_000 }],
-  "c acquire, utf-8": [Level.Basic, "acquire", 1n, { keys: ["주문/1"] }],
-  "c release": [Level.Basic, "release", 42n, { keys: ["order-1"] }],
-  "c release, newlines": [Level.Basic, "release", NEWLINES],
-  "c keep": [Level.Basic, "renew", 42n, { keys: ["order-1"] }],
-  "c keep, newlines": [Level.Basic, "renew", NEWLINES, { lease: 2_570_000 }],
-  "c no lease": [Level.Basic, "acquire", 7n, { wait: 5000, lease: 0 }],
-  "c keep without lease": [Level.Basic, "renew", 42n, { lease: 0 }],
-  "c no key": [Level.Basic, "acquire", 7n, { wait: 5000, keys: [""] }],
-  "c key with space": [Level.Basic, "release", 42n, { keys: ["a b"] }],
-  "c key ends in CR": [Level.Basic, "release", 42n, { keys: ["k\r"] }],
-  "c extended acquire": [Level.Extended, "acquire", 7n, set],
-  "c extended, 49 ms": [Level.Extended, "acquire", 0n, tooShort],
-  "c renew": [Level.Extended, "renew", 42n, { lease: 1500 }],
-  "c renew, 49 ms": [Level.Extended, "renew", 42n, { lease: 49 }],
-  "c withdraw": [Level.Extended, "withdraw", 7n],
-  "c withdraw, no key": [Level.Extended, "withdraw", 7n, { keys: [""] }],
-  "c detailed acquire": [Level.Detailed, "acquire", 7n, set],
-  "c detailed, 49 ms": [Level.Detailed, "acquire", 0n, tooShort],
-  "c release later": [Level.Detailed, "release later", 42n, { delay: 1500 }],
-  "c release later, 0 ms": [Level.Detailed, "release later", 42n],
-  "c release later, bad": [Level.Detailed, "release later", 42n, { delay: 1500, keys: ["a b"] }],
-  "c inspect": [Level.Inspect, "inspect", 7n],
-  "c inspect, no key": [Level.Inspect, "inspect", 7n, { keys: [""] }],
-  "c pool": [Level.Jobs, "acquire", 7n, { wait: 1500, keys: ["a", "b", "c"], take: 2 }],
-  "c holder": [Level.Jobs, "acquire", 7n, { limit: 3, tries: 10, holderId: "j1", keys: ["a"], note: "x y" }],
-  "c pool and holder": [Level.Jobs, "acquire", 7n, { wait: Infinity, holderId: "j1", keys: ["a", "b"], take: 1, note: "j1" }],
-  "c renew by holder": [Level.Jobs, "renew by ID", 7n, { holderId: "j1", keys: ["a", "b"] }],
-  "c find by holder": [Level.Jobs, "find by ID", 7n, { holderId: "j1", keys: ["a"] }],
+  "c release": ["release", 42n, { keys: ["order-1"] }],
+  "c release, newlines": ["release", NEWLINES],
+  "c key with space": ["release", 42n, { keys: ["a b"] }],
+  "c key ends in CR": ["release", 42n, { keys: ["k\r"] }],
+  "c renew": ["renew", 42n, { lease: 1500 }],
+  "c renew, 49 ms": ["renew", 42n, { lease: 49 }],
+  "c withdraw": ["withdraw", 7n],
+  "c withdraw, no key": ["withdraw", 7n, { keys: [""] }],
+  "c detailed acquire": ["acquire", 7n, set],
+  "c detailed, 49 ms": ["acquire", 0n, tooShort],
+  "c release later": ["release later", 42n, { delay: 1500 }],
+  "c release later, 0 ms": ["release later", 42n],
+  "c release later, bad": ["release later", 42n, { delay: 1500, keys: ["a b"] }],
+  "c inspect": ["inspect", 7n],
+  "c inspect, no key": ["inspect", 7n, { keys: [""] }],
+  "c pool": ["acquire", 7n, { wait: 1500, keys: ["a", "b", "c"], take: 2 }],
+  "c holder": ["acquire", 7n, { limit: 3, tries: 10, holderId: "j1", keys: ["a"], note: "x y" }],
+  "c pool and holder": ["acquire", 7n, { wait: Infinity, holderId: "j1", keys: ["a", "b"], take: 1, note: "j1" }],
+  "c renew by holder": ["renew by ID", 7n, { holderId: "j1", keys: ["a", "b"] }],
+  "c find by holder": ["find by ID", 7n, { holderId: "j1", keys: ["a"] }],
 };
 
 const holder = { note: "", address: "", heldMs: 0, remainingMs: 0, done: false, count: 1 };
@@ -94,26 +82,23 @@ const replies = {
   ...Object.fromEntries(reasons.map((text) => [`s ${text}`, { reply: Reply.Error, text }])),
 };
 
-const challenges = {
-  "s challenge": [Level.Basic, false],
-  "s challenge, .q": [Level.Extended, false],
-  "s challenge, .d.q": [Level.Detailed, false],
-  "s challenge, .i.d.q": [Level.Inspect, false],
-  "s challenge, .if.d.q": [Level.Inspect, true],
-  "s challenge, .f": [Level.Basic, true],
-};
+/** This client sends no A, K or Q, and answers no bare challenge. A keep-alive is only a newline. */
+const unused = [...vectors.keys()].filter((name) => /^c (acquire|keep|no lease|no key|extended|digest)/.test(name));
+// Each says whether the server is full.
+const challenges = { "s challenge, .i.d.q": false, "s challenge, .if.d.q": true };
+const bareChallenges = ["s challenge", "s challenge, .q", "s challenge, .d.q", "s challenge, .f"];
 const rejections = ["s rejected", "s shutting down"];
 
-test("every vector is tested", () => {
-  const known = [...Object.keys({ ...requests, ...replies, ...challenges }), ...rejections, "c digest", "c keep-alive"];
+test("every vector is known", () => {
+  const known = [...Object.keys({ ...requests, ...replies, ...challenges }), ...bareChallenges, ...rejections, ...unused];
   assert.deepEqual(known.sort(), [...vectors.keys()].sort());
 });
 
 test("requests have the bytes of their vectors", () => {
-  for (const [name, [level, operation, id, fields]] of Object.entries(requests)) {
+  for (const [name, [operation, id, fields]] of Object.entries(requests)) {
     const all = { keys: ["k"], lease: 30_000, limit: 1, note: "", wait: 0, delay: 0, tries: 0, ...fields };
     const out = Buffer.alloc(100);
-    assert.deepEqual(out.subarray(3, writeRequest(out, 3, { ...all, operation, id, terms: all }, level)), vectors.get(name), name);
+    assert.deepEqual(out.subarray(3, writeRequest(out, 3, { ...all, operation, id, terms: all })), vectors.get(name), name);
   }
 });
 
@@ -132,14 +117,14 @@ test("replies are read, but only once they are complete", () => {
 test("a request for a relay says whether it wants the reserve", () => {
   for (const [wantsReserve, bytes] of [[false, "Y\x00k\n"], [true, "Y\x01k\n"]]) {
     const out = Buffer.alloc(100);
-    const end = writeRequest(out, 0, { operation: "relay", id: 1n, terms: { keys: ["k", "l"], note: "a" }, wantsReserve }, Level.Extended);
+    const end = writeRequest(out, 0, { operation: "relay", id: 1n, terms: { keys: ["k", "l"], note: "a" }, wantsReserve });
     assert.equal(out.toString("latin1", 0, end), bytes);
   }
 });
 
-test("only the letter r under the extended rules offers a relay", () => {
+test("only the letter r offers a relay", () => {
   const offers = (nonce) => answerChallenge(`sha256 ${nonce}`, Buffer.alloc(0)).offersRelay;
-  assert.deepEqual(["n.r.q", "n.ijrm60000.d.q", "n.r", "r.q", "r.d.q", "r.ij.d.q"].filter(offers), ["n.r.q", "n.ijrm60000.d.q"]);
+  assert.deepEqual(["n.ir.d.q", "n.ijrm60000.d.q", "r.ij.d.q"].filter(offers), ["n.ir.d.q", "n.ijrm60000.d.q"]);
 });
 
 test("a refusal can name the waiting period", () => {
@@ -164,16 +149,15 @@ test("a malformed reply is an error", () => {
 test("the handshake", () => {
   const secret = Buffer.from("secret");
   const line = (name) => vectors.get(name).toString("latin1").trimEnd();
-  assert.equal(answerChallenge("sha256 aB3dEf_g", secret).answer, vectors.get("c digest").toString());
-  const offer = (challenge) => ["level", "full"].map((field) => answerChallenge(challenge, secret)[field]);
-  for (const [name, expected] of Object.entries(challenges)) {
-    assert.deepEqual(offer(line(name)), expected, name);
+  assert.equal(answerChallenge("sha256 aB3dEf_g.ijs.d.q", secret).answer, "vynJIky0Ey8CXrgodz-6aZPsTFjHnhi-YiNKZDDpPBA\n");
+  for (const [name, full] of Object.entries(challenges)) {
+    assert.equal(answerChallenge(line(name), secret).full, full, name);
   }
-  assert.deepEqual(offer("sha256 if.d.q"), [Level.Detailed, false]);
-  assert.deepEqual(offer("sha256 nonce.xiz.d.q"), [Level.Inspect, false]);
-  assert.deepEqual(offer("sha256 nonce.ij.d.q"), [Level.Jobs, false]);
-  assert.deepEqual(offer("sha256 nonce.j.d.q"), [Level.Detailed, false]);
-  assert.deepEqual(offer("sha256 j.i.d.q"), [Level.Inspect, false]);
+  const offersJobs = (nonce) => answerChallenge(`sha256 ${nonce}`, secret).offersJobs;
+  assert.deepEqual(["nonce.xiz.d.q", "nonce.ij.d.q", "j.i.d.q"].filter(offersJobs), ["nonce.ij.d.q"]);
+  for (const greeting of [...bareChallenges.map(line), "sha256 if.d.q", "sha256 nonce.j.d.q", "sha256 nonce.i.q"]) {
+    assert.throws(() => answerChallenge(greeting, secret), { name: "Error", message: /lacks rules 4/ }, greeting);
+  }
   for (const name of rejections) {
     assert.throws(() => answerChallenge(line(name), secret), { name: "Error", message: new RegExp(line(name)) });
   }

@@ -57,16 +57,16 @@ const fake: Held = {
   ...{ check: nothing, release: nothing, releaseAfter: nothing, [Symbol.asyncDispose]: nothing },
 };
 fake satisfies Awaited<ReturnType<Client["acquire"] | Client["tryAcquire"]>>;
-// The calls as release 1.5.0 declares them. A subclass or a stand-in that has these must still pass for ours.
-interface ReleasedCalls {
+// A subclass or a stand-in that declares the calls so must pass for ours.
+interface StandIn {
   withLock<Result>(keys: Keys, work: Work<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: (held: Renewable) => Result | PromiseLike<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
   acquire(keys: Keys, options?: LockOptions): Promise<Handle>;
   tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
 }
-const released: ReleasedCalls = client;
-released satisfies Pick<Client, keyof ReleasedCalls>;
+const standIn: StandIn = client;
+standIn satisfies Pick<Client, keyof StandIn>;
 // The work gets the pool's own type of client. These overloads are those of node-postgres.
 interface Pool {
   totalCount: number;

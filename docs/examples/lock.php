@@ -1,5 +1,5 @@
 <?php
-// Holds a lock while it handles each line of its input. Needs PHP 8, and a server of release 1.2.0.
+// Holds a lock while it handles each line of its input. Needs PHP 8.
 // Usage: seq 3 | php lock.php URL...    (one URL for each node)
 // The CA and the secret come from the folder TICKET_SECRETS_DIR. TICKET_SECRET gives just a secret.
 //

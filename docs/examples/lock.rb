@@ -1,4 +1,4 @@
-# Holds a lock while it handles each line of its input. Needs Ruby 3.1, and a server of release 1.2.0.
+# Holds a lock while it handles each line of its input. Needs Ruby 3.1.
 # Usage: seq 3 | ruby lock.rb URL...    (one URL for each node)
 # The CA and the secret come from the folder TICKET_SECRETS_DIR. TICKET_SECRET gives just a secret.
 #

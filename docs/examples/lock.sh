@@ -1,5 +1,5 @@
 #!/bin/sh
-# Holds a lock while it handles each line of its input. Needs Linux, curl, jq, and a server of release 1.2.0.
+# Holds a lock while it handles each line of its input. Needs Linux, curl and jq.
 # Usage: seq 3 | sh lock.sh URL...    (one URL for each node)
 # The CA and the secret come from the folder TICKET_SECRETS_DIR. TICKET_SECRET gives just a secret.
 #

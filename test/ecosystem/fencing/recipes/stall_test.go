@@ -195,7 +195,6 @@ func TestAFormerHolderOfAnotherRoleNeedsTheGrant(t *testing.T) {
 	require.NoError(t, s.newRole(t, "pg_signal_backend").try(t, call{token: 2}))
 }
 
-// This is also a transaction that has called the function of release 1.2.0.
 func TestATransactionThatAnnouncesNoTokenIsNotTerminated(t *testing.T) {
 	t.Parallel()
 	s := newImpatient(t, page(t))

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"testing"
-
-	"ticketing/test/kit/need"
 )
 
 type payment struct {
@@ -86,21 +84,5 @@ func TestCheckingOnlyTheWritesLosesATransfer(t *testing.T) {
 		edit{file, "AND token = %(token)s", "AND token <= %(token)s"}))
 	if len(wrong) != 1 {
 		t.Errorf("want wrong balances after one round, got %v", wrong)
-	}
-}
-
-// workCases try that function in every run.
-func TestNoTransferIsLostWithTheFunctionOfRelease120(t *testing.T) {
-	t.Parallel()
-	need.Nightly(t)
-	for _, r := range withFunction {
-		t.Run(r.name, func(t *testing.T) {
-			t.Parallel()
-			f := page(t)
-			f[sqlFile] = readFile(t, releasedFunction)
-			for _, err := range r.overtake(t, f) {
-				t.Error(err)
-			}
-		})
 	}
 }

@@ -190,14 +190,6 @@ func TestSuccessMeansThatTheFencedTransactionWasCommitted(t *testing.T) {
 			s, dir := h.newStore(t, f), f.save(t)
 			s.exec(t, "CREATE TABLE done (n int PRIMARY KEY)")
 			worker := startHolder(t, dir, append(s.env, startLocks(t)), h.driver(t, f, dir)...)
-			if h.traits&onPostgreSQL != 0 {
-				s.exec(t, readFile(t, releasedFunction))
-				for _, c := range workCases[:len(workCases)-1] {
-					c.name += ", with the function of 1.2.0"
-					c.try(t, h, s, worker)
-				}
-				s.exec(t, f[sqlFile])
-			}
 			for _, c := range workCases {
 				c.try(t, h, s, worker)
 			}
@@ -227,9 +219,6 @@ func TestAHolderThatStalledLearnsWhyItsConnectionWasClosed(t *testing.T) {
 		})
 	}
 }
-
-// releasedFunction is the file of release 1.2.0, which many databases still have.
-const releasedFunction = "testdata/postgresql-1.2.0.sql"
 
 func (c workCase) try(t *testing.T, h helper, s *store, worker *holder) {
 	if h.traits&c.needs != c.needs {

@@ -166,7 +166,7 @@ func (s *site) fillPart(part string) {
 	w.must("A", request{lease: hour, number: number + 10, limit: 1, keys: []string{part + "/set-a", part + "/set-b"}, note: "a set"}.frame())
 	w.must("A", request{lease: hour, number: number + 20, limit: 2, keys: []string{part + "/pool-a", part + "/pool-b"}}.frame())
 	w.must("K", "P"+u64(take("/renewed", 1, hour))+u32(20*hour)+part+"/renewed\n")
-	w.must("K", "D"+u64(take("/done", 1, hour))+u32(10*hour)+part+"/done\n")
+	w.must("R", "D"+u64(take("/done", 1, hour))+u32(10*hour)+part+"/done\n")
 
 	call := "/acquire?lease=10h&key=" + part + "/called"
 	s.change(call + "&call_id=" + callID(part))

@@ -63,7 +63,7 @@ func (l *load) newKey() string {
 
 // holdAnotherSet replaces l.set, because wire 3 can neither renew nor grant a lease that outlasts a slow test.
 func (l *load) holdAnotherSet() {
-	const longestLease, granted, tokenAt = 250, "A", 1 + 2 + 8
+	const longestLease, granted, tokenAt = 250, "S", 1 + 2 + 8
 	l.t.Helper()
 	require.Eventually(l.t, "a key set", func() bool {
 		key := l.newKey()

@@ -11,8 +11,8 @@
 // The files testdata/*.txt record what the release does, one fact a line, and every fact must still hold.
 // Additions pass, and the wording of messages is not compared.
 //
-// A deliberate break deletes or changes the lines that it contradicts, in the commit that adds its upgrade step
-// to the changelog. No other change may edit a fixture by hand, so git log -p shows all breaks since the release.
+// A deliberate break gets an upgrade step in the changelog, and deletes or changes the lines that it contradicts.
+// Nothing else may edit a fixture by hand, so git log -p shows all breaks since the release.
 //
 // When cluster.LastRelease moves on, record all fixtures anew. The recorder runs the release, never the working tree:
 //

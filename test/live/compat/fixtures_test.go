@@ -104,6 +104,15 @@ func TestFixtures(t *testing.T) {
 	}
 }
 
+// Otherwise, deleting an observer would end its promises unnoticed.
+func TestEveryFixtureHasAnObserver(t *testing.T) {
+	for _, file := range require.Value(filepath.Glob("testdata/*.txt")) {
+		if fixtures[strings.TrimSuffix(filepath.Base(file), ".txt")] == nil {
+			t.Errorf("nothing checks %s", file)
+		}
+	}
+}
+
 func readFixture(t *testing.T, file string) facts {
 	t.Helper()
 	text, err := os.ReadFile(file)

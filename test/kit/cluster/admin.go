@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,15 +126,14 @@ func (c *Cluster) AskToReplace(ctx context.Context, asked, number int, store str
 	return c.AdminPost(ctx, asked, fmt.Sprintf("/members/replace?node=%d&store=%s", number, store))
 }
 
-// AwaitSettled waits until every node is ready, votes and uses the newest rules, or Options.Rules. Before that,
+// AwaitSettled waits until every node is ready, votes and uses the newest rules. Before that,
 // losing the leader can cause an outage, and some kinds of request are refused. In memory, it also
 // waits for the end of the waiting period.
 func (c *Cluster) AwaitSettled(ctx context.Context) error {
 	for _, number := range c.Numbers() {
 		err := Poll(ctx, func() bool {
 			s, err := c.Status(ctx, number)
-			rules := cmp.Or(c.opt.Rules, s.Rules.Newest)
-			return err == nil && s.Ready && s.Role != "learner" && s.Rules.Active == rules && (!c.inMemory() || s.GrantsInS == 0)
+			return err == nil && s.Ready && s.Role != "learner" && s.Rules.Active == s.Rules.Newest && (!c.inMemory() || s.GrantsInS == 0)
 		})
 		if err != nil {
 			return fmt.Errorf("node %d has not settled: %w", number, err)

@@ -47,8 +47,6 @@ type Options struct {
 	// MaxLeaseInMemory, if not 0, makes it a cluster in memory with that --max-lease. Its members
 	// number themselves by their peer addresses, so Hosts and ProxyAddrs must be sorted as text.
 	MaxLeaseInMemory time.Duration
-	// Rules is the version that AwaitSettled waits for, if something holds the newest back.
-	Rules uint32
 	// AdminSecret goes with each HTTP request, for nodes that require one.
 	AdminSecret string
 }

@@ -16,7 +16,7 @@ import (
 // Release is a released version of the project. Its programs are built from its commit,
 // which a shallow clone lacks, so tests that use one carry the build tag compat.
 type Release struct {
-	Name   string // such as "1.0.0"
+	Name   string // such as "1.9.0"
 	Commit string
 	Rules  int // the newest version of the rules that it knows
 }
@@ -24,23 +24,8 @@ type Release struct {
 // LastRelease is the one whose programs and clusters today's programs must work with.
 var LastRelease = Release{"1.9.0", "c52d6382eda0e2d29ae542e8f77b160526be9830", 6}
 
-// The releases that today's programs must stay compatible with.
-var (
-	Release100 = Release{"1.0.0", "8f22b58191e8248ab2e5d86bf919f2978923cfa3", 2}
-	Release110 = Release{"1.1.0", "0411a11c4c84848b704fa50bedcb73d4f1763efb", 3}
-	Release120 = Release{"1.2.0", "00bb1aa93351a82f6d7199535b9d76217092f15e", 4}
-	Release130 = Release{"1.3.0", "adf1184e5b4ba1d9bcc72a1927278229492f9043", 4}
-	Release140 = Release{"1.4.0", "ee0a08f5e4e44e307f2d750ac44a7e9d94965a50", 4}
-	Release150 = Release{"1.5.0", "0f344661ff2426e16fc8385e65f625cc476c8062", 4}
-	Release160 = Release{"1.6.0", "8aad53a817e84dd24008d7e0127f2b42c556a6ff", 5}
-	Release170 = Release{"1.7.0", "7f2a01c5090da857895bb13f4a1071f2d6d18164", 5}
-	Release180 = Release{"1.8.0", "9f00eab6048a97ac77b56c9eef93a4fc68820524", 6}
-	// Releases lists them, oldest first.
-	Releases = []Release{Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170, Release180}
-)
-
 // compileQuickly switches off inlining and debug information for our own packages, because CI compiles
-// those anew for every release. The programs behave the same, but are a little slower than the released ones.
+// those a second time for the release. The programs behave the same, but are a little slower than the released ones.
 const compileQuickly = "-gcflags=ticketing/...=-l -dwarf=false"
 
 var buildingRelease sync.Mutex

@@ -101,7 +101,10 @@ func (r *request) isJobRequest() bool { return r.take != 0 || r.holderID != "" }
 
 // needs returns what a server must offer for r.
 func (r *request) needs() features {
-	if r.isJobRequest() {
+	switch {
+	case r.turn != nil && r.turn.Arrival != nil:
+		return stampFeatures
+	case r.isJobRequest():
 		return jobFeatures
 	}
 	return lockFeatures

@@ -71,21 +71,16 @@ func TestEachTryOfAJobHasTheLowestTimeThatItWasTold(t *testing.T) {
 	})
 }
 
-func TestAJobHasNoStampWithoutAnArrivalOrWithAnOlderServer(t *testing.T) {
-	for _, hasStamps := range []bool{false, true} {
+func TestAJobHasNoStampWithoutAnArrival(t *testing.T) {
+	for _, offers := range []proto.Capabilities{today, rules5} {
 		withServer(t, func(t *testing.T, env *testEnv) {
-			var arrival *caller.Arrival
-			if !hasStamps {
-				env.offer(func(string) proto.Capabilities { return rules5 })
-				arrival = new(caller.Arrival)
-				arrival.Observe(50) // from another server
-			}
+			env.offer(func(string) proto.Capabilities { return offers })
 			env.serveInTurn("a:1", func(s *session) {
 				s.send(receiptFor(s.want(opS), 7, "a", time.Hour))
 				s.swallow()
 			})
 			sent := 0
-			_, err := env.acquireInTurn(t.Context(), &caller.Turn{Arrival: arrival, Ahead: true, Sent: func() { sent++ }})
+			_, err := env.acquireInTurn(t.Context(), &caller.Turn{Ahead: true, Sent: func() { sent++ }})
 			if dials := len(env.dialled("a:1")); err != nil || sent != 1 || dials != 1 {
 				t.Errorf("got %v after %d tries and %d dials", err, sent, dials)
 			}
@@ -93,26 +88,35 @@ func TestAJobHasNoStampWithoutAnArrivalOrWithAnOlderServer(t *testing.T) {
 	}
 }
 
-func TestAPingTellsAJobItsArrivalIfTheServerHasStamps(t *testing.T) {
-	for _, logTime := range []uint64{50, 0} {
-		withServer(t, func(t *testing.T, env *testEnv) {
-			if logTime == 0 {
-				env.offer(func(string) proto.Capabilities { return rules5 })
-			}
-			env.serveInTurn("a:1", func(s *session) {
-				if logTime != 0 {
-					s.send(proto.AppendTime(nil, s.want(proto.OpAskTime).Owner, logTime))
-				}
-				s.send(notHeld(s.wantByToken(proto.OpRelease, noToken, "ticketlock/ping")))
-				s.swallow()
-			})
-			arrival := new(caller.Arrival)
-			wantErrors(t, env.client.Ping(caller.InTurn(t.Context(), &caller.Turn{Arrival: arrival})))
-			if arrival.Stamp() != logTime {
-				t.Errorf("the stamp is %d, want %d", arrival.Stamp(), logTime)
-			}
+func TestAJobWithAnArrivalIsRefusedUntilTheServerHasStamps(t *testing.T) {
+	withServer(t, func(t *testing.T, env *testEnv) {
+		env.offer(func(string) proto.Capabilities { return rules5 })
+		env.serve("a:1", (*session).answerProbes)
+		turn := caller.Turn{Arrival: new(caller.Arrival)}
+		_, err := env.acquireInTurn(t.Context(), &turn)
+		wantErrors(t, err, ErrUnsupported)
+		wantText(t, err, "rules 6", true)
+
+		env.offer(func(string) proto.Capabilities { return today })
+		env.serve("a:1", func(s *session) { s.send(receiptFor(s.tellTime(50, 50), 7, "a", time.Hour)); s.swallow() })
+		_, err = env.acquireInTurn(t.Context(), &turn)
+		wantErrors(t, err)
+	})
+}
+
+func TestAPingTellsAJobItsArrival(t *testing.T) {
+	arrival := new(caller.Arrival)
+	withServer(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) {
+			s.send(proto.AppendTime(nil, s.want(proto.OpAskTime).Owner, 50))
+			s.send(notHeld(s.wantByToken(proto.OpRelease, noToken, "ticketlock/ping")))
+			s.swallow()
 		})
-	}
+		wantErrors(t, env.client.Ping(caller.InTurn(t.Context(), &caller.Turn{Arrival: arrival})))
+		if arrival.Stamp() != 50 {
+			t.Errorf("the stamp is %d", arrival.Stamp())
+		}
+	})
 }
 
 func TestAnAcquireWithoutATakeIgnoresItsTurn(t *testing.T) {

@@ -5,14 +5,14 @@ import (
 	"sync"
 )
 
-// Arrival is when a job came, by the server's log time. Rules 6 order the queues of a pool by it, so a job
+// Arrival is when a job came, by the server's log time. The queues of a pool are ordered by it, so a job
 // whose requests share it can ask again without losing its position.
 type Arrival struct {
 	mu    sync.Mutex
 	stamp uint64
 }
 
-// Stamp is 0 until a server with rules 6 has told its log time.
+// Stamp is 0 until a server has told its log time.
 func (a *Arrival) Stamp() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -31,7 +31,7 @@ func (a *Arrival) Observe(logTime uint64) {
 
 // Turn says where an acquire with a take belongs in the queues.
 type Turn struct {
-	// Arrival may be nil. Otherwise the Client asks for the log time before each try, if the server has rules 6.
+	// Arrival may be nil. Otherwise the Client asks for the log time before each try.
 	Arrival *Arrival
 	// Ahead lowers the stamp by one, which puts the request before the job's other requests.
 	Ahead bool

@@ -188,7 +188,7 @@ func (l *lab) acquire(ctx context.Context, job *labJob, ask deviceAsk) (deviceGr
 // tellTime reports whether there is a stamp. It needs l.mu.
 func (l *lab) tellTime(arrival *caller.Arrival) bool {
 	l.apply(nil)
-	if arrival == nil || l.table.Version() < lock.StampsVersion {
+	if arrival == nil {
 		return false
 	}
 	arrival.Observe(uint64(l.table.Stamp()))
@@ -205,14 +205,10 @@ func (l *lab) ping(ctx context.Context) error {
 	return nil
 }
 
-func (l *lab) inspect(_ context.Context, keys []string) (found []*client.Inspection, _ error) {
+func (l *lab) isHeld(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, key := range keys {
-		r := l.table.Inspect([]byte(key))
-		found = append(found, &client.Inspection{Holders: r.Holders, Waiters: r.Waiters})
-	}
-	return found, nil
+	return l.table.Inspect([]byte(key)).Holders > 0
 }
 
 func (l *lab) send(batch []byte) {
@@ -289,7 +285,7 @@ func (l *lab) start(job labJob) *labJob {
 	job.ended, job.came, job.take = make(chan struct{}), time.Now(), max(job.take, 1)
 	flags := RunFlags{Pool: l.path, Check: new(""), lockFlags: lockFlags{Take: &job.take}}
 	warn := func(text string) { job.warnings = append(job.warnings, text) }
-	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, inspect: l.inspect, ping: l.ping, report: func(string) {}}
+	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, ping: l.ping, report: func(string) {}}
 	if job.onReport != nil {
 		s.report = job.onReport
 	}

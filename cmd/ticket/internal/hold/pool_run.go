@@ -13,7 +13,6 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/cmd/ticket/internal/input"
-	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/cmd/ticket/internal/pool"
 	"ticketing/cmd/ticket/internal/remote"
@@ -63,9 +62,6 @@ func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Cl
 func (j poolJob) search(ctx context.Context, c *client.Client, wait time.Duration) (*client.Set, error) {
 	s := deviceSearch{devices: j.devices, wait: wait, ping: c.Ping, report: j.report}
 	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return j.acquire(ctx, c, ask) }
-	s.inspect = func(ctx context.Context, keys []string) ([]*client.Inspection, error) {
-		return look.InspectAll(ctx, c, keys)
-	}
 	grant, err := s.run(ctx)
 	if err != nil {
 		return nil, err

@@ -12,7 +12,6 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/input"
-	"ticketing/cmd/ticket/internal/look"
 	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 )
@@ -31,14 +30,13 @@ var errMainEnded = errors.New("the request for good devices has ended")
 //
 // Its requests for good devices carry the stamp of the job's arrival, so asking again costs no position. The job therefore
 // always asks for exactly the devices that it takes to be good. It sends a new request before it gives up anything,
-// or a later job would get what it had reserved. Before rules 6 there are no stamps, and it asks again only if it must.
+// or a later job would get what it had reserved.
 //
 // That stamp buys one chance at each device. See health for what happens to a device that fails its check.
 type deviceSearch struct {
 	devices *deviceList
 	wait    time.Duration // 0 tries each free device once
 	acquire func(ctx context.Context, a deviceAsk) (deviceGrant, error)
-	inspect func(ctx context.Context, keys []string) ([]*client.Inspection, error)
 	ping    func(ctx context.Context) error
 	report  func(text string)
 
@@ -48,7 +46,6 @@ type deviceSearch struct {
 	rechecks []*deviceRequest // for the devices that are due for a check; one each, because their positions differ
 	kept     []*candidate     // grants that the job cannot start on yet
 
-	hasPinged   bool      // a server has answered fetchStamp, if only without a stamp
 	wasAdmitted bool      // a server has let one of its requests in
 	wasBusy     bool      // the latest main request has met a quota or a cap
 	recheckAt   time.Time // the end of the pause after the request for a recheck has failed
@@ -109,8 +106,6 @@ func (s *deviceSearch) waitLeft() time.Duration {
 	return max(s.wait-time.Since(s.began), 0)
 }
 
-func (s *deviceSearch) hasStamp() bool { return s.arrival.Stamp() != 0 }
-
 // ask brings the job's requests and kept grants into line with what it knows about the devices.
 func (s *deviceSearch) ask(ctx context.Context) error {
 	if err := s.devices.checkCannotRun(); err != nil {
@@ -142,12 +137,12 @@ func (s *deviceSearch) ask(ctx context.Context) error {
 // fetchStamp is for a job that arrives while too few devices are in. It sends no request that would fetch its stamp,
 // so it would rank behind all who come before the repair. After an error, the next call tries again.
 func (s *deviceSearch) fetchStamp(ctx context.Context) {
-	if s.hasPinged || s.hasStamp() {
+	if s.arrival.Stamp() != 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.waitLeft())
 	defer cancel()
-	s.hasPinged = s.ping(caller.InTurn(ctx, &caller.Turn{Arrival: &s.arrival})) == nil
+	_ = s.ping(caller.InTurn(ctx, &caller.Turn{Arrival: &s.arrival}))
 }
 
 // reportIfOutside is silent while the job keeps a grant, or its log would deny that it is in the way of others.
@@ -219,8 +214,6 @@ func (s *deviceSearch) updateMain(ctx context.Context) {
 		s.main = nil
 	case old != nil && sameKeys(old.keys, keys):
 		return
-	case old != nil && !s.hasStamp() && !s.isWorthItsPosition(ctx, old.keys, keys):
-		return
 	default:
 		s.main = s.send(ctx, toRun, keys, s.waitLeft())
 	}
@@ -241,22 +234,6 @@ func (s *deviceSearch) updateRechecks(ctx context.Context) {
 		}
 	}
 	withdrawAll(old)
-}
-
-// isWorthItsPosition reports whether a job without a stamp should go to the back of the queue to ask for the wanted keys.
-// It should if too few of those that it has asked for are left, or if an added one is free and enough have no holder.
-func (s *deviceSearch) isWorthItsPosition(ctx context.Context, asked, wanted []string) bool {
-	added := slices.DeleteFunc(slices.Clone(wanted), func(key string) bool { return slices.Contains(asked, key) })
-	if len(wanted)-len(added) < s.devices.take {
-		return true
-	}
-	found, err := s.inspect(ctx, added)
-	if err != nil || !slices.ContainsFunc(found, func(i *client.Inspection) bool { return look.StateOf(i) == look.StateFree }) {
-		return false
-	}
-	found, err = s.inspect(ctx, wanted)
-	unheld := slices.DeleteFunc(found, func(i *client.Inspection) bool { return i.Holders > 0 })
-	return err == nil && len(unheld) >= s.devices.take
 }
 
 func (s *deviceSearch) send(ctx context.Context, p purpose, keys []string, wait time.Duration) *deviceRequest {
@@ -343,7 +320,7 @@ func (s *deviceSearch) endRecheck(i int) *candidate {
 // The check must end well within the wait, or the main request could time out behind it. Nor may it use up the
 // rebootTime of a board on which that request depends.
 func (s *deviceSearch) isIdleCheckDue() bool {
-	return s.devices.take > 1 && s.main != nil && s.hasStamp() && s.waitLeft() > 2*checkTimeLimit &&
+	return s.devices.take > 1 && s.main != nil && s.waitLeft() > 2*checkTimeLimit &&
 		!time.Now().Before(s.idleCheckAt) && len(s.devices.unchecked()) > 0 && s.devices.hasEnoughGood()
 }
 
@@ -365,7 +342,7 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 		return s.reject(c, unwanted, s.devices.faults(keys)...), nil
 	}
 	c.dueAt = s.devices.knownToAllAt(keys)
-	if rest := time.Until(c.dueAt); s.hasStamp() && rest > 0 && rest+rereadEvery < s.waitLeft() {
+	if rest := time.Until(c.dueAt); rest > 0 && rest+rereadEvery < s.waitLeft() {
 		return tooNew, nil
 	}
 	toCheck := slices.Clone(keys)
@@ -379,7 +356,7 @@ func (s *deviceSearch) examine(ctx context.Context, c *candidate) (outcome, erro
 	for _, key := range toCheck {
 		if failure := failures[key]; err == nil || failure != nil && failure.isStuck {
 			s.devices.record(key, failure)
-			if s.hasStamp() {
+			if s.wait > 0 {
 				s.devices.allowReboot(key, began, c.contended)
 				s.devices.giveUpUnlessInDoubt(key)
 			}

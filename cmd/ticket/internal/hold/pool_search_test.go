@@ -14,8 +14,6 @@ import (
 	"ticketing/test/kit/require"
 )
 
-func beforeStamps(s *lock.Settings) { s.Version = lock.JobsVersion }
-
 func alwaysFails(string) *checkFailure { return &checkFailure{text: "a typo", exitCode: 1} }
 
 func TestEditsOfTheFileLeaveTheOrderAlone(t *testing.T) {
@@ -135,19 +133,6 @@ func TestJobsThatArriveWhileTheDeviceIsOutRunInOrder(t *testing.T) {
 	}
 }
 
-func TestAServerWithoutStampsIsPingedOnce(t *testing.T) {
-	t.Parallel()
-	inLab(t, 1, beforeStamps, func(l *lab) {
-		l.takeOut("0")
-		job := l.start(labJob{})
-		time.Sleep(time.Minute)
-		l.takeOut()
-		if l.wantToRun(job); l.pings != 1 {
-			l.Errorf("the job has sent %d pings", l.pings)
-		}
-	})
-}
-
 func TestALargeJobKeepsWhatItHasReservedWhileAnIdleBoardReboots(t *testing.T) {
 	t.Parallel()
 	for _, checkTime := range []time.Duration{labCheckTime, 11 * time.Second} {
@@ -241,7 +226,7 @@ func TestAJobSaysThatItIsOutsideTheQueueOnlyOnceItHoldsNothing(t *testing.T) {
 				return
 			}
 			reports++
-			if found, _ := l.inspect(l.ctx, []string{"1"}); found[0].Holders > 0 {
+			if l.isHeld("1") {
 				l.Errorf("the job holds a good device, and says %q", text)
 			}
 		}})
@@ -253,18 +238,16 @@ func TestAJobSaysThatItIsOutsideTheQueueOnlyOnceItHoldsNothing(t *testing.T) {
 
 func TestGoodDevicesStayAsBusyBesideADeadOne(t *testing.T) {
 	t.Parallel()
-	timeFor := func(devices int, change func(*lock.Settings)) (took time.Duration) {
-		inLab(t, devices, change, func(l *lab) {
+	timeFor := func(devices int) (took time.Duration) {
+		inLab(t, devices, nil, func(l *lab) {
 			l.setDead("0", devices == 4)
 			l.wantToRun(l.queue(30, 5*time.Second)...)
 			took = time.Since(l.began)
 		})
 		return took
 	}
-	for _, change := range []func(*lock.Settings){nil, beforeStamps} {
-		if without, with := timeFor(3, change), timeFor(4, change); with > without+without/10 {
-			t.Errorf("three devices need %v, and %v beside a dead one", without, with)
-		}
+	if without, with := timeFor(3), timeFor(4); with > without+without/10 {
+		t.Errorf("three devices need %v, and %v beside a dead one", without, with)
 	}
 }
 
@@ -336,9 +319,9 @@ func (job *labJob) wantToFail(l *lab) error {
 	return job.err
 }
 
-func TestWithoutStampsADeviceThatGoesOutCostsNoPosition(t *testing.T) {
+func TestADeviceThatGoesOutCostsNoPosition(t *testing.T) {
 	t.Parallel()
-	inLab(t, 3, beforeStamps, func(l *lab) {
+	inLab(t, 3, nil, func(l *lab) {
 		first, _ := l.occupy("0"), l.occupy("1", "2")
 		jobs := l.queue(12, time.Second)
 		time.Sleep(1700 * time.Millisecond) // the later jobs read the file first
@@ -346,25 +329,6 @@ func TestWithoutStampsADeviceThatGoesOutCostsNoPosition(t *testing.T) {
 		time.Sleep(time.Minute)
 		first.giveBack()
 		l.wantToRunInOrder(jobs)
-	})
-}
-
-func TestWithoutStampsOnlyAFreeDeviceIsWorthAJobsPosition(t *testing.T) {
-	t.Parallel()
-	inLab(t, 3, beforeStamps, func(l *lab) {
-		first, _ := l.occupy("0"), l.occupy("1")
-		l.takeOut("1", "2")
-		jobs := l.queue(12, time.Second)
-		time.Sleep(1700 * time.Millisecond) // the later jobs read the file first
-		l.takeOut("2")
-		time.Sleep(time.Minute)
-		first.giveBack()
-		l.wantToRunInOrder(jobs)
-
-		l.occupy("0")
-		job := l.start(labJob{wait: time.Minute})
-		l.takeOut()
-		l.wantToRun(job)
 	})
 }
 
@@ -428,17 +392,15 @@ func TestAWaitingJobWarnsOnceOfAMistakeThatCameLater(t *testing.T) {
 
 func TestAJobFindsADeviceThatHasRecovered(t *testing.T) {
 	t.Parallel()
-	for _, change := range []func(*lock.Settings){nil, beforeStamps} {
-		for take := 1; take <= 2; take++ {
-			inLab(t, 3, change, func(l *lab) {
-				l.occupy([]string{"1", "2"}[:3-take]...)
-				l.setDead("0", true)
-				job := l.start(labJob{take: take, wait: 10*time.Minute + recheckPauseMax + 2*rereadEvery})
-				time.Sleep(10 * time.Minute)
-				l.setDead("0", false)
-				l.wantToRun(job)
-			})
-		}
+	for take := 1; take <= 2; take++ {
+		inLab(t, 3, nil, func(l *lab) {
+			l.occupy([]string{"1", "2"}[:3-take]...)
+			l.setDead("0", true)
+			job := l.start(labJob{take: take, wait: 10*time.Minute + recheckPauseMax + 2*rereadEvery})
+			time.Sleep(10 * time.Minute)
+			l.setDead("0", false)
+			l.wantToRun(job)
+		})
 	}
 }
 

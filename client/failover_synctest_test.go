@@ -262,10 +262,10 @@ func TestAServerMayBeAwayForFourTenthsOfALease(t *testing.T) {
 			withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 				env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)) })
 				time.AfterFunc(from+lease*4/10, func() { env.serve("a:1", grantAll) })
-				lock, err := env.acquire(t.Context(), "k", 0, lease)
-				wantErrors(t, err)
 				aQuarter := func(lease time.Duration) time.Duration { return lease / 4 }
-				lock.Hold(caller.StopBefore(t.Context(), aQuarter), func(context.Context) error { <-lock.Renewed(); return nil })
+				lock, err := env.client.TryAcquire(t.Context(), "k", WithLease(lease), caller.Option[AcquireOption](caller.Options{Notice: aQuarter}))
+				wantErrors(t, err)
+				lock.Hold(t.Context(), func(context.Context) error { <-lock.Renewed(); return nil })
 				if left := guaranteedPart(lease) - env.elapsed(); left <= lease/4 {
 					t.Errorf("lease %v, outage after %v: renewed with only %v left", lease, from, left)
 				}

@@ -109,12 +109,15 @@ func TestOnlyACallForAHeldLockAsksForTheReserveOfAFullServer(t *testing.T) {
 		call func(context.Context, *Client) error
 		asks bool
 	}{
-		"dial":                  {func(ctx context.Context, c *Client) error { return c.pool.reach(ctx) }, false},
-		"ping":                  {func(ctx context.Context, c *Client) error { return c.Ping(ctx) }, false},
-		"acquire":               {func(ctx context.Context, c *Client) error { _, err := c.Acquire(ctx, "k"); return err }, false},
-		"renew":                 {func(ctx context.Context, c *Client) error { return c.Keep(ctx, "k", 7, time.Minute) }, true},
-		"release":               {func(ctx context.Context, c *Client) error { return c.Release(ctx, "k", 7) }, true},
-		"dial for ticket renew": {func(ctx context.Context, c *Client) error { return c.pool.reach(caller.AsHolder(ctx)) }, true},
+		"dial":    {func(ctx context.Context, c *Client) error { return c.pool.reach(ctx) }, false},
+		"ping":    {func(ctx context.Context, c *Client) error { return c.Ping(ctx) }, false},
+		"acquire": {func(ctx context.Context, c *Client) error { _, err := c.Acquire(ctx, "k"); return err }, false},
+		"renew":   {func(ctx context.Context, c *Client) error { return c.Keep(ctx, "k", 7, time.Minute) }, true},
+		"release": {func(ctx context.Context, c *Client) error { return c.Release(ctx, "k", 7) }, true},
+		"dial for ticket renew": {func(ctx context.Context, c *Client) error {
+			caller.Option[Option](caller.Options{IsHolder: true})(c)
+			return c.pool.reach(ctx)
+		}, true},
 	} {
 		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 			env.client.dialer = func(context.Context, string) (net.Conn, error) {

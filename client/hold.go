@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
-
-	"ticketing/internal/caller"
 )
 
 // Hold calls work, and renews the lease three times per lease duration until work
@@ -35,17 +32,14 @@ func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error
 }
 
 // holder is a running call of hold.
-type holder struct {
-	cancel     context.CancelCauseFunc
-	stopBefore func(lease time.Duration) time.Duration // its work stops by itself this long before the end; see caller.StopBefore
-}
+type holder struct{ cancel context.CancelCauseFunc }
 
 // hold keeps the loss of this lock apart from work's result, which may be the loss of
 // another one.
 func (l *grant) hold(ctx context.Context, work func(context.Context) error) (loss, result error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	h := &holder{cancel, caller.StopsBefore(ctx)}
+	h := &holder{cancel}
 	defer l.removeHolder(h)
 	if tooLate := l.addHolder(h); tooLate != nil {
 		return tooLate, nil

@@ -179,8 +179,9 @@ func TestAnAcquireWithAHolderIDIsUndoneOnlyByAWithdrawal(t *testing.T) {
 					tc.script(s, r, cancel)
 					s.wantOnlyWithdrawal(r)
 				})
-				withdrawable, withdraw := caller.Withdrawable(ctx)
-				if _, err := env.client.AcquireAs(withdrawable, "job", []string{"a"}, lease, WithWait(time.Minute)); !errors.Is(err, tc.want) {
+				withdraw := func() {}
+				withdrawable := caller.Option[AcquireOption](caller.Options{Withdraw: &withdraw})
+				if _, err := env.client.AcquireAs(ctx, "job", []string{"a"}, lease, WithWait(time.Minute), withdrawable); !errors.Is(err, tc.want) {
 					t.Errorf("got %v, want %v", err, tc.want)
 				}
 				withdraw() // after an error, this must add nothing

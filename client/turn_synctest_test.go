@@ -24,8 +24,12 @@ func (s *session) tellTime(logTime, wantStamp uint64) proto.Request {
 	return r
 }
 
+func inTurn(turn *caller.Turn) AcquireOption {
+	return caller.Option[AcquireOption](caller.Options{Turn: turn})
+}
+
 func (env *testEnv) acquireInTurn(ctx context.Context, turn *caller.Turn) (*Set, error) {
-	return env.client.AcquireSet(caller.InTurn(ctx, turn), abc, WithTake(1), WithWait(time.Minute), WithLease(time.Hour))
+	return env.client.AcquireSet(ctx, abc, inTurn(turn), WithTake(1), WithWait(time.Minute), WithLease(time.Hour))
 }
 
 // waitInTurn begins an acquire, and returns once it is sent. cancel returns once it has ended.
@@ -112,23 +116,11 @@ func TestAPingTellsAJobItsArrival(t *testing.T) {
 			s.send(notHeld(s.wantByToken(proto.OpRelease, noToken, "ticketlock/ping")))
 			s.swallow()
 		})
-		wantErrors(t, env.client.Ping(caller.InTurn(t.Context(), &caller.Turn{Arrival: arrival})))
+		wantErrors(t, env.client.Ping(t.Context()))
 		if arrival.Stamp() != 50 {
 			t.Errorf("the stamp is %d", arrival.Stamp())
 		}
-	})
-}
-
-func TestAnAcquireWithoutATakeIgnoresItsTurn(t *testing.T) {
-	withServer(t, func(t *testing.T, env *testEnv) {
-		env.serveInTurn("a:1", func(s *session) {
-			s.send(granted(s.want(opX), 7))
-			s.swallow()
-		})
-		turn := caller.Turn{Arrival: new(caller.Arrival), Sent: func() { t.Error("Sent was called") }}
-		_, err := env.client.AcquireSet(caller.InTurn(t.Context(), &turn), abc)
-		wantErrors(t, err)
-	})
+	}, caller.Option[Option](caller.Options{Turn: &caller.Turn{Arrival: arrival}}))
 }
 
 // The one difference is that an unanswered question leaves no doubt about the outcome.
@@ -149,7 +141,7 @@ func TestTheQuestionForTheTimeFailsLikeTheAcquire(t *testing.T) {
 					s.send(answer)
 					s.swallow()
 				})
-				_, err := env.client.TryAcquireSet(caller.InTurn(t.Context(), &caller.Turn{Arrival: arrival}), abc, WithTake(1))
+				_, err := env.client.TryAcquireSet(t.Context(), abc, inTurn(&caller.Turn{Arrival: arrival}), WithTake(1))
 				errs, ends = append(errs, err), append(ends, env.elapsed())
 			})
 		}

@@ -1,9 +1,6 @@
 package caller
 
-import (
-	"context"
-	"sync"
-)
+import "sync"
 
 // Arrival is when a job came, by the server's log time. The queues of a pool are ordered by it, so a job
 // whose requests share it can ask again without losing its position.
@@ -37,17 +34,4 @@ type Turn struct {
 	Ahead bool
 	// Sent is called whenever a try has been queued on a connection. The server sees the job's later requests after it.
 	Sent func()
-}
-
-type turnKey struct{}
-
-// InTurn returns a context for an acquire with a take, or for a Ping, which only tells the Arrival the time.
-func InTurn(ctx context.Context, t *Turn) context.Context {
-	return context.WithValue(ctx, turnKey{}, t)
-}
-
-// TurnOf returns nil unless ctx descends from InTurn.
-func TurnOf(ctx context.Context) *Turn {
-	t, _ := ctx.Value(turnKey{}).(*Turn)
-	return t
 }

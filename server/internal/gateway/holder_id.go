@@ -12,10 +12,11 @@ import (
 // This file has the three calls with holder_id.
 
 func (c *call) acquireAs(ctx context.Context) error {
-	ctx, withdraw := caller.Withdrawable(ctx)
+	var withdraw func()
+	withdrawable := caller.Option[client.AcquireOption](caller.Options{Withdraw: &withdraw})
 	var receipt client.Receipt
 	err := c.queue(func(options []client.AcquireOption) (err error) {
-		receipt, err = c.client.AcquireAs(ctx, c.holderID, c.lockNames(), c.lease, options...)
+		receipt, err = c.client.AcquireAs(ctx, c.holderID, c.lockNames(), c.lease, append(options, withdrawable)...)
 		return err
 	})
 	if err != nil {

@@ -62,9 +62,10 @@ func checkTokenOrHolderID(keys keyList, token *uint64, id *holderID) error {
 func (f *AcquireFlags) acquireAs(g *remote.Globals, out *output.Streams) error {
 	id := string(*f.HolderID)
 	f.Note = cmp.Or(f.Note, new(typos.NoteFor(id)))
-	ctx, withdraw := caller.Withdrawable(context.Background())
+	var withdraw func()
+	f.internal.Withdraw = &withdraw
 	var receipt client.Receipt
-	c, err := f.await(ctx, g, out, f.Key, exit.CatchSignals(), acquirer{
+	c, err := f.await(g, out, f.Key, exit.CatchSignals(), acquirer{
 		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
 			receipt, err = c.AcquireAs(ctx, id, f.Key.sorted(), time.Duration(f.Lease), f.options(wait)...)
 			if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {

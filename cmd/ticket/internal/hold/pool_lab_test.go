@@ -149,7 +149,7 @@ func (l *lab) Outcome(o *lock.Outcome) {
 // acquire does what the Go client does for a job.
 func (l *lab) acquire(ctx context.Context, job *labJob, ask deviceAsk) (deviceGrant, error) {
 	time.Sleep(time.Millisecond)
-	turn, answer := caller.TurnOf(ctx), make(chan lock.Outcome, 1)
+	turn, answer := ask.turn, make(chan lock.Outcome, 1)
 	r := lock.Request{WaitMillis: uint32(ask.wait.Milliseconds()), LeaseMillis: 1 << 30, Limit: 1, Take: ask.take}
 	for _, key := range slices.Sorted(slices.Values(ask.keys)) {
 		r.Keys = append(r.Keys, []byte(key))
@@ -195,13 +195,13 @@ func (l *lab) tellTime(arrival *caller.Arrival) bool {
 	return true
 }
 
-func (l *lab) ping(ctx context.Context) error {
+func (l *lab) ping(arrival *caller.Arrival) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.pings++; l.pings <= l.lostPings {
 		return client.ErrUnavailable
 	}
-	l.tellTime(caller.TurnOf(ctx).Arrival)
+	l.tellTime(arrival)
 	return nil
 }
 
@@ -285,13 +285,14 @@ func (l *lab) start(job labJob) *labJob {
 	job.ended, job.came, job.take = make(chan struct{}), time.Now(), max(job.take, 1)
 	flags := RunFlags{Pool: l.path, Check: new(""), lockFlags: lockFlags{Take: &job.take}}
 	warn := func(text string) { job.warnings = append(job.warnings, text) }
-	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, ping: l.ping, report: func(string) {}}
+	s := deviceSearch{devices: require.Value(flags.openPool(warn)), wait: job.wait, arrival: new(caller.Arrival), report: func(string) {}}
 	if job.onReport != nil {
 		s.report = job.onReport
 	}
 	if s.wait == 0 {
 		s.wait = poolWait
 	}
+	s.ping = func(context.Context) error { return l.ping(s.arrival) }
 	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return l.acquire(ctx, &job, ask) }
 	l.mu.Lock()
 	l.arrived = append(l.arrived, &job)
@@ -334,8 +335,7 @@ func (l *lab) queue(count int, length time.Duration) (jobs []*labJob) {
 
 // occupy holds devices without a job.
 func (l *lab) occupy(keys ...string) deviceGrant {
-	ctx := caller.InTurn(l.ctx, &caller.Turn{Sent: func() {}})
-	return require.Value(l.acquire(ctx, nil, deviceAsk{keys: keys, take: len(keys)}))
+	return require.Value(l.acquire(l.ctx, nil, deviceAsk{keys: keys, take: len(keys), turn: &caller.Turn{Sent: func() {}}}))
 }
 
 func (l *lab) wantToRun(jobs ...*labJob) {

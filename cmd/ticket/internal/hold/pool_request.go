@@ -25,7 +25,8 @@ type deviceAsk struct {
 	take    int
 	wait    time.Duration // 0 tries once
 	since   time.Time     // when the job began to wait
-	what    string        // what the job says that it waits for
+	turn    *caller.Turn
+	what    string // what the job says that it waits for
 }
 
 // deviceGrant is a lock on devices. It is renewed until it is given back.
@@ -47,12 +48,10 @@ type deviceRequest struct {
 }
 
 // sendRequest returns once the request is on its way, so that the server sees the job's next one after it.
-func sendRequest(
-	ctx context.Context, turn *caller.Turn, ask deviceAsk, acquire func(context.Context, deviceAsk) (deviceGrant, error),
-) *deviceRequest {
+func sendRequest(ctx context.Context, ask deviceAsk, acquire func(context.Context, deviceAsk) (deviceGrant, error)) *deviceRequest {
 	sent := make(chan struct{})
-	turn.Sent = sync.OnceFunc(func() { close(sent) })
-	ctx, cancel := context.WithCancel(caller.InTurn(ctx, turn))
+	ask.turn.Sent = sync.OnceFunc(func() { close(sent) })
+	ctx, cancel := context.WithCancel(ctx)
 	ended, end := context.WithCancel(context.Background())
 	r := &deviceRequest{deviceAsk: ask, cancel: cancel, ended: ended}
 	go func() {

@@ -28,7 +28,7 @@ type poolJob struct {
 }
 
 // lock is lockFlags.lock for a pool. It also exports the variables of the devices.
-func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Client, *client.Set, error) {
+func (j poolJob) lock(signals <-chan os.Signal) (*client.Client, *client.Set, error) {
 	var set *client.Set
 	began, keys := time.Now(), j.devices.in()
 	if !j.devices.hasEnoughGood() {
@@ -37,9 +37,11 @@ func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Cl
 		}
 		keys = j.devices.first
 	}
-	c, err := j.flags.await(ctx, j.globals, j.globals.Out, keyList(strings.Join(keys, " ")), signals, acquirer{
+	arrival := new(caller.Arrival)
+	j.flags.internal.Turn = &caller.Turn{Arrival: arrival} // for the pings; each acquire has its own
+	c, err := j.flags.await(j.globals, j.globals.Out, keyList(strings.Join(keys, " ")), signals, acquirer{
 		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
-			set, err = j.search(ctx, c, max(wait, 0))
+			set, err = j.search(ctx, c, arrival, max(wait, 0))
 			return err
 		},
 		undo:     func() error { return release(set.Lock) },
@@ -59,8 +61,8 @@ func (j poolJob) lock(ctx context.Context, signals <-chan os.Signal) (*client.Cl
 	return c, set, nil
 }
 
-func (j poolJob) search(ctx context.Context, c *client.Client, wait time.Duration) (*client.Set, error) {
-	s := deviceSearch{devices: j.devices, wait: wait, ping: c.Ping, report: j.report}
+func (j poolJob) search(ctx context.Context, c *client.Client, arrival *caller.Arrival, wait time.Duration) (*client.Set, error) {
+	s := deviceSearch{devices: j.devices, wait: wait, arrival: arrival, ping: c.Ping, report: j.report}
 	s.acquire = func(ctx context.Context, ask deviceAsk) (deviceGrant, error) { return j.acquire(ctx, c, ask) }
 	grant, err := s.run(ctx)
 	if err != nil {
@@ -78,6 +80,7 @@ func (j poolJob) acquire(ctx context.Context, c *client.Client, ask deviceAsk) (
 	flags.Take = &ask.take
 	flags.Wait = input.WaitTime(ask.wait)
 	flags.wantedOfPool = ask.what
+	flags.internal.Turn = ask.turn
 	if ask.purpose == toRun && ask.wait > 0 {
 		defer flags.showQueueing(j.globals.Out, c, keys, ask.since)()
 	}
@@ -86,7 +89,7 @@ func (j poolJob) acquire(ctx context.Context, c *client.Client, ask deviceAsk) (
 		return nil, err
 	}
 	checks := deviceCheck{flags: j.flags, lock: set.Lock, warn: j.notices.warn, limit: checkTimeLimit}
-	return &heldDevices{Set: set, checks: checks, report: j.report, stopRenewing: renew(set.Lock, checks.stopBefore)}, nil
+	return &heldDevices{Set: set, checks: checks, report: j.report, stopRenewing: renew(set.Lock)}, nil
 }
 
 // report is silent with --json, where a script expects only the error.
@@ -115,8 +118,8 @@ type heldDevices struct {
 }
 
 // renew keeps a lock even with --no-keep, whose lease is meant for the command.
-func renew(lock *client.Lock, notice caller.Notice) (stop func()) {
-	ctx, cancel := context.WithCancel(caller.StopBefore(context.Background(), notice))
+func renew(lock *client.Lock) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
 	var holding sync.WaitGroup
 	holding.Go(func() {
 		_ = lock.Hold(ctx, func(held context.Context) error { // the next check notices a loss

@@ -36,12 +36,12 @@ var errMainEnded = errors.New("the request for good devices has ended")
 type deviceSearch struct {
 	devices *deviceList
 	wait    time.Duration // 0 tries each free device once
+	arrival *caller.Arrival
 	acquire func(ctx context.Context, a deviceAsk) (deviceGrant, error)
-	ping    func(ctx context.Context) error
+	ping    func(ctx context.Context) error // it tells arrival the time
 	report  func(text string)
 
 	began    time.Time
-	arrival  caller.Arrival
 	main     *deviceRequest   // for the good devices; nil while there are too few
 	rechecks []*deviceRequest // for the devices that are due for a check; one each, because their positions differ
 	kept     []*candidate     // grants that the job cannot start on yet
@@ -142,7 +142,7 @@ func (s *deviceSearch) fetchStamp(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.waitLeft())
 	defer cancel()
-	_ = s.ping(caller.InTurn(ctx, &caller.Turn{Arrival: &s.arrival}))
+	_ = s.ping(ctx)
 }
 
 // reportIfOutside is silent while the job keeps a grant, or its log would deny that it is in the way of others.
@@ -241,7 +241,8 @@ func (s *deviceSearch) send(ctx context.Context, p purpose, keys []string, wait 
 	if p == toRun {
 		ask.take = s.devices.take
 	}
-	return sendRequest(ctx, s.turnFor(ask), ask, s.acquire)
+	ask.turn = s.turnFor(ask)
+	return sendRequest(ctx, ask, s.acquire)
 }
 
 // turnFor says where a request belongs in the queues.
@@ -250,9 +251,9 @@ func (s *deviceSearch) turnFor(ask deviceAsk) *caller.Turn {
 	switch {
 	case s.wait == 0:
 	case ask.purpose == toRecheck:
-		turn.Arrival = cmp.Or(s.devices.healthOf(ask.keys[0]).position, &s.arrival)
+		turn.Arrival = cmp.Or(s.devices.healthOf(ask.keys[0]).position, s.arrival)
 	default:
-		turn.Arrival = &s.arrival
+		turn.Arrival = s.arrival
 	}
 	return turn
 }

@@ -25,12 +25,12 @@ func (g *Globals) clientOptions(log ClientLog) []client.Option {
 }
 
 // Dial connects as the flags say, and keeps trying until ctx is done.
-func (g *Globals) Dial(ctx context.Context, log ClientLog) (*client.Client, error) {
+func (g *Globals) Dial(ctx context.Context, log ClientLog, options ...client.Option) (*client.Client, error) {
 	addrs, err := g.lockAddrs()
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.Dial(ctx, addrs, g.clientOptions(log)...)
+	c, err := client.Dial(ctx, addrs, append(g.clientOptions(log), options...)...)
 	if errors.Is(err, client.ErrArgument) {
 		return nil, exit.Error{Code: exit.Usage, Err: err}
 	}
@@ -38,7 +38,7 @@ func (g *Globals) Dial(ctx context.Context, log ClientLog) (*client.Client, erro
 }
 
 // DialOnce gives up early if no server is there. A slow one gets the usual time.
-func (g *Globals) DialOnce(ctx context.Context, log ClientLog) (*client.Client, error) {
+func (g *Globals) DialOnce(ctx context.Context, log ClientLog, options ...client.Option) (*client.Client, error) {
 	addrs, err := g.lockAddrs()
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (g *Globals) DialOnce(ctx context.Context, log ClientLog) (*client.Client, 
 			cancel(err)
 		}
 	}()
-	c, err := g.Dial(ctx, log)
+	c, err := g.Dial(ctx, log, options...)
 	if errors.Is(err, context.Canceled) {
 		err = context.Cause(ctx)
 	}
@@ -61,7 +61,7 @@ func (g *Globals) DialOnce(ctx context.Context, log ClientLog) (*client.Client, 
 func (g *Globals) Request(send func(context.Context, *client.Client) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), LeaderAllowance)
 	defer cancel()
-	c, err := g.Dial(caller.AsHolder(ctx), ClientLog{Out: g.Out})
+	c, err := g.Dial(ctx, ClientLog{Out: g.Out}, caller.Option[client.Option](caller.Options{IsHolder: true}))
 	if err != nil {
 		return err
 	}

@@ -33,11 +33,10 @@ const (
 	holdSeconds  = 65_535 // lease of a key that stays held
 	waitSeconds  = 60     // in ticketd's queue, if keys are shared
 
-	latencyMax   = 2 * time.Minute       // longer latencies count as this
-	holdTimeout  = 10 * time.Minute      // to acquire all keys of Config.Hold
-	attemptEvery = 5 * time.Millisecond  // of FirstGrant
-	wakeEvery    = 10 * time.Millisecond // an idle worker looks at its clock and context
-	lateAfter    = time.Millisecond      // a pair that begins later than this counts as late
+	latencyMax  = 2 * time.Minute       // longer latencies count as this
+	holdTimeout = 10 * time.Minute      // to acquire all keys of Config.Hold
+	wakeEvery   = 10 * time.Millisecond // an idle worker looks at its clock and context
+	lateAfter   = time.Millisecond      // a pair that begins later than this counts as late
 
 	// suspectAfter is ticketd's default election timeout. A shorter silence cannot have led to a new leader.
 	suspectAfter = 500 * time.Millisecond

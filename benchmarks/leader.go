@@ -10,9 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"ticketing/client"
 	"ticketing/internal/dial"
@@ -118,56 +116,6 @@ func (c *Config) tlsHint(err error) string {
 		return "the server hung up, so it may expect TLS: give --tls and --tls-ca"
 	}
 	return ""
-}
-
-// FirstGrant returns the time at which a lock is first granted. It tries addrs in
-// turn, each time with a new connection and key and without waiting for earlier
-// attempts, so it measures the cluster's recovery and not a client's retry policy.
-func FirstGrant(ctx context.Context, target string, addrs []string) (time.Time, error) {
-	cfg := Config{Target: target, Addrs: addrs, Conns: 1, Pipeline: 1, For: time.Second}
-	last := cfg.Check()
-	if last != nil {
-		return time.Time{}, last
-	}
-	var attempts sync.WaitGroup
-	defer attempts.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	results := make(chan error)
-	attempt := func(addr string) {
-		select {
-		case results <- cfg.probe(ctx, Endpoint{addr: addr}, acquireOnce):
-		case <-ctx.Done():
-		}
-	}
-	for next, timer := 0, time.NewTimer(0); ; {
-		select {
-		case <-timer.C:
-			timer.Reset(attemptEvery)
-			addr := addrs[next%len(addrs)]
-			next++
-			attempts.Go(func() { attempt(addr) })
-		case last = <-results:
-			if last == nil {
-				return time.Now(), nil
-			}
-		case <-ctx.Done():
-			return time.Time{}, errors.Join(ctx.Err(), last)
-		}
-	}
-}
-
-// acquireOnce acquires a lock and lets it expire.
-func acquireOnce(nc net.Conn, c *conn) error {
-	if err := c.w.driver.open(nc, c); err != nil {
-		return err
-	}
-	c.acquire(0)
-	r, err := c.roundTrip(nc)
-	if err == nil && r.status != granted {
-		return fmt.Errorf("not granted: status %d", r.status)
-	}
-	return err
 }
 
 // probe calls ask with a new blocking connection that has one slot with a unique key.

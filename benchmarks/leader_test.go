@@ -15,50 +15,12 @@ import (
 	"ticketing/test/kit/nameserver"
 )
 
-// FirstGrant works with every kind of server, and leaves its key held.
-func TestTheFirstGrant(t *testing.T) {
+func TestTheLeaderOfEveryKindOfServerIsFound(t *testing.T) {
 	onAllServers(t, func(t *testing.T, s serving) {
-		began := time.Now()
-		at, err := FirstGrant(t.Context(), s.target, []string{s.addr})
-		if err != nil || at.Before(began) || at.After(time.Now()) {
-			t.Errorf("granted at %v, begun at %v: error %v", at, began, err)
-		}
 		if leader, err := Leader(s.target, []string{s.addr}); err != nil || leader != s.addr {
 			t.Errorf("%s leads, error %v", leader, err)
 		}
 	})
-}
-
-// FirstGrant retries while the server is down or silent.
-func TestTheFirstGrantComesAfterWhatFails(t *testing.T) {
-	asked := make(chan bool, 5)
-	electing := fakeTicketd(t, func(*proto.Request) []byte {
-		select {
-		case asked <- true:
-		default:
-		}
-		return proto.AppendError(nil, proto.NoLeader)
-	})
-	dumb := fakeTicketd(t, func(*proto.Request) []byte { return []byte{'\n'} })
-	ctx, cancel := context.WithCancel(t.Context())
-	failed := make(chan error)
-	go func() {
-		_, err := FirstGrant(ctx, "ticketd", []string{electing, dumb, freeAddr(t)})
-		failed <- err
-	}()
-	for range 5 {
-		<-asked
-	}
-	cancel()
-	if err := <-failed; !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v", err)
-	}
-	if _, err := FirstGrant(t.Context(), "ticketd", []string{electing, dumb, freeAddr(t), fakeTicketd(t, nil)}); err != nil {
-		t.Error(err)
-	}
-	if _, err := FirstGrant(t.Context(), "mysql", []string{dumb}); err == nil || !strings.Contains(err.Error(), "mysql") {
-		t.Errorf("error %v", err)
-	}
 }
 
 func TestAFollowersRedirectDoesNotHideTheLeadersFailure(t *testing.T) {

@@ -42,7 +42,7 @@ func (all results) panels() (panels []panel) {
 	for _, a := range all.answers() {
 		bars := []bar{barOf("ticketing", a.Ours)}
 		for _, r := range a.Rivals {
-			bars = append(bars, barOf(r.Title, r.Peer))
+			bars = append(bars, barOf(r.Rival, r.Peer))
 		}
 		panels = append(panels, panel{a.Title + ": " + a.Ours.Load, bars})
 	}

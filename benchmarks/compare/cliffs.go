@@ -25,15 +25,11 @@ const (
 )
 
 // cliffParts run one cluster at a time, since a full one is never idle.
-func (c *comparison) cliffParts() (parts []part) {
-	for _, target := range []string{"ticketd", "baseline"} {
-		if c.ticketdProgram(target) != "" {
-			parts = append(parts,
-				part{"steady", threeNodes, c.steady, []*server{c.threeNodes(target, c.maxKeys(), patientElections)}},
-				part{"mass-expiry", threeNodes, c.massExpiry, []*server{c.threeNodes(target, c.maxKeys(), patientElections)}})
-		}
+func (c *comparison) cliffParts() []part {
+	return []part{
+		{"steady", threeNodes, c.steady, []*server{c.threeNodes("ticketd", c.maxKeys(), patientElections)}},
+		{"mass-expiry", threeNodes, c.massExpiry, []*server{c.threeNodes("ticketd", c.maxKeys(), patientElections)}},
 	}
-	return parts
 }
 
 // patientElections lets a stall be measured; an election would end the run.

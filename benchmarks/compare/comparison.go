@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/rsa"
 	"encoding/json"
 	"errors"
@@ -66,7 +67,7 @@ func (c *comparison) emptyScratch() error {
 func (c *comparison) runPart(p part) (_ results, err error) {
 	for _, s := range p.servers {
 		if s.nodes, err = s.create(); err != nil {
-			return nil, errors.Join(err, s.stores.remove())
+			return nil, err
 		}
 		defer func() { err = errors.Join(err, s.stop()) }()
 	}
@@ -85,7 +86,7 @@ func (c *comparison) record(p part, s *server, load string) record {
 func (c *comparison) trialRecord(p part, s *server, load string, trial map[string]any) record {
 	r := c.record(p, s, load)
 	r.Command, r.Trial = "benchmarks/run "+p.name, trial
-	c.logf("%s, %s: %s: %s", p.name, load, r.Name(), figures(trial))
+	c.logf("%s, %s: %s: %s", p.name, load, r.name(), figures(trial))
 	return r
 }
 
@@ -142,4 +143,13 @@ func outputJSON(into any, program string, args ...string) error {
 		return err
 	}
 	return json.Unmarshal([]byte(out), into)
+}
+
+// generate makes a run in this process, in which every pair must succeed.
+func generate(cfg benchmarks.Config) (benchmarks.Result, error) {
+	r, err := benchmarks.Run(context.Background(), cfg)
+	if err == nil && (r.Errors > 0 || r.Pairs == 0) {
+		err = fmt.Errorf("%d pairs finished and %d failed", r.Pairs, r.Errors)
+	}
+	return r, err
 }

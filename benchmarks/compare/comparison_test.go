@@ -30,30 +30,32 @@ func TestARecordTakesTheMedians(t *testing.T) {
 
 func TestPartsAreChosenByName(t *testing.T) {
 	need.Slow(t)
-	var c comparison
-	if got, err := c.choose(usualGroups); err != nil ||
-		len(got) != len(c.headlineParts())+len(c.rivalParts())+len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts(1)) {
-		t.Errorf("got %v, error %v", got, err)
+	for names, want := range map[string]string{
+		"":                  "headline rivals-go rivals-java rivals-python rivals-typescript sizing handshakes holders steady mass-expiry",
+		"cliffs handshakes": "handshakes steady mass-expiry",
+	} {
+		parts, err := new(comparison).choose(strings.Fields(names))
+		if got := partNames(parts); err != nil || got != want {
+			t.Errorf("%q: got %s, error %v", names, got, err)
+		}
 	}
-	if got, err := c.choose([]string{"expiry", "memory"}); err != nil || len(got) != 2 || got[0].name != "memory" || got[1].name != "expiry" {
-		t.Errorf("got %v, error %v", got, err)
-	}
-	if got, err := c.choose([]string{"storm"}); err != nil || len(got) == 0 || got[0].name != "mass-expiry" {
-		t.Errorf("got %v, error %v", got, err)
-	}
-	if _, err := c.choose([]string{"expiry", "mysql"}); err == nil || !strings.Contains(err.Error(), `"mysql"`) {
+	if _, err := new(comparison).choose([]string{"sizing", "mysql"}); err == nil || !strings.Contains(err.Error(), `"mysql"`) {
 		t.Errorf("error %v", err)
 	}
 }
 
-func TestEveryFormerNameStillChoosesAPart(t *testing.T) {
-	need.Slow(t)
-	for _, names := range formerNames {
-		if parts, err := new(comparison).choose(names); err != nil || len(parts) == 0 {
-			t.Errorf("%q: error %v", names, err)
-		}
+func partNames(parts []part) string {
+	var names []string
+	for _, p := range parts {
+		names = append(names, p.name)
 	}
+	return strings.Join(slices.Compact(names), " ")
 }
+
+var (
+	serial    = load{"one at a time", 1, 1, 0, ""}
+	pipelined = load{"64 connections, 16 in flight on each", 64, 16, 0, ""}
+)
 
 // fakeNodes note when they are stopped.
 type fakeNodes struct {
@@ -118,14 +120,14 @@ func TestAFailingPartStopsItsServers(t *testing.T) {
 		return benchmarks.Result{}, "", failed
 	}
 	var stopped []string
-	good, broken := fakeServer("ticketd", &stopped, shapes...), &server{create: func() (nodes, error) { return nil, failed }}
+	good, broken := fakeServer("ticketd", &stopped, serial, pipelined), &server{create: func() (nodes, error) { return nil, failed }}
 	for want, servers := range [][]*server{{broken, good}, {good, broken}, {good, good}} {
 		stopped = nil
 		if _, err := c.runPart(part{"p", "r", c.rounds, servers}); !errors.Is(err, failed) || len(stopped) != want {
 			t.Errorf("%q, error %v", stopped, err)
 		}
 	}
-	if runs != 2*len(shapes)*(1+repeatsMax) {
+	if runs != 2*len(good.loads)*(1+repeatsMax) {
 		t.Errorf("it was tried %d times", runs)
 	}
 }
@@ -138,7 +140,7 @@ func TestAFailedRunIsRepeatedAndCounted(t *testing.T) {
 		}
 		return benchmarks.Result{Pairs: 1}, "", nil
 	}
-	records, err := c.rounds(part{servers: []*server{{loads: shapes[:1]}}})
+	records, err := c.rounds(part{servers: []*server{{loads: []load{serial}}}})
 	if err != nil || len(records) != 1 || records[0].Repeated != 2 || len(records[0].Runs) != 1 {
 		t.Errorf("got %+v, error %v", records, err)
 	}
@@ -156,30 +158,19 @@ func TestAFailingPartLosesNoResults(t *testing.T) {
 	}
 }
 
-// The second of the screening wins the rounds.
 func TestTheFastestRedisCounts(t *testing.T) {
-	rates := map[string][]float64{"a": {1}, "b": {4, 5}, "c": {3, 6}, "d": {2}}
+	rates := map[string]float64{"a": 1, "b": 3, "c": 2}
 	c := &comparison{size: shortSize, logf: t.Logf}
 	c.bench = func(s *server, _ time.Duration, _ []string) (benchmarks.Result, string, error) {
-		rate := rates[s.variant][0]
-		rates[s.variant] = rates[s.variant][1:]
-		return benchmarks.Result{Pairs: 1, PairsPerSec: rate}, "", nil
+		return benchmarks.Result{Pairs: 1, PairsPerSec: rates[s.variant]}, "", nil
 	}
 	var servers []*server
-	for _, variant := range []string{"a", "b", "c", "d"} {
-		servers = append(servers, &server{target: "redis", variant: variant})
+	for _, variant := range []string{"a", "b", "c"} {
+		servers = append(servers, &server{target: "redis", variant: variant, loads: []load{serial}})
 	}
-	records, err := c.rounds(part{servers: each(servers, serial)})
-	if best := records.latest(key{"", serial.name, "redis"}); err != nil || len(records) != 2 || best[0].Name() != "Redis c" || len(best[0].Screening) != 4 {
+	records, err := c.rounds(part{servers: servers})
+	if best := records.latest(key{"", serial.name, "redis"}); err != nil || len(records) != 3 || best[0].Variant != "b" {
 		t.Errorf("got %+v, error %v", records, err)
-	}
-}
-
-func TestPairedRunsAlternate(t *testing.T) {
-	clock := 0.0
-	got, err := inTurn([]*server{{}, {}}, 3, func(*server) (float64, error) { clock++; return clock, nil })
-	if err != nil || fmt.Sprint(got) != "[[1 4 5] [2 3 6]]" || pairedFigures("", got[0], got[1])["ratio"] != 5.0/6 {
-		t.Errorf("got %v, error %v", got, err)
 	}
 }
 
@@ -196,12 +187,12 @@ func TestTheGuardKeepsEachCliffsBound(t *testing.T) {
 	}
 }
 
-// tryPart runs a part with real servers, too briefly for meaningful figures.
-func tryPart(t *testing.T, bin, name string, length time.Duration) (records results, err error) {
-	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1, paired: 1, pairedLength: length, calm: time.Second,
-		manyRounds: 1, briefLength: length, fleet: shortSize.fleet, connectFor: time.Second, fleetCalm: shortSize.fleetCalm}
+// tryParts runs parts with real servers, too briefly for meaningful figures.
+func tryParts(t *testing.T, bin string, length time.Duration, choose func(*comparison) ([]part, error)) (records results, err error) {
+	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, calm: time.Second,
+		manyRounds: 1, briefLength: length, fleet: shortSize.fleet, fleetCalm: shortSize.fleetCalm}
 	c := newComparison(bin, filepath.Join(t.TempDir(), "scratch"), brief, t.Logf)
-	parts, err := c.choose([]string{name})
+	parts, err := choose(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,11 +203,16 @@ func tryPart(t *testing.T, bin, name string, length time.Duration) (records resu
 	return records, err
 }
 
+func named(name string) func(*comparison) ([]part, error) {
+	return func(c *comparison) ([]part, error) { return c.choose([]string{name}) }
+}
+
 func TestAMissingPeerIsReported(t *testing.T) {
 	empty := t.TempDir()
 	t.Setenv("PATH", empty)
-	for name, want := range map[string]string{"memory": "redis-server is missing", "three": "etcd's server is missing"} {
-		if _, err := tryPart(t, empty, name, 0); err == nil || !strings.Contains(err.Error(), want) {
+	t.Setenv("REDIS_SERVER", "")
+	for name, want := range map[string]string{rivalsGo: "redis-server is missing", headline: "etcd's server is missing"} {
+		if _, err := tryParts(t, empty, 0, named(name)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", name, err, want)
 		}
 	}

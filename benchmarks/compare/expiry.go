@@ -13,35 +13,11 @@ import (
 )
 
 const (
-	loneExpiries    = 300
-	loneExpiryEvery = 20 * time.Millisecond
-
 	expiryBatches = 20 // of a mass expiry; each has its own lease, so that all end within about a second
 	awaitedKeys   = 100
 	awaitedLease  = 2 * time.Second
 	awaitTimeout  = 5 * time.Minute
 )
-
-// expiry measures how late single leases end under light load.
-func (c *comparison) expiry(p part) (results, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), awaitTimeout)
-	defer cancel()
-	s, began := p.servers[0], time.Now()
-	others, err := startBystanders(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	defer others.stop()
-	delays, err := waitersDelays(ctx, s, loneExpiries, loneExpiryEvery)
-	if err != nil {
-		return nil, err
-	}
-	acquire, err := others.latency(began)
-	if err != nil {
-		return nil, err
-	}
-	return results{c.trialRecord(p, s, p.name, map[string]any{"late": percentiles(delays), "acquire": acquire})}, nil
-}
 
 // massExpiry lets many leases end together, and just after them a few with a waiter.
 // It compares the waiters' delay with the time to free all keys, and the latency of
@@ -68,7 +44,7 @@ func (c *comparison) massExpiry(p part) (results, error) {
 		return nil, err
 	}
 	time.Sleep(time.Until(last) - awaitedLease)
-	delays, err := waitersDelays(ctx, s, awaitedKeys, 0)
+	delays, err := waitersDelays(ctx, s, awaitedKeys)
 	if err != nil {
 		return nil, err
 	}
@@ -106,10 +82,10 @@ func (c *comparison) holdUntilOneDeadline(s *server) (first, last time.Time, err
 	return first, last, nil
 }
 
-// waitersDelays takes count keys, one every interval, and lets each expire with a
+// waitersDelays takes count keys, and lets each expire with a
 // waiter behind it. It returns how long after the end of the lease each waiter got its
 // key. A lease is counted from its request, so the delays are slightly too high.
-func waitersDelays(ctx context.Context, s *server, count int, interval time.Duration) ([]time.Duration, error) {
+func waitersDelays(ctx context.Context, s *server, count int) ([]time.Duration, error) {
 	c, err := client.Dial(ctx, s.Addrs())
 	if err != nil {
 		return nil, err
@@ -119,7 +95,6 @@ func waitersDelays(ctx context.Context, s *server, count int, interval time.Dura
 	var waiters sync.WaitGroup
 	for i := range count {
 		waiters.Go(func() {
-			time.Sleep(time.Duration(i) * interval)
 			delays[i], errs[i] = waiterDelay(ctx, c, fmt.Sprint("awaited-", i))
 		})
 	}

@@ -43,11 +43,6 @@ func (c *comparison) compareFaults(plan faultPlan) (err error) {
 		return err
 	}
 	c.machine.Congestion = plan.conditions.congestion
-	if c.machine.Redis != "" { // it lists all versions, but only one takes part
-		if c.machine.Redis, err = redisVersion(faultRedis()); err != nil {
-			return err
-		}
-	}
 	c.logf("A trial takes about a minute, and %d run at once. Their logs are in %s.", faultTrialsAtOnce, faultLogs)
 	measured, err := c.runFaultTrials(plan)
 	fmt.Print(plan.table(measured))

@@ -16,7 +16,7 @@ import (
 // faultSystem is a column of the table of faults.
 type faultSystem struct {
 	name, title string
-	target      string // a key of serverNames
+	target      string // see server
 	client      string // its name for faultclient
 	install     func(*faultTrial) error
 }
@@ -61,7 +61,7 @@ func (t *faultTrial) installTicketd(maxLeaseInMemory time.Duration) error {
 }
 
 func (t *faultTrial) installEtcd() error {
-	created, err := t.etcd(len(serverMachines)).create()
+	created, err := t.etcd().create()
 	if err != nil {
 		return err
 	}
@@ -96,17 +96,12 @@ func (t *faultTrial) installRedis(redisSettings, sentinelSettings string) error 
 		if err != nil {
 			return err
 		}
-		t.servers = append(t.servers, t.newProcess("redis", n, faultRedis(), redisFile))
-		t.sentinels = append(t.sentinels, t.newProcess("sentinel", n, faultRedis(), sentinelFile, "--sentinel"))
+		t.servers = append(t.servers, t.newProcess("redis", n, redisProgram(), redisFile))
+		t.sentinels = append(t.sentinels, t.newProcess("sentinel", n, redisProgram(), sentinelFile, "--sentinel"))
 	}
 	t.addrs = t.serverAddrs(26379)
 	t.findLeader = t.askForLeader
 	return nil
-}
-
-func faultRedis() string {
-	programs := redisPrograms()
-	return programs[len(programs)-1]
 }
 
 func (t *faultTrial) serverAddrs(port int) (addrs []string) {

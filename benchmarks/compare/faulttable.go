@@ -124,6 +124,6 @@ func trialFigures(trials results, name string) (values []float64) {
 }
 
 func figureRange(trials results, name string, format func(float64) string) string {
-	s := spreadOf(trialFigures(trials, name))
-	return strings.Join(slices.Compact([]string{format(s.Low), format(s.High)}), "–")
+	values := trialFigures(trials, name)
+	return strings.Join(slices.Compact([]string{format(slices.Min(values)), format(slices.Max(values))}), "–")
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"ticketing/benchmarks"
@@ -15,12 +14,12 @@ import (
 const (
 	// renewalPeriod is the time between two renewals of a lock with the default lease.
 	renewalPeriod = client.DefaultLease / 3
-	// The sizes of the idle fleets. The larger is also measured on the baseline.
+	// The sizes of the idle fleets.
 	fewHolders, manyHolders = 1000, 10_000
 )
 
 // fleetCostParts measure what docs/SIZING.md needs to size a cluster by its clients.
-func (c *comparison) fleetCostParts(runs int) (parts []part) {
+func (c *comparison) fleetCostParts() (parts []part) {
 	for _, kind := range []keyKind{ecdsaP256, rsa2048, rsa4096} {
 		s := c.overTLS("ticketd")
 		create := s.create
@@ -32,28 +31,8 @@ func (c *comparison) fleetCostParts(runs int) (parts []part) {
 		}
 		parts = append(parts, part{"handshakes", overTLS, func(p part) (results, error) { return c.handshakeCosts(p, kind) }, []*server{s}})
 	}
-	holders := func(target, language string, clients int) part {
-		return c.fleetPart(c.holderRow(target, language, clients), (*fleetRun).costsAtRest)
-	}
-	parts = append(parts, holders("ticketd", "go", fewHolders))
-	for run := range runs {
-		turn := []part{holders("ticketd", "go", manyHolders)}
-		if c.ticketdProgram("baseline") != "" {
-			turn = append(turn, holders("baseline", "go-baseline", manyHolders))
-		}
-		if run%2 == 1 {
-			slices.Reverse(turn)
-		}
-		parts = append(parts, turn...)
-	}
-	return parts
+	return append(parts, c.holdersPart(fewHolders), c.holdersPart(manyHolders))
 }
-
-func (c *comparison) holderRow(target, language string, clients int) fleetRow {
-	return fleetRow{name: "holders", title: holdersLoad(clients), target: target, language: language, clients: clients, spreadOver: c.size.spreadOver}
-}
-
-func holdersLoad(clients int) string { return thousands(float64(clients)) + " idle holders" }
 
 // handshakeCosts has the server's CPU time for a new connection, from the accept to the client's authentication.
 func (c *comparison) handshakeCosts(p part, kind keyKind) (results, error) {
@@ -108,7 +87,7 @@ func (f *fleetRun) costsAtRest() (map[string]any, error) {
 		return nil, err
 	}
 	empty, err1 := f.usage(leader)
-	clients, err2 := f.connect()
+	clients, err2 := f.connect(leader)
 	if err2 == nil { // the clients are still dialling the followers
 		err2 = f.awaitCalm()
 	}
@@ -135,7 +114,6 @@ func (f *fleetRun) costsAtRest() (map[string]any, error) {
 		"followers_us":    (renewed.followersMicros - connected.followersMicros) / clients,
 		"leader_bytes":    (renewed.leaderBytes - empty.leaderBytes) / clients,
 		"followers_bytes": (renewed.followersBytes - empty.followersBytes) / clients,
-		"members_us":      (renewed.leaderMicros + renewed.followersMicros - connected.leaderMicros - connected.followersMicros) / clients,
 		"written_bytes":   (renewed.leaderWritten - connected.leaderWritten) / clients,
 	}, nil
 }

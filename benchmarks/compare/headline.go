@@ -8,7 +8,14 @@ import (
 // headline is the part behind the table and the picture of README.md.
 const headline = "headline"
 
-// question is a row of that table. Each is shown whatever its outcome.
+// The targets of the headline, beside "etcd" and "redis".
+const (
+	membersWithTLS       = "members-tls"
+	threeRedisWithTLS    = "three-redis-tls"
+	threeRedisWithoutTLS = "three-redis-plain"
+)
+
+// question is a row of the README's table. Each is shown whatever its outcome.
 type question struct {
 	title string
 	// loads have one name, so the fastest of them counts for each side.
@@ -49,33 +56,35 @@ var questions = []question{
 // headlineRivals are the columns beside ours.
 var headlineRivals = []rival{{threeRedisWithTLS, "three Redis"}, {"etcd", "three etcd"}, {"redis", "one plain Redis"}}
 
-// headlineParts has one part for each source of load.
-func (c *comparison) headlineParts() []part {
-	peak := 5 * c.size.briefLength // long enough to include the upkeep of a log
-	return []part{
-		c.headlinePart(fromLibraries, 3*c.size.briefLength/2),
-		c.headlinePart(fromPipeliningLibraries, peak/libraryStretch),
-		c.headlinePart(fromTicketbench, peak),
-	}
-}
+func (c *comparison) headlineParts() []part { return c.partsOfQuestions(headline, c.headlineServers) }
 
-func (c *comparison) headlinePart(source loadSource, length time.Duration) part {
-	servers := c.headlineServers(source)
-	for _, s := range servers {
-		for _, q := range questions {
-			if q.source == source && (!q.serial || !s.ioThreads) {
-				s.loads = append(s.loads, q.loads...)
+// partsOfQuestions has one part for each source of load.
+func (c *comparison) partsOfQuestions(name string, serversOf func(loadSource) []*server) []part {
+	partOf := func(source loadSource, length time.Duration) part {
+		servers := serversOf(source)
+		for _, s := range servers {
+			for _, q := range questions {
+				if q.source == source && (!q.serial || !s.ioThreads) {
+					s.loads = append(s.loads, q.loads...)
+				}
 			}
 		}
+		return part{name, besideRivals, c.manyRoundsOf(length), pinned(servers)}
 	}
-	return part{headline, besideRivals, c.manyRoundsOf(length), pinned(servers)}
+	peak := 5 * c.size.briefLength // long enough to include the upkeep of a log
+	return []part{
+		partOf(fromLibraries, 3*c.size.briefLength/2),
+		partOf(fromPipeliningLibraries, peak/libraryStretch),
+		partOf(fromTicketbench, peak),
+	}
 }
 
 func (c *comparison) headlineServers(source loadSource) []*server {
-	threeRedis := c.equalRedis(equalDisk, threeRedisWithTLS)
+	threeRedis := c.threeRedisVariants(threeRedisWithTLS)
+	members := c.loadedBy(c.secureCluster(membersWithTLS), "go", ourGoLoad, 1)
 	oneRedis := c.loadedBy(c.oneRedis(), "go", theirGoLoad+"commands", 1)
 	etcd := c.loadedBy(c.etcdWithTLS(), "go", theirGoLoad+"etcd", 1)
-	servers := slices.Concat(threeRedis, []*server{c.equalMembers(equalDisk, membersWithTLS), oneRedis, etcd})
+	servers := slices.Concat(threeRedis, []*server{members, oneRedis, etcd})
 	switch source {
 	case fromPipeliningLibraries:
 		c.loadedBy(oneRedis, "go", theirGoLoad+"rueidis", 1)
@@ -83,7 +92,7 @@ func (c *comparison) headlineServers(source loadSource) []*server {
 			c.loadedBy(s, "go", theirGoLoad+"rueidis-replicated", 1)
 		}
 	case fromTicketbench:
-		servers = append(c.equalRedis(equalDisk, threeRedisWithoutTLS), servers...) // for costOfTLS
+		servers = append(c.threeRedisVariants(threeRedisWithoutTLS), servers...) // for costOfTLS
 		for _, s := range servers {
 			s.library = nil
 		}
@@ -95,12 +104,7 @@ func (c *comparison) headlineServers(source loadSource) []*server {
 type answer struct {
 	Title  string
 	Ours   record
-	Rivals []rivalAnswer // in the order of headlineRivals
-}
-
-type rivalAnswer struct {
-	equalPairing
-	Title string
+	Rivals []rivalRow // in the order of headlineRivals
 }
 
 // answers come from the last of the comparisons that have the most rows, so that the table is never a mixture of two.
@@ -126,7 +130,7 @@ func (all results) completeAnswers() (answers []answer) {
 		}
 		a := answer{Title: q.title, Ours: sides[0]}
 		for i, r := range headlineRivals {
-			a.Rivals = append(a.Rivals, rivalAnswer{equalPairing{pairing: pairing{a.Ours, sides[1+i]}}, r.title})
+			a.Rivals = append(a.Rivals, rivalRow{pairing{a.Ours, sides[1+i]}, r.title})
 		}
 		answers = append(answers, a)
 	}
@@ -134,7 +138,7 @@ func (all results) completeAnswers() (answers []answer) {
 }
 
 // costOfTLS compares the highest rate of our members, which have TLS, with that of three Redis with and without it.
-type costOfTLS struct{ With, Without equalPairing }
+type costOfTLS struct{ With, Without pairing }
 
 // costOfTLS is nil if it was never measured.
 func (all results) costOfTLS() *costOfTLS {
@@ -143,5 +147,5 @@ func (all results) costOfTLS() *costOfTLS {
 	if sides == nil {
 		return nil
 	}
-	return &costOfTLS{With: equalPairing{pairing: pairing{sides[0], sides[1]}}, Without: equalPairing{pairing: pairing{sides[0], sides[2]}}}
+	return &costOfTLS{With: pairing{sides[0], sides[1]}, Without: pairing{sides[0], sides[2]}}
 }

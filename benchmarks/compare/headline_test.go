@@ -65,10 +65,10 @@ func TestTheVerdictOnARatio(t *testing.T) {
 		"1.40×, inconclusive": {80, 90, 140, 150, 160},
 		"0.52×, inconclusive": {40, 44, 52, 150, 160},
 	} {
-		p := equalPairing{pairing: pairing{
+		p := pairing{
 			record{Runs: ours, PairsPerSec: benchmarks.Median(ours)},
 			record{Runs: []float64{100, 100, 100, 100, 100}, PairsPerSec: 100},
-		}}
+		}
 		if got := p.Verdict(); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

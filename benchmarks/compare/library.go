@@ -22,8 +22,6 @@ const (
 	libraryStretch = 2
 	// libraryPatience is how much longer than its length a run may take.
 	libraryPatience = 2 * time.Minute
-	// libraryLease is the lease that all libraries ask for.
-	libraryLease = 30 * time.Second
 )
 
 // library is a program that loads a server through a lock library, in place of ticketbench. It stays
@@ -34,7 +32,6 @@ type library struct {
 	language string
 	command  []string // server.libraryArgs follow it
 	warmUps  int      // how many times longer than usual the warm-up is
-	http     bool     // it gets the address of the HTTP API instead
 
 	process *exec.Cmd // nil unless it runs
 	input   io.Writer
@@ -47,20 +44,18 @@ func (c *comparison) library(language, command string, warmUps int) *library {
 	if dir, name := filepath.Split(words[0]); dir == "bin/" {
 		words[0] = c.program(name)
 	}
-	return &library{language: language, command: words, warmUps: warmUps, http: command == httpLoad}
+	return &library{language: language, command: words, warmUps: warmUps}
 }
 
 // libraryArgs are the addresses, and the files of the CA and of the secret, as far as the server needs them.
 func (s *server) libraryArgs() []string {
 	switch {
-	case s.library.http:
-		return []string{s.HTTP(1)}
 	case s.secretFile != "":
-		return []string{s.clientProxies.addrList(s.nodes.(*cluster.Cluster).AddrsTLS()), s.caFile, s.secretFile}
+		return []string{strings.Join(s.nodes.(*cluster.Cluster).AddrsTLS(), ","), s.caFile, s.secretFile}
 	case s.caFile != "":
-		return []string{s.clientProxies.addrList(s.Addrs()), s.caFile}
+		return []string{strings.Join(s.Addrs(), ","), s.caFile}
 	}
-	return []string{s.clientProxies.addrList(s.Addrs())}
+	return []string{strings.Join(s.Addrs(), ",")}
 }
 
 // loadedBy gives s the library that loads it, and returns s.

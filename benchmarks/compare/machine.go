@@ -3,10 +3,8 @@ package main
 import (
 	"cmp"
 	"debug/buildinfo"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"time"
@@ -17,21 +15,19 @@ import (
 
 // machine is what the figures of one comparison have in common.
 type machine struct {
-	Time      string  `json:"time"`
-	Release   string  `json:"release"` // that the commit is, or leads up to
-	Commit    string  `json:"commit"`
-	CPU       string  `json:"cpu"`
-	CPUs      int     `json:"cpus"`
-	Kernel    string  `json:"kernel"`
-	Go        string  `json:"go"`
-	Redis     string  `json:"redis,omitempty"`     // its version, where it takes part
-	Etcd      string  `json:"etcd,omitempty"`      // the same
-	ZooKeeper string  `json:"zookeeper,omitempty"` // the same
-	FsyncUS   float64 `json:"fsync_us"`            // median time to append 4 KiB and make them durable
+	Time    string  `json:"time"`
+	Release string  `json:"release"` // that the commit is, or leads up to
+	Commit  string  `json:"commit"`
+	CPU     string  `json:"cpu"`
+	CPUs    int     `json:"cpus"`
+	Kernel  string  `json:"kernel"`
+	Go      string  `json:"go"`
+	Redis   string  `json:"redis,omitempty"` // its version, where it takes part
+	Etcd    string  `json:"etcd,omitempty"`  // the same
+	FsyncUS float64 `json:"fsync_us"`        // median time to append 4 KiB and make them durable
 	// Busy is the load average before the comparison. Other work distorts the figures.
-	Busy     float64 `json:"busy"`
-	Baseline string  `json:"baseline,omitempty"` // the other ticketd's version
-	Short    bool    `json:"short,omitempty"`
+	Busy  float64 `json:"busy"`
+	Short bool    `json:"short,omitempty"`
 	// Congestion is TCP's congestion control, where the comparison sets it.
 	Congestion string `json:"congestion,omitempty"`
 }
@@ -50,16 +46,9 @@ func (c *comparison) inspectMachine(parts []part) (err error) {
 	for _, name := range needs(parts) {
 		switch name {
 		case "redis":
-			c.machine.Redis, err = redisVersions()
+			c.machine.Redis, err = redisVersion()
 		case "etcd":
 			c.machine.Etcd, err = etcdVersion(c.program("etcdserver"))
-		case "zookeeper":
-			c.machine.ZooKeeper, err = output("java", "ZooKeeperNode", "--version")
-		case "baseline":
-			if c.ticketdProgram(name) == "" {
-				return errors.New("set BASELINE to the commit or ticketd program to compare with")
-			}
-			c.machine.Baseline, err = output(c.ticketdProgram(name), "--version")
 		}
 		if err != nil {
 			return err
@@ -70,24 +59,10 @@ func (c *comparison) inspectMachine(parts []part) (err error) {
 	return err
 }
 
-func redisPrograms() []string {
-	return filepath.SplitList(cmp.Or(os.Getenv("REDIS_SERVERS"), "redis-server"))
-}
+func redisProgram() string { return cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server") }
 
-func redisVersions() (string, error) {
-	var versions []string
-	for _, program := range redisPrograms() {
-		version, err := redisVersion(program)
-		if err != nil {
-			return "", err
-		}
-		versions = append(versions, version)
-	}
-	return strings.Join(versions, ", "), nil
-}
-
-func redisVersion(program string) (string, error) {
-	out, err := output(program, "--version")
+func redisVersion() (string, error) {
+	out, err := output(redisProgram(), "--version")
 	if err != nil {
 		return "", fmt.Errorf("redis-server is missing (Debian: apt-get install redis-server): %w", err)
 	}

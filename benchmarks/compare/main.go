@@ -1,7 +1,7 @@
-// Compare measures ticketd beside Redis, etcd, ZooKeeper and another ticketd on this machine.
+// Compare measures ticketd beside Redis, etcd and another ticketd on this machine.
 // It appends every figure and its command to benchmarks/results, and generates
 // benchmarks/RESULTS.md, the picture and the figures in README.md from that data.
-// The script benchmarks/run builds it and describes its arguments; plan.go lists
+// The script benchmarks/run builds it and describes its arguments; choose lists
 // what is measured.
 package main
 
@@ -53,15 +53,17 @@ func run(args []string) error {
 		plan, err = planFaults(args)
 		parts = plan.parts()
 		action = func() error { return c.compareFaults(plan) }
+	case take(baseline):
+		var other build
+		other, err = planBaseline(args, buildNamed)
+		parts = c.baselineParts(other)
+		action = func() error { return c.run(parts, printAgainstBaseline) }
 	case slices.Equal(args, []string{"prune"}):
 		action = func() error { return prune(home, readme) }
 	case take("figure"):
-		parts, err = c.chooseFigure(args)
+		parts, err = c.choose(args)
 		action = func() error { return c.run(parts, printRatios) }
 	default:
-		if len(args) == 0 {
-			args = usualGroups
-		}
 		parts, err = c.choose(args)
 		action = func() error { return c.runAndDraw(parts, home, readme) }
 	}
@@ -83,14 +85,8 @@ func needs(parts []part) (names []string) {
 			if s.library != nil {
 				names = append(names, s.library.language)
 			}
-			if s.stores.fileSystem != "" {
-				names = append(names, s.stores.fileSystem)
-			}
 			if s.isThreeRedis() {
 				names = append(names, "redis")
-			}
-			if s.proxy != "" {
-				names = append(names, s.proxy)
 			}
 		}
 	}
@@ -99,16 +95,13 @@ func needs(parts []part) (names []string) {
 }
 
 func (c *comparison) runAndDraw(parts []part, home, readme string) error {
-	var saved results
+	saved := false
 	err := c.run(parts, func(records results) error {
-		saved = append(saved, records...)
+		saved = saved || len(records) > 0
 		return records.appendTo(home)
 	})
-	if len(saved) == 0 {
+	if !saved {
 		return err
-	}
-	for _, line := range saved.againstBaseline() {
-		c.logf("%s", line)
 	}
 	err = errors.Join(err, draw(home, readme))
 	if c.machine.Short {
@@ -118,56 +111,18 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 	return err
 }
 
-// usualGroups are those that the pages need most.
-var usualGroups = []string{headline, "rivals", "peers", "applications", "fleet", "fleet-costs"}
-
-// formerNames are those under which earlier releases measured the loads of a part or group, or the
-// nearest ones.
-var formerNames = map[string][]string{
-	"mass-expiry": {"storm"},
-	"rivals":      {"ordinary", "recommended"},
-	rivalsGo: {"recommended-go", "ordinary-go", "ordinary-disk", "go-alone", "go-relay", "go-separate", "go-shared",
-		"disk-switches", "disk-alone", "disk-separate", "disk-separate-redis", "go", "go-rueidis", "go-wire"},
-	rivalsJava:   {"recommended-java", "ordinary-java", "java-one-key", "java"},
-	rivalsPython: {"ordinary-python", "python-processes", "python"},
-	headline:     {"hot"},
-	"fast-disks": {"equal-files"},
-	"memory":     {"latency", "timeouts"},
-	"sizing":     {"held", "idle"},
-	"fleet-go":   {"fleet-old-client", "fleet-old-server"},
-}
-
-func presentNames(names []string) []string {
-	names = slices.Clone(names)
-	for i, name := range names {
-		for present, former := range formerNames {
-			if slices.Contains(former, name) {
-				names[i] = present
-			}
-		}
-	}
-	return names
-}
-
-// choose returns the named parts and groups.
+// choose returns the named parts and groups. Without names, it returns all that a page shows.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
-	runs, err := fleetRuns()
-	if err != nil {
-		return nil, err
-	}
-	if present := presentNames(names); !slices.Equal(present, names) {
-		log.Printf("Some of these parts have been replaced, so this measures: %s", strings.Join(present, " "))
-		names = present
+	if len(names) == 0 {
+		names = []string{headline, "rivals", "sizing", "fleet-costs", "cliffs"}
 	}
 	var known []string
 	for _, group := range []struct {
 		name  string
 		parts []part
 	}{
-		{headline, c.headlineParts()}, {"rivals", c.rivalParts()}, {"fast-disks", c.equalParts(fastExt4, fastXFS)},
-		{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()},
-		{"fleet", c.fleetParts(fleetRows, runs)}, {"fleet-large", c.fleetParts(largeFleetRows, runs)}, {"fleet-costs", c.fleetCostParts(runs)},
-		{"neighbours", c.neighbourParts()},
+		{headline, c.headlineParts()}, {"rivals", c.rivalParts()}, {"sizing", c.sizingParts()}, {"fleet-costs", c.fleetCostParts()},
+		{"cliffs", c.cliffParts()}, {"neighbours", c.neighbourParts()},
 	} {
 		known = append(known, group.name)
 		for _, p := range group.parts {
@@ -181,53 +136,21 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, prune, guard, faults, or some of %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, prune, baseline, guard, faults, or some of %s", name, strings.Join(known, ", "))
 		}
 	}
 	return chosen, nil
 }
 
-// chooseFigure returns some whole parts, or one of throughputParts with only one of its loads.
-func (c *comparison) chooseFigure(args []string) ([]part, error) {
-	names := []string{"rivals", "fast-disks", fastExt4, fastXFS}
-	for _, p := range slices.Concat(c.rivalParts(), c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
-		names = append(names, p.name)
-	}
-	isUnknown := func(name string) bool { return !slices.Contains(names, name) }
-	if len(args) > 0 && !slices.ContainsFunc(presentNames(args), isUnknown) {
-		return c.choose(args)
-	}
-	for _, p := range c.throughputParts() {
-		for _, l := range shapes {
-			if slices.Equal(args, []string{p.name, fmt.Sprint(l.conns, "x", l.pipeline)}) {
-				each(p.servers, l)
-				return []part{p}, nil
-			}
-		}
-	}
-	return nil, errors.New("usage: figure memory|disk|three|tls 1x1|64x1|64x16|16x128, or figure " + strings.Join(names, "|"))
-}
-
+// printRatios prints the rows that have a rival. The other figures are in the log already.
 func printRatios(records results) error {
-	for _, row := range records.equalRows(equalMatchups) {
-		for _, p := range row.Pairings() {
-			fmt.Printf("%s, against %s, TLS on %s: %s / %s pairs/s = %s\n    %s\n",
-				row.Title, row.Rival, p.TLS, thousands(p.Ours.PairsPerSec), thousands(p.Peer.PairsPerSec), p.Verdict(), p.costsLine())
-		}
-	}
-	if rows := records.rivalRows(allMatchups); rows != nil {
-		for _, row := range rows {
+	for _, a := range records.answers() {
+		for _, row := range a.Rivals {
 			fmt.Println(row.lines())
 		}
-		for _, line := range records.againstBaseline() {
-			fmt.Println(line)
-		}
-		return nil
 	}
-	for _, r := range records {
-		if p := records.against(r.key()); p != nil && r.Target != "ticketd" && p.Peer.Variant == r.Variant {
-			fmt.Println(p.line())
-		}
+	for _, row := range records.rivalRows() {
+		fmt.Println(row.lines())
 	}
 	return nil
 }

@@ -81,15 +81,9 @@ func TestServersAndGeneratorsStartOnTheirOwnProcessors(t *testing.T) {
 
 func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
 	need.Slow(t)
-	var got []string
-	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "rivals"})
-	for _, p := range parts {
-		if slices.ContainsFunc(p.servers, func(s *server) bool { return s.pinned }) {
-			got = append(got, p.name)
-		}
-	}
-	const want = "equal-disk equal-memory rivals-go rivals-distant rivals-java rivals-python memory disk three tls typescript http"
-	if err != nil || strings.Join(got, " ") != want {
-		t.Errorf("got %v, error %v", got, err)
+	parts, err := new(comparison).choose(nil)
+	parts = slices.DeleteFunc(parts, func(p part) bool { return !p.servers[0].pinned })
+	if got := partNames(parts); err != nil || got != "headline rivals-go rivals-java rivals-python rivals-typescript" {
+		t.Errorf("got %s, error %v", got, err)
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -11,45 +10,38 @@ import (
 type size struct {
 	rounds int
 	length time.Duration // of a run
-	warm   time.Duration // of the run before the rounds, which warms up and screens
+	warm   time.Duration // of the run before the rounds, which warms up
 	many   int           // keys held
 	idle   int           // connections that do nothing
-	kills  int           // of leaders
 
-	manyRounds  int           // replace rounds in the parts of equal.go and headline.go
+	manyRounds  int           // replace rounds in the headline
 	briefLength time.Duration // replaces length there
 
 	fleet      int           // the most clients of a fleet
-	connectFor time.Duration // sets the size of a fleet that has no fixed one
-	// fleetCalm is how long no client of a fleet must have connected before its next disturbance. In a full run, that
-	// outlasts the 5 s after which the first clients dial a member that has restarted.
-	fleetCalm  time.Duration
+	fleetCalm  time.Duration // for which no client must have connected before a fleet counts as complete
 	spreadOver time.Duration // in which idle holders connect: whole periods of renewal, so that they renew at an even rate
 
-	paired       int // runs of ticketd, and as many of the baseline
-	pairedLength time.Duration
-	steady       time.Duration // of the load that shows the cliffs
-	calm         time.Duration // for which the usual latency is measured, before an event
+	steady time.Duration // of the load that shows the cliffs
+	calm   time.Duration // for which the usual latency is measured, before an event
 }
 
 var (
 	fullSize = size{
-		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
+		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000,
 		manyRounds: 11, briefLength: 250 * time.Millisecond,
-		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
-		fleet: 100_000, connectFor: 5 * time.Second, fleetCalm: 6 * time.Second, spreadOver: 2 * renewalPeriod,
+		steady: 65 * time.Second, calm: 5 * time.Second,
+		fleet: manyHolders, fleetCalm: 6 * time.Second, spreadOver: 2 * renewalPeriod,
 	}
 	shortSize = size{
-		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
+		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500,
 		manyRounds: 1, briefLength: 100 * time.Millisecond,
-		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
-		fleet: 50, connectFor: time.Second, fleetCalm: 1500 * time.Millisecond,
+		steady: 2 * time.Second, calm: time.Second,
+		fleet: 50, fleetCalm: 1500 * time.Millisecond,
 	}
 )
 
 const (
 	spareKeys  = 10_000 // for the pairs in flight beside the held keys
-	finalists  = 2      // variants of Redis that stay in the rounds after the screening
 	repeatsMax = 2      // of a failed run
 )
 
@@ -69,18 +61,9 @@ func (l load) args() []string {
 }
 
 var (
-	serial    = load{"one at a time", 1, 1, 0, ""}
-	parallel  = load{"64 connections", 64, 1, 0, ""}
-	pipelined = load{"64 connections, 16 in flight on each", 64, 16, 0, ""}
-	deep      = load{"16 connections, 128 in flight on each", 16, 128, 0, ""}
-	crowded   = load{"1,024 connections", 1024, 1, 0, ""} // keeps many I/O loops busy
-	contended = load{"64 connections contending for 8 keys", 64, 1, 8, ""}
+	parallel = load{"64 connections", 64, 1, 0, ""}
+	deep     = load{"16 connections, 128 in flight on each", 16, 128, 0, ""}
 )
-
-// shapes are the loads of "figure".
-var shapes = []load{serial, parallel, pipelined, deep}
-
-var allLoads = append(slices.Clone(shapes), contended)
 
 // Regimes: the durability that all servers of a part provide.
 const (
@@ -97,30 +80,6 @@ type part struct {
 	name, regime string
 	measure      func(part) (results, error)
 	servers      []*server
-}
-
-// throughputParts compare the servers alone, without client libraries.
-func (c *comparison) throughputParts() []part {
-	parts := []part{
-		{"memory", inMemory, c.rounds, each(c.besideRedis(c.inMemory("ticketd")), serial, parallel, deep)},
-		{"disk", onDisk, c.rounds, each(c.besideRedis(c.onDisk("ticketd"), syncedRedis...), serial, parallel, deep)},
-		{"three", threeNodes, c.rounds, each([]*server{c.threeNodes("ticketd"), c.etcd(3)}, serial, parallel, deep)},
-		{"tls", overTLS, c.rounds, each(append(c.besideRedis(c.overTLS("ticketd")), c.inMemory("plain")), serial, parallel)},
-	}
-	for _, p := range parts {
-		pinned(p.servers)
-	}
-	return parts
-}
-
-// parts are the group "peers". Those that measure memory or need all processors are not pinned.
-func (c *comparison) parts() []part {
-	return slices.Concat(c.throughputParts(), []part{
-		{"loops", inMemory, c.loops, c.loopServers()},
-		{"sequencer", inMemory, c.sequencer, nil},
-		{"failover", threeNodes, c.failover, []*server{c.threeNodes("ticketd"), c.etcd(3)}},
-		{"expiry", threeNodes, c.expiry, []*server{c.threeNodes("ticketd")}},
-	}, c.sizingParts())
 }
 
 func (c *comparison) maxKeys() string { return fmt.Sprint("--max-keys=", c.size.many+spareKeys) }

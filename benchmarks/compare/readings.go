@@ -12,12 +12,6 @@ type row struct {
 // reading is a row with its latest value.
 type reading struct{ What, Value string }
 
-var expiryRows = []row{
-	{"From the end of a lease to the waiter's grant, median", "expiry", "expiry", "late.p50_ms", "%.1f ms"},
-	{"The same, p99", "expiry", "expiry", "late.p99_ms", "%.1f ms"},
-	{"For comparison, the median acquire of a free key", "expiry", "expiry", "acquire.p50_ms", "%.1f ms"},
-}
-
 var millionKeyRows = []row{
 	{"Peak memory of the leader", "steady", leaderMemory, "peak_mb", "%.0f MB"},
 	{"Largest size of a store", "steady", snapshotStall, "largest_store_mb", "%.0f MB"},
@@ -34,8 +28,8 @@ var millionKeyRows = []row{
 }
 
 // readings leaves out the rows that were never measured.
-func (all results) readings(rows []row) (found []reading) {
-	for _, r := range rows {
+func (all results) readings() (found []reading) {
+	for _, r := range millionKeyRows {
 		if value, ok := all.figure(r.part, r.load, r.field); ok {
 			found = append(found, reading{r.what, fmt.Sprintf(r.format, value)})
 		}

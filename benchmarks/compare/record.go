@@ -11,14 +11,12 @@ type record struct {
 	machine
 	placement
 
-	Part   string `json:"part"`   // of the comparison; see plan.go
-	Regime string `json:"regime"` // the same
+	Part   string `json:"part"`   // of the comparison; see choose
+	Regime string `json:"regime"` // see plan.go
 	Load   string `json:"load"`
 	Target string `json:"target"`
-	// Variant is the version and threading of Redis. Screening has the pairs per second
-	// of all its variants in one short run each.
-	Variant   string             `json:"variant,omitempty"`
-	Screening map[string]float64 `json:"screening,omitempty"`
+	// Variant is the version and threading of Redis.
+	Variant string `json:"variant,omitempty"`
 	// Server and Command produced this figure; ADDR stands for the server's address.
 	Server  string `json:"server"`
 	Command string `json:"command"`
@@ -34,8 +32,6 @@ type record struct {
 	Errors      uint64    `json:"errors"`
 	Retries     uint64    `json:"retries"`
 	costs
-	// AcquireP99Runs has the p99 of an acquire in each round, if the library measures it.
-	AcquireP99Runs []float64 `json:"acquire_p99_runs_us,omitempty"`
 	// GeneratorLimited is the number of rounds in which the generator was the limit.
 	GeneratorLimited int `json:"generator_limited,omitempty"`
 	// Repeated is how many runs failed and were made again.
@@ -69,16 +65,5 @@ func (r *record) summarise(rounds []benchmarks.Result) {
 	r.Max = of(func(b benchmarks.Result) float64 { return b.Max })
 }
 
-var serverNames = map[string]string{
-	"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "http": "bare net/http handler",
-	"plain": "ticketd without TLS", "zookeeper": "ZooKeeper", pipelinedRedis: "rueidis on Redis", threeRedisSynced: "three synced Redis",
-	membersWithTLS: "ticketd with TLS", membersWithoutTLS: "ticketd without TLS",
-	threeRedisWithTLS: "three Redis with TLS", threeRedisWithoutTLS: "three Redis without TLS",
-}
-
-// The exported methods are for report.tmpl.
-
-func (r record) Name() string { return strings.TrimSpace(serverNames[r.Target] + " " + r.Variant) }
-
-// AcquireP99Spread is the range of the rounds' p99.
-func (r record) AcquireP99Spread() spread { return spreadOf(r.AcquireP99Runs) }
+// name is for the log.
+func (r record) name() string { return strings.TrimSpace(r.Target + " " + r.Variant) }

@@ -5,46 +5,66 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
+	"runtime"
 	"slices"
+	"strconv"
 	"time"
 )
 
 // redisPrimary is the number of the node that the other two follow.
 const redisPrimary = 1
 
-var syncedRedis = []string{"--appendonly", "yes", "--appendfsync", "always"}
+// triesIOThreads is false on a small machine. On two processors, I/O threads halve the rate of three Redis.
+func triesIOThreads() bool { return runtime.NumCPU() >= 4 }
 
-// threeRedis is a primary with two replicas. They run the same program as oneRedis.
+// threeRedisVariants returns three Redis without I/O threads, and perhaps three with. The faster count.
+func (c *comparison) threeRedisVariants(target string) (variants []*server) {
+	if triesIOThreads() {
+		threads := strconv.Itoa(min(runtime.NumCPU()/2, 8))
+		s := c.threeRedis(target, "--io-threads", threads, "--io-threads-do-reads", "yes")
+		s.ioThreads = true
+		s.variant += ", " + threads + " I/O threads"
+		variants = append(variants, s)
+	}
+	return append(variants, c.threeRedis(target))
+}
+
+// threeRedis is a primary with two replicas, which each sync before they answer.
 func (c *comparison) threeRedis(target string, args ...string) *server {
 	const count = 3
-	programs := redisPrograms()
-	program := programs[len(programs)-1]
-	version, _ := redisVersion(program) // inspectMachine reports a missing program
-	args = slices.Concat(args, []string{"--save", "", "--repl-diskless-sync-delay", "0"})
-	s := &server{target: target, variant: version, command: fmt.Sprintf("a primary and two replicas of redis-server %q", args)}
+	version, _ := redisVersion() // inspectMachine reports a missing program
+	s := &server{target: target, variant: version, tls: target == threeRedisWithTLS}
+	args = append(args, "--appendonly", "yes", "--appendfsync", "always", "--save", "", "--repl-diskless-sync-delay", "0")
+	if s.tls {
+		// The cipher is the one that Go prefers. OpenSSL would take a slower one between the servers.
+		args = append(args, "--tls-replication", "yes", "--tls-auth-clients", "no", "--tls-ciphersuites", "TLS_AES_128_GCM_SHA256")
+	}
+	s.command = fmt.Sprintf("a primary and two replicas of redis-server %q", args)
 
+	var dirs [count]string
 	command := func(p *processes, i int) *exec.Cmd {
 		host, port, _ := net.SplitHostPort(p.addrs[i])
-		own := []string{"--bind", host, "--dir", s.stores.dirs[i]}
+		own := []string{"--bind", host, "--dir", dirs[i]}
 		if s.tls {
 			own = append(own, "--port", "0", "--tls-port", port, "--tls-cert-file", c.tls.cert, "--tls-key-file", c.tls.key, "--tls-ca-cert-file", c.tls.ca)
 		} else {
 			own = append(own, "--port", port)
 		}
 		if i+1 != redisPrimary {
-			peerAddrs := p.addrs
-			if s.peerProxies != nil {
-				peerAddrs = s.peerProxies.addrs()
-			}
-			primaryHost, primaryPort, _ := net.SplitHostPort(peerAddrs[redisPrimary-1])
+			primaryHost, primaryPort, _ := net.SplitHostPort(p.addrs[redisPrimary-1])
 			own = append(own, "--replicaof", primaryHost, primaryPort)
 		}
-		return exec.Command(program, slices.Concat(own, args)...)
+		return exec.Command(redisProgram(), slices.Concat(own, args)...)
 	}
 	s.create = func() (nodes, error) {
-		if err := s.stores.create(c.scratch, count); err != nil {
-			return nil, err
+		for i := range dirs {
+			dir, err := os.MkdirTemp(c.scratch, target)
+			if err != nil {
+				return nil, err
+			}
+			dirs[i] = dir
 		}
 		all, err := newProcesses(count, command)()
 		if !s.tls {
@@ -53,11 +73,11 @@ func (c *comparison) threeRedis(target string, args ...string) *server {
 		s.caFile = c.tls.ca
 		return replicatedRedis{all, (&tls.Dialer{Config: c.tls.client}).Dial}, err
 	}
-	return s
+	return c.loadedBy(s, "go", theirGoLoad+"replicated", 1)
 }
 
 func (s *server) isThreeRedis() bool {
-	return slices.Contains([]string{threeRedisSynced, threeRedisWithTLS, threeRedisWithoutTLS}, s.target)
+	return s.target == threeRedisWithTLS || s.target == threeRedisWithoutTLS
 }
 
 // replicatedRedis are the nodes of threeRedis.

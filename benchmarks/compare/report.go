@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"os"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,58 +16,34 @@ import (
 //go:embed report.tmpl
 var templateText string
 
-var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "rough": rough, "millis": millis, "typical": results.typical}).Parse(templateText))
+var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "millis": millis}).Parse(templateText))
 
 // report is the latest of each figure, arranged for the tables.
 type report struct {
-	all          results
-	Short        bool
-	Machines     []string
-	Versions     []string
-	Throughput   []section
-	Holders      []results
-	Applications []applicationRow
-	Fleets       []fleetLine
-	Errors       uint64
-	Sources      []source
+	all      results
+	Short    bool
+	Machines []string
+	Versions []string
+	Errors   uint64
+	Sources  []source
 
-	Answers                    []answer
-	CostOfTLS                  *costOfTLS
-	Equal, FastDisks           []equalRow
-	InEachLanguage, WithPauses []rivalRow
-
-	Failover, Loops, Sizing, Handshakes results
-	Expiry, MillionKeys                 []reading
-}
-
-type section struct {
-	Title    string
-	Pairings []*pairing
+	Answers                     []answer
+	CostOfTLS                   *costOfTLS
+	InEachLanguage              []rivalRow
+	Sizing, Handshakes, Holders results
+	MillionKeys                 []reading
 }
 
 func newReport(all results) *report {
-	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
-	r.Answers = all.answers()
-	r.CostOfTLS = all.costOfTLS()
-	r.Equal = all.equalRows(besideHeadline)
-	r.FastDisks = all.equalRows(onFastDisks)
-	r.InEachLanguage = all.rivalRows(inEachLanguage)
-	r.WithPauses = all.rivalRows(withPauses)
-	r.Sources = all.sources()
-	r.Fleets, r.Handshakes, r.Holders = all.fleetLines(), all.ofPart("handshakes"), all.holderRuns()
-	for _, p := range []struct{ name, title string }{
-		{"disk", "Standalone, on disk"}, {"memory", "Standalone, in memory"}, {"tls", "The same with TLS"}, {"three", "Three members"},
-	} {
-		r.Throughput = append(r.Throughput, all.sections(p.title, p.name)...)
+	r := &report{
+		all: all, Sources: all.sources(), Answers: all.answers(), CostOfTLS: all.costOfTLS(), InEachLanguage: all.rivalRows(),
+		Sizing: all.ofPart("sizing"), Handshakes: all.ofPart("handshakes"), Holders: all.ofPart("holders"), MillionKeys: all.readings(),
 	}
 	for _, record := range all {
 		r.Errors += record.Errors
 		r.Short = r.Short || record.Short
 		r.addMachine(record.machine)
 	}
-	r.Applications = all.applicationRows()
-	r.Failover = all.ofPart("failover")
-	r.Expiry, r.MillionKeys = all.readings(expiryRows), all.readings(millionKeyRows)
 	return r
 }
 
@@ -87,22 +62,18 @@ func (all results) sources() (sources []source) {
 	return sources
 }
 
-// CodeOf is a sentence that names the releases of the latest figures of some parts. A pattern may have a "*".
-func (r *report) CodeOf(patterns ...string) (string, error) {
-	releaseOfPart := map[string]string{}
-	for _, pattern := range patterns {
-		for _, record := range r.all {
-			matches, err := path.Match(pattern, record.Part)
-			if err != nil {
-				return "", err
-			}
-			if matches {
-				releaseOfPart[record.Part] = record.Release
-			}
-		}
+// CodeOf is a sentence that names the releases of the latest figures of some parts, in the order of their measurement.
+func (r *report) CodeOf(parts ...string) string {
+	var latest results
+	for _, part := range parts {
+		latest = append(latest, r.all.ofPart(part)...)
 	}
-	releases := slices.Compact(slices.Sorted(maps.Values(releaseOfPart)))
-	return "*Measured with the code for " + strings.Join(releases, " and ") + ".*", nil
+	slices.SortFunc(latest, byTime)
+	var releases []string
+	for _, records := range groupBy(latest, func(r record) string { return r.Release }) {
+		releases = append(releases, records[0].Release)
+	}
+	return "*Measured with the code for " + strings.Join(releases, " and ") + ".*"
 }
 
 // addMachine notes the hardware and the versions of a comparison, unless they are known.
@@ -110,11 +81,9 @@ func (r *report) addMachine(m machine) {
 	if text := fmt.Sprintf("%d × %s, %s", m.CPUs, m.CPU, m.Kernel); !slices.Contains(r.Machines, text) {
 		r.Machines = append(r.Machines, text)
 	}
-	for _, v := range []struct{ program, version string }{{"Go", strings.TrimPrefix(m.Go, "go")}, {"Redis", m.Redis}, {"etcd", m.Etcd}, {"ZooKeeper", m.ZooKeeper}} {
-		for version := range strings.SplitSeq(v.version, ", ") { // several versions of Redis can take part
-			if text := v.program + " " + version; version != "" && !slices.Contains(r.Versions, text) {
-				r.Versions = append(r.Versions, text)
-			}
+	for _, v := range []struct{ program, version string }{{"Go", strings.TrimPrefix(m.Go, "go")}, {"Redis", m.Redis}, {"etcd", m.Etcd}} {
+		if text := v.program + " " + v.version; v.version != "" && !slices.Contains(r.Versions, text) {
+			r.Versions = append(r.Versions, text)
 		}
 	}
 }
@@ -129,22 +98,6 @@ func (r *report) SyncTimes() string {
 		return fmt.Sprintf("%.0f µs", low)
 	}
 	return fmt.Sprintf("%.0f to %.0f µs", low, high)
-}
-
-// sections has one section with the pairings of a part, or none if the part was never measured.
-func (all results) sections(title, part string) []section {
-	var pairings []*pairing
-	for _, l := range shapes {
-		for _, peer := range []string{"redis", "etcd", "plain"} {
-			if p := all.against(key{part, l.name, peer}); p != nil {
-				pairings = append(pairings, p)
-			}
-		}
-	}
-	if pairings == nil {
-		return nil
-	}
-	return []section{{title, pairings}}
 }
 
 func writeReport(all results, file string) error {
@@ -209,7 +162,7 @@ func figures(fields map[string]any) string {
 	return strings.Join(out, ", ")
 }
 
-// rough formats a ratio. The figures vary too much for a third digit to mean anything.
+// rough formats a figure. The figures vary too much for a third digit to mean anything.
 func rough(ratio float64) string {
 	if ratio < 0.995 {
 		return fmt.Sprintf("%.2f", ratio)

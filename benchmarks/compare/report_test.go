@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"ticketing/test/kit/need"
 )
@@ -21,66 +20,42 @@ func sample() results {
 	r := func(m machine, part, load, target string, pairs float64) record {
 		return record{machine: m, Part: part, Load: load, Target: target, PairsPerSec: pairs, Runs: []float64{pairs}, P50: 1, P99: 2, P999: 3}
 	}
-	fail := record{machine: later, Part: "failover", Load: "failover", Target: "ticketd", Trial: map[string]any{"p50_ms": 120.0, "max_ms": 300.0, "gaps_ms": []any{120.0, 300.0, 90.0}}}
+	memory := record{machine: later, Part: "steady", Load: leaderMemory, Target: "ticketd", Trial: map[string]any{"peak_mb": 650.0}}
 	return results{
-		r(m, "memory", parallel.name, "ticketd", 5000), r(m, "memory", parallel.name, "redis", 4000), r(m, "memory", parallel.name, "etcd", 6000),
-		r(m, "memory", pipelined.name, "ticketd", 7000), r(m, "memory", pipelined.name, "redis", 1000),
-		r(later, "memory", parallel.name, "ticketd", 3000), r(later, "memory", parallel.name, "redis", 6000),
-		r(later, "three", serial.name, "ticketd", 900), r(later, "three", serial.name, "etcd", 300),
-		r(later, "disk", serial.name, "ticketd", 600), fail,
+		r(m, rivalsGo, goAlone.name, "ticketd", 5000), r(m, rivalsGo, goAlone.name, "redis", 4000),
+		r(m, rivalsGo, goSeparate.name, "ticketd", 7000), r(m, rivalsGo, goSeparate.name, "redis", 1000),
+		r(later, rivalsGo, goAlone.name, "ticketd", 3000), r(later, rivalsGo, goAlone.name, "redis", 6000),
+		r(later, rivalsGo, goSeparate.name, "ticketd", 600), memory,
 	}
 }
 
-func TestFiguresAreComparedWithinOneComparison(t *testing.T) {
-	b := sample()
-	if d := b.against(key{"memory", parallel.name, "redis"}); d == nil || d.Ratio() != 0.5 {
-		t.Errorf("the later one is to count: %+v", d)
-	}
-	if d := b.against(key{"memory", parallel.name, "etcd"}); d == nil || d.Ours.PairsPerSec != 5000 {
-		t.Errorf("only the earlier one had both: %+v", d)
-	}
-	if d := b.against(key{"three", parallel.name, "etcd"}); d != nil {
-		t.Errorf("never measured: %+v", d)
-	}
-}
+func TestReportShowsTheLatestFiguresOfOneComparison(t *testing.T) {
+	all := sample()
+	all[2].placement = placement{[]int{0, 1}, []int{2}}
+	got := generated(t, writeReport, all, "")
+	for text, want := range map[string]bool{
+		"- 2 × Some <CPU>, Linux 6\n- Appending 4 KiB to a file and syncing it takes 90 µs.\n- Go 1.26; Redis 7.0; etcd 3.7.9\n": true,
 
-func TestReportShowsTheLatestFigures(t *testing.T) {
-	got := generated(t, writeReport, sample(), "")
-	for _, want := range []string{
-		"- 2 × Some <CPU>, Linux 6\n- Appending 4 KiB to a file and syncing it takes 90 µs.\n- Go 1.26; Redis 7.0; etcd 3.7.9\n",
-		"| 64 connections | Redis | 3,000 / 6,000 | 0.50 (0.50 to 0.50) |",
-		"| 64 connections, 16 in flight on each | Redis | 7,000 / 1,000 | 7.00 (7.00 to 7.00) |",
-		"| 64 connections | etcd | 5,000 / 6,000 | 0.83 (0.83 to 0.83) |",
-		"| ticketd | 120 | 300 |",
+		"| one caller | one Redis, redislock | 3,000 / 6,000 | 0.50× | 0.50 to 0.50 |":          true,
+		"| 64 separate clients | one Redis, redislock | 7,000 / 1,000 | 7.00× | 7.00 to 7.00 |": true, // only the earlier one had both
+		"| 2 + 1 |\n":             true,
+		"| 650 MB |":              true,
+		"rueidis":                 false,
+		"Largest size of a store": false,
 	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
-	}
-}
-
-func TestReportLeavesOutTheBaselineAndWhatWasNotMeasured(t *testing.T) {
-	got := generated(t, writeReport, results{
-		{Part: "steady", Load: leaderMemory, Target: "ticketd", Trial: map[string]any{"peak_mb": 650.0}},
-		{Part: "steady", Load: leaderMemory, Target: "baseline", Trial: map[string]any{"peak_mb": 999.0}},
-		{Part: "expiry", Load: "expiry", Target: "ticketd", Trial: map[string]any{"late": percentiles([]time.Duration{3e6, 1e6, 2e6})}},
-	}, "")
-	for text, want := range map[string]bool{"| 650 MB |": true, "median | 2.0 ms |": true, "p99 | 3.0 ms |": true, "999": false, "a free key": false} {
 		if strings.Contains(got, text) != want {
 			t.Errorf("want %q: %v, in\n%s", text, want, got)
 		}
 	}
 }
 
-func TestASectionNamesTheReleaseOfItsLatestFigures(t *testing.T) {
+func TestASectionNamesTheReleasesOfItsLatestFigures(t *testing.T) {
 	measured := func(time, release, part string) record {
-		return record{machine: machine{Time: time, Release: release}, Part: part, Target: "ticketd"}
+		return record{machine: machine{Time: time, Release: release}, Part: part}
 	}
-	got := generated(t, writeReport, results{measured("1", "7.0.0", "loops"), measured("1", "7.0.0", "holders"), measured("2", "7.1.0", "loops")}, "")
-	for _, want := range []string{"I/O loops\n\n*Measured with the code for 7.1.0.*", "holds a lock\n\n*Measured with the code for 7.0.0.*"} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
+	r := newReport(results{measured("1", "1.8.0", rivalsGo), measured("2", "1.9.0", rivalsJava), measured("3", "1.10.0", rivalsGo)})
+	if got := r.CodeOf(rivalsGo, rivalsJava, rivalsPython); got != "*Measured with the code for 1.9.0 and 1.10.0.*" {
+		t.Errorf("got %s", got)
 	}
 }
 
@@ -137,7 +112,7 @@ func TestResultsAreStoredInOneFilePerComparison(t *testing.T) {
 	if _, err := readResults(home); err == nil {
 		t.Error("no error without results")
 	}
-	if err := errors.Join(all[5:].appendTo(home), all[:5].appendTo(home)); err != nil {
+	if err := errors.Join(all[4:].appendTo(home), all[:4].appendTo(home)); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := readResults(home); err != nil || !reflect.DeepEqual(got, all) {
@@ -204,15 +179,5 @@ func TestAShortRunSaysSo(t *testing.T) {
 		if strings.Contains(generated(t, writeReport, all, ""), "short runs") != short {
 			t.Errorf("short: %v", short)
 		}
-	}
-}
-
-func TestSequencerCostsAreReadFromItsBenchmark(t *testing.T) {
-	costs, err := sequencerCosts("BenchmarkSequencer-2 100 5 ns/op 500.0 ns/command 8000 ns/round\n")
-	if got := figures(costs); err != nil || got != "command_us 0.5, round_us 8" {
-		t.Errorf("error %v:\n%s", err, got)
-	}
-	if _, err := sequencerCosts("PASS"); err == nil {
-		t.Error("no error without figures")
 	}
 }

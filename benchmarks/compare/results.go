@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +21,8 @@ type key struct {
 }
 
 func (r record) key() key { return key{r.Part, r.Load, r.Target} }
+
+func byTime(a, b record) int { return strings.Compare(a.Time, b.Time) }
 
 func readResults(home string) (all results, err error) {
 	files, err := filepath.Glob(filepath.Join(home, "results", "*.jsonl"))
@@ -39,7 +42,7 @@ func readResults(home string) (all results, err error) {
 			all = append(all, r)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b record) int { return strings.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(all, byTime)
 	return all, nil
 }
 
@@ -106,7 +109,7 @@ func (all results) figure(part, load, name string) (value float64, found bool) {
 	return records[0].figure(name)
 }
 
-// figure returns a named figure. A nested one is named like "late.p50_ms".
+// figure returns a named figure. A nested one is named like "others_usual.p99_ms".
 func (r record) figure(name string) (value float64, found bool) {
 	fields := r.Trial
 	if outer, inner, nested := strings.Cut(name, "."); nested {
@@ -127,75 +130,52 @@ func (all results) best(k key) (best results) {
 	return best
 }
 
-// ofPart returns a part's records from the last comparison that ran it, ordered by load.
+// ofPart returns a part's records from the last comparison that ran it.
 func (all results) ofPart(name string) results {
 	runs := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Part != name }).comparisons()
 	if len(runs) == 0 {
 		return nil
 	}
-	return slices.Concat(groupBy(runs[len(runs)-1], func(r record) string { return strings.Split(r.Load, ";")[0] })...)
+	return runs[len(runs)-1]
 }
 
 // pairing is one load on ticketd and on a peer, in the same comparison.
 type pairing struct{ Ours, Peer record }
 
-// Ratio is above 1 if ticketd is faster.
-func (p pairing) Ratio() float64 { return p.Ours.PairsPerSec / p.Peer.PairsPerSec }
-
-// Spread is the range of the rounds' ratios. If a run was omitted, it is not known which of the
-// others belong together, so each is divided by each.
-func (p pairing) Spread() spread {
-	var ratios []float64
-	for i, ours := range p.Ours.Runs {
-		for j, peer := range p.Peer.Runs {
-			if i == j || len(p.Ours.Runs) != len(p.Peer.Runs) {
-				ratios = append(ratios, ours/peer)
-			}
-		}
-	}
-	return spreadOf(ratios)
-}
-
-// levelSpread is the most that the highest ratio may be of the lowest, if a spread around 1 is to show that two servers are about level.
-const levelSpread = 1.5
-
-// Inconclusive reports whether the rounds show neither which side is faster, nor that the two are about level.
-func (p pairing) Inconclusive() bool {
-	s := p.Spread()
-	eachSideWon := s.Low < 1 && s.High > 1
-	return eachSideWon && s.High > levelSpread*s.Low
-}
-
-// String is the ratio with its spread.
-func (p pairing) String() string {
-	s := p.Spread()
-	text := fmt.Sprintf("%.2f (%.2f to %.2f)", p.Ratio(), s.Low, s.High)
-	if p.Inconclusive() {
-		text += ", inconclusive"
-	}
-	return text
-}
-
-// line is for the terminal.
-func (p pairing) line() string {
-	return fmt.Sprintf("%s, ticketd / %s: %s / %s pairs/s = %v; pinned: %s",
-		p.Peer.Load, p.Peer.Name(), thousands(p.Ours.PairsPerSec), thousands(p.Peer.PairsPerSec), p, p.Peer.Pinning())
-}
-
-// spread is the lowest and the highest value of a figure in the rounds.
+// spread is a range of ratios.
 type spread struct{ Low, High float64 }
 
-func spreadOf(values []float64) spread {
-	if len(values) == 0 {
-		return spread{}
-	}
-	return spread{slices.Min(values), slices.Max(values)}
+// levelPercent is how far a ratio may be from 1 for two servers to count as level.
+const levelPercent = 10
+
+// percent is the ratio of the rates as they are printed, so that a reader who divides those gets the same.
+func (p pairing) percent() float64 {
+	return math.Round(100 * math.Round(p.Ours.PairsPerSec) / math.Round(p.Peer.PairsPerSec))
 }
 
-// against returns the latest pairing with a peer, or nil.
-func (all results) against(peer key) *pairing {
-	if found := all.latest(key{peer.part, peer.load, "ticketd"}, peer); found != nil {
-		return &pairing{found[0], found[1]}
+// MiddleHalf leaves out the lowest and the highest quarter of the rounds' ratios. Of many short rounds,
+// the extremes show only the machine's hiccups.
+func (p pairing) MiddleHalf() spread {
+	var each []float64
+	for i, ours := range p.Ours.Runs {
+		each = append(each, ours/p.Peer.Runs[i])
 	}
-	return nil
+	slices.Sort(each)
+	quarter := len(each) / 4
+	return spread{each[quarter], each[len(each)-1-quarter]}
+}
+
+// Loses reports whether the rival is faster, and not just level.
+func (p pairing) Loses() bool { return p.percent() < 100-levelPercent }
+
+// Verdict is the ratio, and a word if it shows no winner.
+func (p pairing) Verdict() string {
+	text := fmt.Sprintf("%.2f×", p.percent()/100)
+	switch middle := p.MiddleHalf(); {
+	case math.Abs(p.percent()-100) <= levelPercent:
+		return text + ", level"
+	case middle.Low < 1 && middle.High > 1:
+		return text + ", inconclusive"
+	}
+	return text
 }

@@ -1,120 +1,119 @@
 package main
 
-import (
-	"context"
-	"fmt"
-	"slices"
-	"time"
+import "fmt"
 
-	"ticketing/test/kit/cluster"
-)
-
-// The group "rivals" compares three members with TLS and a secret with what users would run instead, each through a
-// client library. The rows of matchups.go and equalrows.go say what is measured, so nothing is measured that no table shows.
+// The group "rivals" puts each client beside the lock on Redis that its users would take otherwise.
 const (
-	rivalsGo      = "rivals-go"
-	rivalsJava    = "rivals-java"
-	rivalsPython  = "rivals-python"
-	rivalsDistant = "rivals-distant"
+	rivalsGo         = "rivals-go"
+	rivalsJava       = "rivals-java"
+	rivalsPython     = "rivals-python"
+	rivalsTypeScript = "rivals-typescript"
 )
 
-// The targets of these parts, beside "redis", "etcd" and "zookeeper".
+// pipelinedRedis is the target of a Redis whose client shares a connection among its goroutines, as ours does.
+const pipelinedRedis = "pipelined-redis"
+
+// The programs that load a server. Those that end with a space need the name of a library.
 const (
-	membersOnDisk    = "ticketd"
-	threeRedisSynced = "three-redis-synced"
-	pipelinedRedis   = "pipelined-redis"
+	ourGoArgs      = " -keys=own do"
+	ourGoLoad      = "bin/ours" + ourGoArgs
+	theirGoLoad    = "bin/rivals -keys=own "
+	javaLoad       = "java Load "
+	pythonLoad     = "python3 -B benchmarks/clients/python/load.py "
+	typescriptLoad = "node benchmarks/clients/typescript/load.js "
 )
 
-// The programs that load a server from Go. That of the rivals needs the name of a workload.
-const (
-	ourGoLoad   = "bin/ours -keys=own do"
-	theirGoLoad = "bin/rivals -keys=own "
-)
-
-// javaWarmUps is high because ZooKeeper's three servers have to be compiled too.
+// javaWarmUps is high because the JVM compiles a method only after many calls.
 const javaWarmUps = 15
 
+// The flags of these loads are the modes of benchmarks/clients/README.md.
+var (
+	goAlone         = load{"one caller", 1, 1, 0, ""}
+	goMany          = load{"64 goroutines", 1, 64, 0, ""}
+	goSeparate      = load{"64 separate clients", 1, 64, 0, "own-clients"}
+	goContending    = load{"16 separate clients", 1, 16, 0, "contending"}
+	javaMany        = load{"64 Java threads", 1, 64, 0, ""}
+	javaOneKey      = load{"64 Java threads on one key", 1, 64, 0, "one-key"}
+	pythonProcesses = load{"16 Python processes", 1, 16, 0, "processes"}
+	nodeMany        = load{"64 callers in Node", 1, 64, 0, ""}
+)
+
+// rival is a server together with the library that loads it.
+type rival struct{ target, title string }
+
+var (
+	redislock = rival{"redis", "one Redis, redislock"}
+	rueidis   = rival{pipelinedRedis, "one Redis, rueidis"}
+	redisson  = rival{"redis", "one Redis, Redisson"}
+	redisPy   = rival{"redis", "one Redis, redis-py"}
+	redlock   = rival{"redis", "one Redis, redlock"}
+)
+
+// matchups are the rows of the table. They say what is measured, so nothing is measured that it does not show.
+var matchups = []struct {
+	part  string
+	load  load
+	rival rival
+}{
+	{rivalsGo, goAlone, redislock},
+	{rivalsGo, goSeparate, redislock},
+	{rivalsGo, goMany, rueidis},
+	{rivalsJava, javaMany, redisson},
+	{rivalsJava, javaOneKey, redisson},
+	{rivalsPython, pythonProcesses, redisPy},
+	{rivalsTypeScript, nodeMany, redlock},
+}
+
 func (c *comparison) rivalParts() []part {
-	distantServers := c.goServers()
-	for _, s := range distantServers {
-		s.putBehindProxies()
+	sides := func(language, ours, theirs string, warmUps int) []*server {
+		return []*server{c.loadedBy(c.secureCluster("ticketd"), language, ours, warmUps), c.loadedBy(c.oneRedis(), language, theirs, warmUps)}
 	}
-	return append(c.equalParts(equalDisk, equalMemory),
-		c.rivalPart(rivalsGo, c.goServers()),
-		c.rivalPart(rivalsDistant, distantServers),
-		c.rivalPart(rivalsJava, []*server{
-			c.loadedBy(c.zooKeeper(), "java", "java Load curator", javaWarmUps),
-			c.loadedBy(c.secureCluster(membersOnDisk), "java", "java Load ticketlock", javaWarmUps),
-			c.loadedBy(c.oneRedis(), "java", "java Load redisson", javaWarmUps),
-		}),
-		c.rivalPart(rivalsPython, []*server{
-			c.loadedBy(c.secureCluster(membersOnDisk), "python", pythonLoad+"ticketlock", 3),
-			c.loadedBy(c.oneRedis(), "python", pythonLoad+"redis-py", 3),
-		}),
-	)
-}
-
-// pipelinedRedis is one Redis whose client shares a connection among its goroutines, as ours does.
-func (c *comparison) pipelinedRedis() *server {
-	s := c.oneRedis()
-	s.target = pipelinedRedis
-	return c.loadedBy(s, "go", theirGoLoad+"rueidis", 1)
-}
-
-// goServers take turns in this order, which keeps the two sides of each row close in time.
-func (c *comparison) goServers() []*server {
-	return []*server{
-		c.loadedBy(c.threeRedis(threeRedisSynced, syncedRedis...), "go", theirGoLoad+"replicated", 1),
-		c.loadedBy(c.secureCluster("baseline"), "go-baseline", "bin/ours-baseline -keys=own do", 1),
-		c.loadedBy(c.secureCluster(membersOnDisk), "go", ourGoLoad, 1),
-		c.loadedBy(c.oneRedis(), "go", theirGoLoad+"redislock", 1),
-		c.pipelinedRedis(),
+	pipelined := c.loadedBy(c.oneRedis(), "go", theirGoLoad+"rueidis", 1)
+	pipelined.target = pipelinedRedis
+	return []part{
+		c.rivalPart(rivalsGo, append(sides("go", ourGoLoad, theirGoLoad+"redislock", 1), pipelined)),
+		c.rivalPart(rivalsJava, sides("java", javaLoad+"ticketlock", javaLoad+"redisson", javaWarmUps)),
+		c.rivalPart(rivalsPython, sides("python", pythonLoad+"ticketlock", pythonLoad+"redis-py", 3)),
+		c.rivalPart(rivalsTypeScript, sides("typescript", typescriptLoad+"ticketlock", typescriptLoad+"redlock", 3)),
 	}
 }
 
-// rivalPart has those of the servers that some row needs. A baseline gets the loads of the members on disk.
+// rivalPart gives each server the loads of its rows.
 func (c *comparison) rivalPart(name string, servers []*server) part {
 	for _, s := range servers {
-		s.loads = loadsOf(name, s.target)
-		if s.target == "baseline" && c.ticketdProgram("baseline") != "" {
-			s.loads = loadsOf(name, membersOnDisk)
+		for _, m := range matchups {
+			if m.part == name && (s.target == "ticketd" || s.target == m.rival.target) {
+				s.loads = append(s.loads, m.load)
+			}
 		}
 	}
-	servers = slices.DeleteFunc(servers, func(s *server) bool { return s.loads == nil })
 	return part{name, besideRivals, c.completeRounds, pinned(servers)}
 }
 
-// completeRounds returns records only if every server has run each of its loads in every round. Otherwise the sides
-// of a row would come from different rounds, or a table would lack the very row that went badly.
-func (c *comparison) completeRounds(p part) (results, error) {
-	if err := awaitClusters(p.servers); err != nil {
-		return nil, err
-	}
-	records, err := c.rounds(p)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range p.servers {
-		for _, l := range s.loads {
-			found := records.best(key{p.name, l.name, s.target})
-			if found == nil || len(found[0].Runs) != c.size.rounds {
-				return nil, fmt.Errorf("%s, %s: no pair finished in some round; is the machine busy?", serverNames[s.target], l.name)
-			}
-		}
-	}
-	return records, nil
+// rivalRow is a row of a table with its figures.
+type rivalRow struct {
+	pairing
+	Rival string
 }
 
-// awaitClusters waits until the members of each cluster vote, and until those in memory grant locks.
-func awaitClusters(servers []*server) error {
-	ctx, cancel := context.WithTimeout(context.Background(), libraryLease+time.Minute)
-	defer cancel()
-	for _, s := range servers {
-		if members, ok := s.nodes.(*cluster.Cluster); ok {
-			if err := members.AwaitSettled(ctx); err != nil {
-				return fmt.Errorf("%s: %w", s.target, err)
-			}
+// rivalRows has the latest figures of those matchups that were measured.
+func (all results) rivalRows() (rows []rivalRow) {
+	for _, m := range matchups {
+		sides := all.latest(key{m.part, m.load.name, "ticketd"}, key{m.part, m.load.name, m.rival.target})
+		if sides != nil {
+			rows = append(rows, rivalRow{pairing{sides[0], sides[1]}, m.rival.title})
 		}
 	}
-	return nil
+	return rows
+}
+
+// lines are for the terminal.
+func (r rivalRow) lines() string {
+	middle := r.MiddleHalf()
+	text := fmt.Sprintf("%s, against %s: %s / %s pairs/s = %s; middle half: %.2f to %.2f",
+		r.Ours.Load, r.Rival, thousands(r.Ours.PairsPerSec), thousands(r.Peer.PairsPerSec), r.Verdict(), middle.Low, middle.High)
+	if r.Ours.costs != (costs{}) {
+		text += "\n    " + r.costsLine()
+	}
+	return text
 }

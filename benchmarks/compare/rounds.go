@@ -1,13 +1,14 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/test/kit/cluster"
 )
 
 // cell collects the runs of one load on one server.
@@ -17,13 +18,12 @@ type cell struct {
 	load     load
 	runs     []benchmarks.Result
 	runCosts []costs
-	screened float64 // pairs per second in round 0
-	out      bool    // it failed, or lost the screening
+	out      bool // it failed
 }
 
 // rounds runs each load on one server after the other, so that noise affects all of
-// them alike. The order is reversed in every round, and round 0 only warms up and
-// screens. A cell that fails does not stop the others.
+// them alike. The order is reversed in every round, and round 0 only warms up.
+// A cell that fails does not stop the others.
 func (c *comparison) rounds(p part) (records results, err error) {
 	var cells []*cell
 	for _, s := range p.servers {
@@ -43,16 +43,13 @@ func (c *comparison) rounds(p part) (records results, err error) {
 					cell.out, err = true, errors.Join(err, failure)
 				}
 			}
-			if round == 0 {
-				screen(turn)
-			}
 		}
 	}
 	for _, r := range cells {
 		if r.runs != nil {
 			r.summarise(r.runs)
 			r.costs = medianCosts(r.runCosts)
-			text := fmt.Sprintf("%s, %s: %s: %.0f pairs/s", p.name, r.Load, r.Name(), r.PairsPerSec)
+			text := fmt.Sprintf("%s, %s: %s: %.0f pairs/s", p.name, r.Load, r.name(), r.PairsPerSec)
 			if r.server.library == nil { // a library measures no percentiles of pairs
 				text += fmt.Sprintf(", p50 %.0f µs, p99 %.0f µs", r.P50, r.P99)
 			}
@@ -61,17 +58,6 @@ func (c *comparison) rounds(p part) (records results, err error) {
 		}
 	}
 	return records, err
-}
-
-// screen drops the slowest variants of Redis from one load.
-func screen(cells []*cell) {
-	variants := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.Target != "redis" })
-	slices.SortFunc(variants, func(a, b *cell) int { return cmp.Compare(b.screened, a.screened) })
-	rates := map[string]float64{}
-	for rank, c := range variants {
-		rates[c.Variant] = c.screened
-		c.Screening, c.out = rates, c.out || rank >= finalists
-	}
 }
 
 // runOnce also returns the command of the run.
@@ -106,16 +92,59 @@ func (c *comparison) runCell(cell *cell, warmUp bool) error {
 		result, command, err = c.runOnce(cell.server, cell.load, length, warmUp)
 	}
 	if err != nil || warmUp {
-		cell.screened = result.PairsPerSec
 		return err
 	}
 	if result.Pairs == 0 {
 		c.logf("omitting a run in which no pair finished: %s", command)
 		return nil
 	}
-	if result.AcquireP99 > 0 {
-		cell.AcquireP99Runs = append(cell.AcquireP99Runs, result.AcquireP99)
-	}
 	cell.Command, cell.runs, cell.runCosts = command, append(cell.runs, result.Result), append(cell.runCosts, result.costs)
+	return nil
+}
+
+// manyRoundsOf makes more rounds than usual, with runs of the given length. The speed of a virtual machine
+// changes within seconds, so many short runs resolve a small difference better in the same time.
+func (c *comparison) manyRoundsOf(length time.Duration) func(part) (results, error) {
+	return func(p part) (results, error) {
+		usual := c.size
+		defer func() { c.size = usual }()
+		c.size.rounds = c.size.manyRounds
+		c.size.length = length
+		return c.completeRounds(p)
+	}
+}
+
+// completeRounds returns records only if every server has run each of its loads in every round. Otherwise the sides
+// of a row would come from different rounds, or a table would lack the very row that went badly.
+func (c *comparison) completeRounds(p part) (results, error) {
+	if err := awaitClusters(p.servers); err != nil {
+		return nil, err
+	}
+	records, err := c.rounds(p)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range p.servers {
+		for _, l := range s.loads {
+			found := records.best(key{p.name, l.name, s.target})
+			if found == nil || len(found[0].Runs) != c.size.rounds {
+				return nil, fmt.Errorf("%s, %s: no pair finished in some round; is the machine busy?", s.target, l.name)
+			}
+		}
+	}
+	return records, nil
+}
+
+// awaitClusters waits until the members of each cluster vote.
+func awaitClusters(servers []*server) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for _, s := range servers {
+		if members, ok := s.nodes.(*cluster.Cluster); ok {
+			if err := members.AwaitSettled(ctx); err != nil {
+				return fmt.Errorf("%s: %w", s.target, err)
+			}
+		}
+	}
 	return nil
 }

@@ -9,9 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ticketing/test/kit/cluster"
@@ -19,7 +17,7 @@ import (
 
 // server is a server or cluster that takes part in a comparison.
 type server struct {
-	target  string // a key of serverNames
+	target  string // names it in the records
 	variant string // of several with one target
 	tls     bool
 	command string   // for the record
@@ -29,38 +27,19 @@ type server struct {
 	create  func() (nodes, error)
 	nodes   // set while it runs
 
-	ioThreads bool   // for three Redis
-	stores    stores // of three Redis, and of the members that are compared with them
+	ioThreads bool // for three Redis
 
-	proxy              string // the program that its part puts in front of it, if any
 	adminSecret        string
 	caFile, secretFile string // for the clients of a secure cluster
-
-	clientProxies, peerProxies nodeProxies // see putBehindProxies
 }
 
 // nodes are a server's processes, numbered from 1: a *cluster.Cluster or *processes.
 type nodes interface {
 	StartAll() error
-	Start(number int, args ...string) error
-	Kill(number int) error
 	PID(number int) int
 	Addrs() []string
 	HTTP(number int) string
 	Close() error
-}
-
-func (s *server) with(loads ...load) *server {
-	s.loads = loads
-	return s
-}
-
-// each gives all servers the same loads.
-func each(servers []*server, loads ...load) []*server {
-	for _, s := range servers {
-		s.with(loads...)
-	}
-	return servers
 }
 
 // stop ends the server, and before it the program that loads it.
@@ -68,29 +47,24 @@ func (s *server) stop() error {
 	if s.library != nil {
 		s.library.stop()
 	}
-	defer s.closeProxies()
-	return errors.Join(s.Close(), s.stores.remove())
+	return s.Close()
 }
 
 // protocol is the server's --target for ticketbench.
 func (s *server) protocol() string {
-	switch s.target {
-	case "baseline", "plain", membersWithTLS:
-		return "ticketd"
-	case threeRedisWithTLS, threeRedisWithoutTLS:
+	switch {
+	case s.target == "redis" || s.target == pipelinedRedis || s.isThreeRedis():
 		return "redis"
+	case s.target == "etcd":
+		return "etcd"
 	}
-	return s.target
+	return "ticketd"
 }
 
 func (c *comparison) program(name string) string { return filepath.Join(c.bin, name) }
 
-// ticketdProgram is empty for a baseline that nobody named.
 func (c *comparison) ticketdProgram(target string) string {
-	switch {
-	case target == "baseline":
-		return os.Getenv("BASELINE")
-	case strings.HasPrefix(target, "ticketd-"): // of a release or a commit
+	if strings.HasPrefix(target, "ticketd-") { // of another build
 		return c.program(target)
 	}
 	return c.program("ticketd")
@@ -151,48 +125,23 @@ func (c *comparison) secureOptions(s *server) (_ cluster.Options, err error) {
 		"--tls-cert", c.tls.cert, "--tls-key", c.tls.key, "--peer-tls-cert", c.tls.cert, "--peer-tls-key", c.tls.key, "--peer-tls-ca", c.tls.ca,
 		"--auth-token-file", file("client"), "--cluster-secret-file", file("cluster"), "--admin-token-file", file("admin"),
 	}}}, 3)
-	return cluster.Options{Commands: commands, Nodes: len(commands), Dir: dir, TLS: true, AdminSecret: s.adminSecret, ProxyAddrs: s.peerProxies.addrs()}, err
+	return cluster.Options{Commands: commands, Nodes: len(commands), Dir: dir, TLS: true, AdminSecret: s.adminSecret}, err
 }
 
-// besideRedis returns ours, and each Redis with and without I/O threads. They use TLS if ours does.
-func (c *comparison) besideRedis(ours *server, args ...string) []*server {
-	servers := []*server{ours}
-	threads := redisThreads()
-	args = append(args, "--save", "", "--dir", c.scratch)
-	threaded := slices.Concat(args, []string{"--io-threads", threads, "--io-threads-do-reads", "yes"})
-	for _, program := range redisPrograms() {
-		version, _ := redisVersion(program) // inspectMachine reports a missing program
-		servers = append(servers, c.redis(program, version, ours, args), c.redis(program, version+", "+threads+" I/O threads", ours, threaded))
-	}
-	return servers
-}
-
-// redisThreads is the number of I/O threads of a Redis that has any.
-func redisThreads() string { return strconv.Itoa(min(max(runtime.NumCPU()/2, 2), 8)) }
-
-// plainRedis keeps, of what besideRedis returns, ours and the last Redis without I/O threads.
-func plainRedis(servers []*server) []*server {
-	return []*server{servers[0], servers[2*len(redisPrograms())-1]}
-}
-
-// oneRedis is the last Redis, in memory, without TLS and without I/O threads.
-func (c *comparison) oneRedis() *server { return plainRedis(c.besideRedis(&server{}))[1] }
-
-func (c *comparison) redis(program, variant string, like *server, args []string) *server {
-	return &server{target: "redis", variant: variant, tls: like.tls, command: fmt.Sprintf("redis-server %q", args),
+// oneRedis is in memory, without TLS and without I/O threads.
+func (c *comparison) oneRedis() *server {
+	version, _ := redisVersion() // inspectMachine reports a missing program
+	args := []string{"--save", "", "--dir", c.scratch}
+	return &server{target: "redis", variant: version, command: fmt.Sprintf("redis-server %q", args),
 		create: newProcesses(1, func(p *processes, _ int) *exec.Cmd {
 			host, port, _ := net.SplitHostPort(p.addrs[0])
-			listen := []string{"--port", port}
-			if like.tls {
-				listen = []string{"--port", "0", "--tls-port", port, "--tls-cert-file", c.tls.cert, "--tls-key-file", c.tls.key, "--tls-auth-clients", "no"}
-			}
-			return exec.Command(program, slices.Concat([]string{"--bind", host, "--appenddirname", "redis" + port}, listen, args)...)
+			return exec.Command(redisProgram(), slices.Concat([]string{"--bind", host, "--port", port}, args)...)
 		})}
 }
 
-func (c *comparison) etcd(count int) *server {
-	s := &server{target: "etcd", command: fmt.Sprintf("etcd with its defaults, nodes: %d (benchmarks/etcdserver)", count)}
-	s.create = newProcesses(count, func(p *processes, i int) *exec.Cmd {
+func (c *comparison) etcd() *server {
+	s := &server{target: "etcd", command: "three nodes of etcd with its defaults (benchmarks/etcdserver)"}
+	s.create = newProcesses(3, func(p *processes, i int) *exec.Cmd {
 		name := fmt.Sprint("etcd", i)
 		args := []string{"--name=" + name, "--dir=" + filepath.Join(c.scratch, name)}
 		scheme := "http://"
@@ -211,34 +160,10 @@ func (c *comparison) etcd(count int) *server {
 }
 
 func (c *comparison) etcdWithTLS() *server {
-	s := c.etcd(3)
+	s := c.etcd()
 	s.tls = true
 	s.command += ", with TLS, and HTTP on a port of its own"
 	return s
-}
-
-func (c *comparison) zooKeeper() *server {
-	const count = 3
-	return &server{target: "zookeeper", command: "three nodes of ZooKeeper (benchmarks/clients/java/ZooKeeperNode.java)",
-		create: func() (nodes, error) {
-			electionPorts, err := cluster.FreePorts(count)
-			if err != nil {
-				return nil, err
-			}
-			return newProcesses(count, func(p *processes, i int) *exec.Cmd {
-				args := []string{"ZooKeeperNode", strconv.Itoa(i + 1), filepath.Join(c.scratch, fmt.Sprint("zookeeper", i))}
-				for j, port := range electionPorts {
-					args = append(args, fmt.Sprintf("%s:%d;%s", p.otherAddrs[j], port, p.addrs[j]))
-				}
-				return exec.Command("java", args...)
-			})()
-		}}
-}
-
-// bareHTTP shows what net/http costs alone.
-func (c *comparison) bareHTTP() *server {
-	return &server{target: "http", command: "httpserver (benchmarks/httpserver)",
-		create: newProcesses(1, func(p *processes, _ int) *exec.Cmd { return exec.Command(c.program("httpserver"), p.HTTP(1)) })}
 }
 
 // processes are the nodes of any server but a ticketd cluster.
@@ -286,12 +211,10 @@ func (p *processes) start(first, last int) error {
 	return process.AwaitReady()
 }
 
-func (p *processes) StartAll() error                     { return p.start(1, len(p.addrs)) }
-func (p *processes) Start(number int, _ ...string) error { return p.start(number, number) }
-func (p *processes) Kill(number int) error               { return p.running[number].Kill() }
-func (p *processes) PID(number int) int                  { return p.running[number].PID() }
-func (p *processes) HTTP(number int) string              { return p.otherAddrs[number-1] }
-func (p *processes) Addrs() []string                     { return p.addrs }
+func (p *processes) StartAll() error        { return p.start(1, len(p.addrs)) }
+func (p *processes) PID(number int) int     { return p.running[number].PID() }
+func (p *processes) HTTP(number int) string { return p.otherAddrs[number-1] }
+func (p *processes) Addrs() []string        { return p.addrs }
 
 func (p *processes) Close() (err error) {
 	for _, process := range p.running {

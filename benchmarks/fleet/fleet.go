@@ -1,6 +1,5 @@
 // Package fleet runs many separate clients that each hold one renewed lock, and reports what a restart or
-// a failure of the servers costs them. It is behind "ticketbench fleet" and the benchmark's fleets of Go
-// clients. The benchmark also builds it against release 1.2.0, so it may use only what that has.
+// a failure of the servers costs them. It is behind "ticketbench fleet" and the benchmark's idle holders.
 package fleet
 
 import (
@@ -10,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net"
 	"runtime"
 	"slices"
@@ -51,8 +49,6 @@ type Config struct {
 	// renew at an even rate, for which their leases differ a little. Next does not allow for that.
 	SpreadOver time.Duration
 	Lease      time.Duration
-	// CallerEvery, if it is not 0, makes every so many clients also take and release a free key once a second.
-	CallerEvery int
 }
 
 // leaseOf returns the lease of the nth client. A client rounds the times of its renewals to a beat that depends on
@@ -75,11 +71,11 @@ type Fleet struct {
 	stop    context.CancelFunc
 	holding sync.WaitGroup
 
-	dials, pairs atomic.Int64              // since the start; a pair is a free key that was taken and released
-	lost         atomic.Int64              // since the end of the last disturbance
-	began        atomic.Pointer[time.Time] // of the disturbance; nil in calm
-	dialsBefore  atomic.Int64              // dials at that time
-	lastEvent    atomic.Pointer[time.Time] // the latest dial, or the beginning of the disturbance
+	dials       atomic.Int64              // since the start
+	lost        atomic.Int64              // since the end of the last disturbance
+	began       atomic.Pointer[time.Time] // of the disturbance; nil in calm
+	dialsBefore atomic.Int64              // dials at that time
+	lastEvent   atomic.Pointer[time.Time] // the latest dial, or the beginning of the disturbance
 }
 
 // holder is one client with its key.
@@ -107,11 +103,6 @@ func Start(ctx context.Context, cfg Config) (*Fleet, error) {
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
-	}
-	for i, h := range f.holders { // only now, because their load would slow the connecting
-		if cfg.CallerEvery > 0 && i%cfg.CallerEvery == 0 {
-			f.holding.Go(func() { f.call(holdCtx, h) })
-		}
 	}
 	f.began.Store(nil)
 	f.dials.Store(0)
@@ -199,20 +190,6 @@ func (f *Fleet) disturb() {
 	}
 }
 
-// call takes and releases a free key once a second, until ctx ends. Unlike a renewal, such a call is in a hurry.
-func (f *Fleet) call(ctx context.Context, h *holder) {
-	sleep.For(ctx, mathrand.N(time.Second)) // separate programs do not call in step
-	for sleep.For(ctx, time.Second) {
-		lock, err := h.client.TryAcquire(ctx, h.key+":"+rand.Text()[:8], acquireOptions(h.lease)...)
-		if err == nil && lock.Release(context.WithoutCancel(ctx)) == nil {
-			f.pairs.Add(1)
-		}
-	}
-}
-
-// Pairs returns how many free keys the clients have taken and released. See Config.CallerEvery.
-func (f *Fleet) Pairs() int64 { return f.pairs.Load() }
-
 // hold renews a lock until ctx ends. It takes a lost lock again, so that the next disturbance meets the whole fleet.
 func (f *Fleet) hold(ctx context.Context, h *holder) {
 	for {
@@ -267,9 +244,9 @@ func LeftIfRenewedSince(lease time.Duration, t time.Time) time.Duration {
 	return fresh - time.Since(t) - pollInterval
 }
 
-// Census is for a caller that causes the disturbances itself, and never calls Next. It counts the clients
-// that have lost a lock since the start, the others whose locks have less than least left, and the dials.
-func (f *Fleet) Census(least time.Duration) (lost, behind int, dials int64) {
+// Census is for a caller that never calls Next. It counts the clients
+// that have lost a lock since the start, and the others whose locks have less than least left.
+func (f *Fleet) Census(least time.Duration) (lost, behind int) {
 	for _, h := range f.holders {
 		if left := h.first.Remaining(); left == 0 {
 			lost++
@@ -277,7 +254,7 @@ func (f *Fleet) Census(least time.Duration) (lost, behind int, dials int64) {
 			behind++
 		}
 	}
-	return lost, behind, f.dials.Load()
+	return lost, behind
 }
 
 func (f *Fleet) awaitCalm(ctx context.Context, quiet time.Duration) bool {

@@ -61,7 +61,7 @@ func TestALostLockIsCountedOnceAndTakenAgain(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	for least, want := range map[time.Duration]int{0: 0, time.Hour: size - 1} {
-		if lost, behind, _ := f.Census(least); lost != 1 || behind != want {
+		if lost, behind := f.Census(least); lost != 1 || behind != want {
 			t.Errorf("%d lost, and %d have less than %v left", lost, behind, least)
 		}
 	}
@@ -80,17 +80,6 @@ func TestARunThatEndsDuringADisturbanceSaysSo(t *testing.T) {
 	f.began.Store(new(time.Now().Add(time.Hour))) // no renewal can have come after that
 	if d, happened := f.Next(ended); !happened || d.AllRenewed || !strings.Contains(d.String(), "some had still not renewed") {
 		t.Errorf("%+v", d)
-	}
-}
-
-func TestCallersTakeFreeKeys(t *testing.T) {
-	need.Slow(t)
-	t.Parallel()
-	f := start(t, servertest.Start(t), Config{Clients: size, CallerEvery: 2})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if !poll(ctx, func() bool { return f.Pairs() >= 2 }) {
-		t.Errorf("%d pairs", f.Pairs())
 	}
 }
 

@@ -11,10 +11,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.LongStream;
-import org.apache.curator.framework.CuratorFramework;
-import org.apache.curator.framework.CuratorFrameworkFactory;
-import org.apache.curator.framework.recipes.locks.InterProcessMutex;
-import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
@@ -23,7 +19,7 @@ import ticketlock.Client;
 
 /**
  * Loads a server through one library, with its default settings:
- * {@code Load ticketlock|redisson|curator ADDRESSES [CA_FILE SECRET_FILE]}. For each line "CALLERS SECONDS [one-key]" of its input
+ * {@code Load ticketlock|redisson ADDRESSES [CA_FILE SECRET_FILE]}. For each line "CALLERS SECONDS [one-key]" of its input
  * it makes a run, and prints the figures as JSON. Without "one-key", each caller has a key of its own.
  */
 final class Load {
@@ -50,7 +46,6 @@ final class Load {
         return switch (arguments[0]) {
             case "ticketlock" -> ticketlock(arguments);
             case "redisson" -> redisson(arguments[1]);
-            case "curator" -> curator(arguments[1]);
             default -> throw new IllegalArgumentException("unknown library " + arguments[0]);
         };
     }
@@ -62,16 +57,6 @@ final class Load {
         }
         Client client = builder.build();
         return key -> client.lock(key).acquire();
-    }
-
-    private static Locks curator(String addresses) {
-        CuratorFramework curator = CuratorFrameworkFactory.newClient(addresses, new ExponentialBackoffRetry(1000, 3));
-        curator.start();
-        return key -> {
-            InterProcessMutex mutex = new InterProcessMutex(curator, "/" + key);
-            mutex.acquire();
-            return mutex::release;
-        };
     }
 
     private static Locks redisson(String address) {

@@ -1,35 +1,47 @@
 // Loads a server through one library. For each line "CALLERS SECONDS" of its input it makes a run, and prints the figures as JSON.
-//   load.js ticketlock|redlock ADDRESS
+//   load.js ticketlock|redlock ADDRESSES [CA_FILE SECRET_FILE]
 const { createInterface } = require("node:readline");
 
 const LEASE_MS = 30_000;
-const [library, address] = process.argv.slice(2);
+const [library, addresses, caFile, secretFile] = process.argv.slice(2);
 
-/** For each library: a function that returns one that acquires and releases a key, with the default settings. */
+/** For each library: a function that returns one that acquires a key, calls `granted` and releases it, with the default settings. */
 const LIBRARIES = {
   ticketlock() {
-    const client = new (require("../../../client/typescript").Client)(address);
-    const work = () => {};
-    return (key) => client.withLock(key, { leaseMs: LEASE_MS }, work);
+    const client = new (require("../../../client/typescript").Client)(addresses.split(","), { caFile, secretFile });
+    return (key, granted) => client.withLock(key, { leaseMs: LEASE_MS }, granted);
   },
   redlock() {
-    const redlock = new (require("redlock"))([new (require("ioredis"))(`redis://${address}`)]);
-    return async (key) => (await redlock.lock(key, LEASE_MS)).unlock();
+    const redlock = new (require("redlock"))([new (require("ioredis"))(`redis://${addresses}`)]);
+    return async (key, granted) => {
+      const held = await redlock.lock(key, LEASE_MS);
+      granted();
+      await held.unlock();
+    };
   },
 };
 const pair = LIBRARIES[library]();
 
 /** Each caller has a key of its own. */
 async function run(callers, seconds) {
+  console.log(JSON.stringify({ begun: true }));
   const began = performance.now();
-  let pairs = 0;
+  const waits = [];
   const call = async (_, caller) => {
-    for (const key = `bench-${caller}`; performance.now() - began < seconds * 1000; pairs++) {
-      await pair(key);
+    const key = `bench-${caller}`;
+    let asked;
+    const granted = () => {
+      waits.push(performance.now() - asked);
+    };
+    while ((asked = performance.now()) - began < seconds * 1000) {
+      await pair(key, granted);
     }
   };
   await Promise.all(Array.from({ length: callers }, call));
-  return { seconds: (performance.now() - began) / 1000, pairs };
+  const took = (performance.now() - began) / 1000;
+  const sorted = Float64Array.from(waits).sort();
+  const micros = (percent) => 1000 * (sorted[Math.floor((sorted.length * percent) / 100)] ?? 0);
+  return { seconds: took, pairs: waits.length, acquire_p50_us: micros(50), acquire_p99_us: micros(99) };
 }
 
 async function main() {

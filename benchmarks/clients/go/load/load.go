@@ -11,10 +11,10 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,9 +23,6 @@ import (
 // warmUp lets buffers and stacks grow. It begins when every goroutine has made a pair, because some libraries
 // connect only then, and their handshakes must not be timed.
 const warmUp = 300 * time.Millisecond
-
-// meanPause is how long a caller rests between its pairs in the mode "pausing".
-const meanPause = 10 * time.Millisecond
 
 // Keys says which keys the goroutines lock.
 type Keys string
@@ -40,12 +37,10 @@ const (
 // Run describes one measurement.
 type Run struct {
 	Addrs              []string
-	Proxies            map[string]string // by address; if there are any, connect with DialProxy
-	CAFile, SecretFile string            // empty without TLS
+	CAFile, SecretFile string // empty without TLS
 	Goroutines         int
 	Clients            int // which the goroutines share
 	Keys               Keys
-	Pausing            bool
 	Duration           time.Duration
 }
 
@@ -61,13 +56,12 @@ type Figures struct {
 }
 
 // Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES [CA_FILE [SECRET_FILE]]". For each line
-// "CALLERS SECONDS [one-key|own-clients|contending|pausing]" of its input it runs the workload, and prints the figures as JSON.
+// "CALLERS SECONDS [own-clients|contending]" of its input it runs the workload, and prints the figures as JSON.
 func Main(workloads map[string]func(Run) (Figures, error)) {
 	log.SetFlags(0)
 	keys := flag.String("keys", string(Unique), "unique, own or one")
 	flag.Parse()
-	r := Run{CAFile: flag.Arg(2), SecretFile: flag.Arg(3), Keys: Keys(*keys)}
-	r.Addrs, r.Proxies = parseAddrs(flag.Arg(1))
+	r := Run{Addrs: strings.Split(flag.Arg(1), ","), CAFile: flag.Arg(2), SecretFile: flag.Arg(3), Keys: Keys(*keys)}
 	workload := workloads[flag.Arg(0)]
 	if workload == nil || r.Keys != Unique && r.Keys != Own && r.Keys != One {
 		log.Fatalf("unknown workload %q or keys %q", flag.Arg(0), r.Keys)
@@ -75,7 +69,7 @@ func Main(workloads map[string]func(Run) (Figures, error)) {
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		run, err := r.withLine(input.Text())
 		if err != nil {
-			log.Fatalf("%q is not CALLERS SECONDS [one-key|own-clients|contending|pausing]: %v", input.Text(), err)
+			log.Fatalf("%q is not CALLERS SECONDS [own-clients|contending]: %v", input.Text(), err)
 		}
 		got, err := workload(run)
 		if err == nil {
@@ -97,16 +91,11 @@ func (r Run) withLine(line string) (Run, error) {
 	r.Duration, r.Clients = time.Duration(seconds*float64(time.Second)), 1
 	switch mode {
 	case "":
-	case "one-key":
-		r.Keys = One
 	case "own-clients":
 		r.Clients = r.Goroutines
 	case "contending":
 		r.Clients = r.Goroutines
 		r.Keys = One
-	case "pausing":
-		r.Clients = r.Goroutines
-		r.Pausing = true
 	default:
 		return r, fmt.Errorf("unknown mode %q", mode)
 	}
@@ -149,10 +138,6 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 			}
 			connected()
 			count.Add(1)
-			if r.Pausing {
-				// With equal pauses, callers that were answered together would stay in step and share their writes.
-				time.Sleep(rand.N(2 * meanPause))
-			}
 		}
 		return nil
 	})

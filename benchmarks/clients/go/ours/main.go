@@ -1,5 +1,5 @@
 // Command ours makes the runs of the Go client's benchmark with this project's client. It is also
-// built against the client of a release, so it may use only the released API.
+// built against the client of the last release, so it may use only what that has.
 package main
 
 import (
@@ -19,9 +19,6 @@ func repeat(pair func(context.Context, *client.Client, string, func()) error) fu
 		var options []client.Option
 		if r.CAFile != "" {
 			options = []client.Option{client.WithCAFile(r.CAFile), client.WithSecretFile(r.SecretFile)}
-		}
-		if len(r.Proxies) > 0 {
-			options = append(options, client.WithDialer(r.DialProxy))
 		}
 		clients := make([]*client.Client, r.Clients)
 		for i := range clients {

@@ -23,9 +23,6 @@ type call struct {
 // replicatedRueidisPairs counts a command as done when one replica has it. WAIT blocks its connection, so one after
 // each command would leave nothing to pipeline. All commands that are waiting therefore share one.
 func replicatedRueidisPairs(r load.Run) (load.Figures, error) {
-	if len(r.Proxies) > 0 {
-		return load.Figures{}, errors.New("the workload rueidis-replicated cannot use proxies")
-	}
 	options := rueidis.ClientOption{InitAddress: r.Addrs[:1], DisableCache: true}
 	if r.CAFile != "" {
 		options.TLSConfig = trusting(r.CAFile)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
-	"net"
 	"os"
 	"strconv"
 	"time"
@@ -34,9 +33,6 @@ func newGoRedis(r load.Run) *redis.Client {
 	options := &redis.Options{Addr: r.Addrs[0]}
 	if r.CAFile != "" {
 		options.TLSConfig = trusting(r.CAFile)
-	}
-	if len(r.Proxies) > 0 {
-		options.Dialer = func(ctx context.Context, _, addr string) (net.Conn, error) { return r.DialProxy(ctx, addr) }
 	}
 	return redis.NewClient(options)
 }
@@ -108,9 +104,6 @@ func goRedisPairs(r load.Run, send func(ctx context.Context, c *redis.Client, wo
 
 // rueidisPairs uses a client that, like ours, sends the commands of concurrent callers together.
 func rueidisPairs(r load.Run) (load.Figures, error) {
-	if len(r.Proxies) > 0 {
-		return load.Figures{}, errors.New("the workload rueidis cannot use proxies")
-	}
 	clients := make([]rueidis.Client, r.Clients)
 	for i := range clients {
 		c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: r.Addrs[:1]})

@@ -19,7 +19,6 @@ import (
 
 // A histogram log is an HdrHistogram interval log. Values are in nanoseconds, and time stamps are Unix times.
 // What that format cannot say is in comments such as "#[Setup: JSON]", which its other readers skip.
-// Releases up to 1.5.0 wrote none.
 const (
 	setupComment  = "Setup"  // begins a run
 	countsComment = "Counts" // of the next interval, unless each of its latencies is a pair and there are no errors
@@ -28,9 +27,9 @@ const (
 
 // LoggedRun is one run in a histogram log. The log of a sweep has one for each rate.
 type LoggedRun struct {
-	Setup   *Setup // nil from a release up to 1.5.0
+	Setup   *Setup
 	Seconds []Interval
-	Ending  *Ending // nil from those too, or if the run was cut short
+	Ending  *Ending // nil if the run was cut short
 }
 
 // Ending is the part of a Result that cannot be calculated from the seconds of its run.
@@ -173,6 +172,10 @@ func (l *logReader) read(line []byte) error {
 func (l *logReader) lastRun() *LoggedRun { return &l.runs[len(l.runs)-1] }
 
 func (l *logReader) readInterval(start, length, histogram []byte) error {
+	run := l.lastRun()
+	if run.Setup == nil {
+		return errors.New("this histogram belongs to no recorded setup; measure again with --histogram-log")
+	}
 	h, err := hdrhistogram.DecodePacked(histogram)
 	if err != nil {
 		return err
@@ -189,7 +192,6 @@ func (l *logReader) readInterval(start, length, histogram []byte) error {
 		i.Errors = l.counts.Errors
 		l.counts = nil
 	}
-	run := l.lastRun()
 	run.Seconds = append(run.Seconds, i)
 	return nil
 }

@@ -69,7 +69,7 @@ func TestALogKeepsItsRunsAndStaysAnHdrHistogramLog(t *testing.T) {
 		t.Errorf("got %+v", total)
 	}
 
-	// Releases up to 1.5.0 read logs in this way.
+	// Other programs read logs in this way.
 	theirs := hdrhistogram.NewHistogramLogReader(strings.NewReader(text))
 	for i := range 7 {
 		if h, err := theirs.NextIntervalHistogram(); err != nil || (h == nil) != (i == 6) {
@@ -89,6 +89,7 @@ func TestWhatIsNoLogIsRefusedByItsName(t *testing.T) {
 		beforeSeconds:                      "contains no histogram",
 		beforeEnding[:len(beforeEnding)-9]: "damaged in line 6",
 		strings.Replace(good, `"load":{`, `"load":[`, 1):   "damaged in line 3",
+		strings.Replace(good, "#[Setup", "#[Other", 1):     "no recorded setup",
 		string(bytes.Repeat([]byte{0}, logLineMaxBytes+1)): "too long",
 	} {
 		if _, err := readText(t, text); err == nil || !strings.Contains(err.Error(), "the.hlog is not a histogram log") || !strings.Contains(err.Error(), want) {
@@ -119,7 +120,6 @@ func TestMergeWarnsAboutWhatDoesNotBelongTogether(t *testing.T) {
 		{other(func(s *Setup) { delete(s.Load, "rate") }), "only one has a fixed rate"},
 		{[]LoggedRun{loggedRun(someTime.Add(time.Hour), time.Second, unchanged)}, "ran together for only 0.0 of 3603.0 s"},
 		{[]LoggedRun{first}, "counts twice"},
-		{[]LoggedRun{{Seconds: other(unchanged)[0].Seconds}}, "did not record its setup"},
 		{append(other(unchanged), first), "a has 1 runs, and b has 2"},
 	} {
 		_, warnings := MergeLogs([]Log{{"a", []LoggedRun{first}}, {"b", test.second}})

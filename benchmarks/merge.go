@@ -69,7 +69,7 @@ type namedRun struct {
 // additiveFlags may differ among the generators of one load, which has their sum.
 var additiveFlags = []string{"rate", "conns", "threads"}
 
-// mergeRuns keeps a setup and an ending only if every run has one.
+// mergeRuns keeps an ending only if every run has one.
 func mergeRuns(runs []namedRun) MergedRun {
 	var intervals []Interval
 	var setups []*Setup
@@ -80,10 +80,7 @@ func mergeRuns(runs []namedRun) MergedRun {
 		endings = append(endings, run.Ending)
 	}
 	slices.SortFunc(intervals, func(a, b Interval) int { return a.Start.Compare(b.Start) })
-	merged := MergedRun{LoggedRun{Seconds: mergeSeconds(intervals)}, Sum(intervals)}
-	if !slices.Contains(setups, nil) {
-		merged.Setup = mergeSetups(setups)
-	}
+	merged := MergedRun{LoggedRun{Setup: mergeSetups(setups), Seconds: mergeSeconds(intervals)}, Sum(intervals)}
 	if !slices.Contains(endings, nil) {
 		merged.Ending = mergeEndings(endings)
 	}
@@ -177,12 +174,7 @@ func timeMismatches(a, b []Interval) []string {
 }
 
 func setupMismatches(a, b *Setup) (reasons []string) {
-	switch {
-	case a == nil && b == nil:
-		return nil
-	case a == nil || b == nil:
-		return []string{"cannot be checked against each other: one is of a release that did not record its setup"}
-	case a.Server.Target != b.Server.Target: // then everything else differs too
+	if a.Server.Target != b.Server.Target { // then everything else differs too
 		return []string{fmt.Sprintf("differ in target: %q and %q", a.Server.Target, b.Server.Target)}
 	}
 	if (a.Rate() == 0) != (b.Rate() == 0) {

@@ -60,8 +60,8 @@ func secondsWith(start time.Time, pairs ...uint64) (intervals []Interval) {
 func TestMergeAlignsSeconds(t *testing.T) {
 	start := time.Now()
 	merged, _ := MergeLogs([]Log{
-		{"late", []LoggedRun{{Seconds: secondsWith(start.Add(800*time.Millisecond), 10, 20)}}},
-		{"early", []LoggedRun{{Seconds: secondsWith(start, 1, 2)}}},
+		{"late", []LoggedRun{{Setup: &Setup{}, Seconds: secondsWith(start.Add(800*time.Millisecond), 10, 20)}}},
+		{"early", []LoggedRun{{Setup: &Setup{}, Seconds: secondsWith(start, 1, 2)}}},
 	})
 	seconds := merged[0].Seconds
 	total := merged[0].Total

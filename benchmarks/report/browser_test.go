@@ -72,7 +72,7 @@ func TestThreeSystemsInABrowser(t *testing.T) {
 }
 
 func TestHostileLabelsStayTextInABrowser(t *testing.T) {
-	p := open(t, "hostile", draw(t, hostile, hostileLog(t), releasedLog))
+	p := open(t, "hostile", draw(t, hostile, hostileLog(t)))
 	var got struct {
 		Heading, Name string
 		Injected      int

@@ -39,7 +39,7 @@ type system struct {
 	Number int // from 1
 	Name   string
 	Runs   []*run
-	setup  *benchmarks.Setup // of its first run; nil for a log that has none
+	setup  *benchmarks.Setup // of its first run
 }
 
 // Class gives the system its colour.
@@ -51,20 +51,12 @@ type run struct {
 	file  string
 }
 
-// rate is 0 for a closed loop, and if it is not known.
-func (r *run) rate() float64 {
-	if r.Setup == nil {
-		return 0
-	}
-	return r.Setup.Rate()
-}
+// rate is 0 for a closed loop.
+func (r *run) rate() float64 { return r.Setup.Rate() }
 
 // Asked is the rate as the user gave it.
 func (r *run) Asked() string {
-	switch {
-	case r.Setup == nil:
-		return "unknown"
-	case r.rate() == 0:
+	if r.rate() == 0 {
 		return "max"
 	}
 	return number(r.rate())
@@ -72,10 +64,7 @@ func (r *run) Asked() string {
 
 // Remarks is empty for an ordinary run.
 func (r *run) Remarks() string {
-	switch {
-	case r.Setup == nil:
-		return "the log has only latencies, so failed pairs count as pairs"
-	case r.Ending == nil:
+	if r.Ending == nil {
 		return "cut short"
 	}
 	return strings.Join(r.Ending.Remarks(), "; ")
@@ -113,14 +102,12 @@ func (p *page) add(log benchmarks.Log) {
 // systemOf adds a system unless an earlier run differs from r in nothing but its rate and duration.
 func (p *page) systemOf(r *run) *system {
 	for _, s := range p.Systems {
-		if r.Setup != nil && s.setup != nil && r.Setup.Label == s.setup.Label && maps.Equal(lasting(r.Setup), lasting(s.setup)) {
+		if r.Setup.Label == s.setup.Label && maps.Equal(lasting(r.Setup), lasting(s.setup)) {
 			return s
 		}
 	}
-	s := &system{Number: len(p.Systems) + 1, Name: r.file, setup: r.Setup}
-	if r.Setup != nil {
-		s.Name = cmp.Or(r.Setup.Label, strings.TrimSpace(r.Setup.Server.Target+" "+r.Setup.Server.Version))
-	}
+	s := &system{Number: len(p.Systems) + 1, setup: r.Setup}
+	s.Name = cmp.Or(r.Setup.Label, strings.TrimSpace(r.Setup.Server.Target+" "+r.Setup.Server.Version))
 	if slices.ContainsFunc(p.Systems, func(other *system) bool { return other.Name == s.Name }) {
 		s.Name += " (" + r.file + ")"
 	}

@@ -19,10 +19,7 @@ import (
 	"ticketing/test/kit/require"
 )
 
-const (
-	releasedLog = "../../test/live/compat/testdata/ticketbench.hlog"
-	hostile     = `</title></style></text><script>window.hacked=1</script><img src=x onerror="window.hacked=1">"'&amp; {{.}} ` + "\u202e"
-)
+const hostile = `</title></style></text><script>window.hacked=1</script><img src=x onerror="window.hacked=1">"'&amp; {{.}} ` + "\u202e"
 
 // madeUpLog writes the text of a log, since only a real run can make an Interval with latencies.
 type madeUpLog struct {
@@ -160,10 +157,6 @@ func TestRunsOfOneSystemInSeveralLogsMakeOneCurve(t *testing.T) {
 	page := draw(t, "", single("slow", 10, func(*benchmarks.Setup) {}), single("fast", 20, func(s *benchmarks.Setup) { s.Load["for"] = "1m0s" }),
 		single("plain", 20, func(s *benchmarks.Setup) { delete(s.Load, "tls") }))
 	wantCounts(t, page, map[string]int{"system0 kept": 2 * 2, "system1 kept": 2, "plain), rate 20": 2, "It differs in <bdi>--tls</bdi>:": 1})
-}
-
-func TestALogOfAnEarlierReleaseIsDrawn(t *testing.T) {
-	wantCounts(t, draw(t, "", releasedLog), map[string]int{"<td>unknown</td><td>200</td>": 1, "has only latencies": 1, `class="timeline"`: 1})
 }
 
 func TestTextFromALogIsNoMarkup(t *testing.T) {

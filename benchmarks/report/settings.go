@@ -32,21 +32,14 @@ func settingsOf(systems []*system) []settingsGroup {
 		return r
 	}
 	ofSetup := func(name string, of func(*benchmarks.Setup) string) settingsRow {
-		return row(name, func(r *run) string {
-			if r.Setup == nil {
-				return ""
-			}
-			return of(r.Setup)
-		})
+		return row(name, func(r *run) string { return of(r.Setup) })
 	}
 	began := settingsRow{Name: "began"}
 	var facts []map[benchmarks.Fact]string
 	for _, s := range systems {
 		began.Values = append(began.Values, date(s.Runs[0].Total.Start))
 		for _, r := range s.Runs {
-			if r.Setup != nil {
-				facts = append(facts, r.Setup.Facts())
-			}
+			facts = append(facts, r.Setup.Facts())
 		}
 	}
 	groups := []settingsGroup{{"Run", []settingsRow{
@@ -86,9 +79,7 @@ func distinct(runs []*run, of func(*run) string) string {
 func unlikeLoads(systems []*system) (flags []string) {
 	var all []map[benchmarks.Fact]string
 	for _, s := range systems {
-		if s.setup != nil {
-			all = append(all, lasting(s.setup))
-		}
+		all = append(all, lasting(s.setup))
 	}
 	for _, fact := range benchmarks.SortedFacts(all...) {
 		differs := slices.ContainsFunc(all, func(facts map[benchmarks.Fact]string) bool { return facts[fact] != all[0][fact] })

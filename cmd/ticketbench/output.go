@@ -85,7 +85,7 @@ func (f intervalFiles) with(stdout io.Writer, use func(*openFiles) error) (err e
 }
 
 func (o *openFiles) begin(setup *benchmarks.Setup) error {
-	if o.log == nil || setup == nil {
+	if o.log == nil {
 		return nil
 	}
 	return o.log.Begin(setup)
@@ -125,7 +125,7 @@ type summary struct {
 	Time        string  `json:"time"`
 	Seconds     float64 `json:"seconds"`
 	Pairs       uint64  `json:"pairs"`
-	Errors      uint64  `json:"errors,omitempty"` // the logs of releases up to 1.5.0 do not know them
+	Errors      uint64  `json:"errors,omitempty"`
 	PairsPerSec float64 `json:"pairs_per_s"`
 	P50         float64 `json:"p50_us"`
 	P99         float64 `json:"p99_us"`

@@ -1,4 +1,4 @@
-# Everything a person or CI does here is a target; bare `make` prints them, under the headings that begin with ##@.
+# Everything a person or CI does here is a target; `make targets` prints them, under the headings that begin with ##@.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
@@ -58,6 +58,7 @@ TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/ecosystem/fenc
 # The scripts that ShellCheck lints. Add each new one.
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/ecosystem/pipelines/run
 SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
+SHELL_SCRIPTS += deploy/trials/last-release deploy/trials/released-package deploy/trials/released-programs
 MUTATE      := $(GO) run ./test/model/mutation/mutate
 CONFORMANCE := $(GO) run ./test/live/conformance -ticketd bin/ticketd
 # `compat` runs a sample of this test. With NIGHTLY=1 it leaves it to `released-clients`, which runs it at full size.
@@ -92,10 +93,14 @@ GUARD       ?=
 # The parts of a group to run. All of them if it is empty.
 PARTS       ?=
 
+# What bare `make` lists, in this order.
+EVERYDAY    := run build test test-full lint ci demo sim conformance jepsen bench packages targets
+
 .PHONY: help
 help:
 	@echo 'Usage: make TARGET [SEED=N]. CONTRIBUTING.md says what to run after which change.'
-	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-19s %s\n", $$1, $$2}' Makefile
+	@echo
+	@for target in $(EVERYDAY); do printf '  %-12s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" Makefile)"; done
 
 .PHONY: need-go
 need-go:
@@ -149,6 +154,10 @@ lint: modules ## gofmt, vet, staticcheck, mypy, Ruff, ShellCheck, ansible-lint, 
 	cd test/ecosystem/recipes; page=$$(mktemp -d); trap 'rm -r "$$page"' EXIT; $(GO) run . "$$page"; \
 	  diff <(cat "$$page"/*.go) <(gofmt "$$page"/*.go); $(GO) vet "$$page"/*.go; '$(CHECKER)' "$$page"/*.go
 
+.PHONY: targets
+targets: ## list all targets
+	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-19s %s\n", $$1, $$2}' Makefile
+
 ##@ Run a group of the targets below (root on Debian; PARTS="race sim" runs only those)
 
 .PHONY: test-programs
@@ -194,7 +203,7 @@ check-deployments: ## before a release: the packages, other systems, systemd, co
 check-playbook: ## before a release: the playbook for Ansible
 	@$(LONG_RUN) $(call lanes,ansible-check)
 
-check-clients: ## before a release: today's clients, the released ones and the third-party ones, at full size
+check-clients: ## before a release: today's clients, the last release's and the third-party ones, at full size
 	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,interop python-newest released-clients portable conformance-full)
 
 check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
@@ -253,10 +262,10 @@ race-tools: need-go need-gcc $(if $(NIGHTLY),procedure-programs) ## the same for
 	.ci/race $(TEST) -race -short -tags invariants $(TOOLS)
 
 .PHONY: compat
-compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
+compat: need-go ## check today's programs against the last release, and against the stores of all releases
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
-	$(TEST) -count=1 -tags compat $(if $(NIGHTLY),-skip $(OLD_CONTRACT)) ./test/live/compat
-	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/live/membership
+	$(TEST) -count=1 -tags compat $(if $(NIGHTLY),-skip $(OLD_CONTRACT)) ./test/live/compat/...
+	$(TEST) -count=1 -tags compat -run LastRelease ./test/live/membership
 
 ##@ Lint
 
@@ -397,7 +406,7 @@ schedules: build ## check that contract in SCHEDULES (50) random schedules of fa
 	$(CONFORMANCE) -both -run Random -seed $(SEED) -schedules $(SCHEDULES) -parallel 200
 
 .PHONY: released-clients
-released-clients: build ## run each release's conformance suite against today's server, and parts of today's against releases
+released-clients: build ## run the last release's conformance suite against today's server, and today's against the last release
 	NIGHTLY=1 $(TEST) -count=1 -tags compat -run $(OLD_CONTRACT) ./test/live/compat
 	postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release ./test/live/conformance
 
@@ -415,7 +424,7 @@ bench: build ## compare with Redis, etcd and ZooKeeper, and record the results (
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard
-bench-guard: build ## check that this build is no worse than the last two releases, and has no cliffs or costs that grow
+bench-guard: build ## check that this build is no worse than the last release, and has no cliffs or costs that grow
 	$(TEST) ./server/internal/backend -run '^$$' -bench SequencerCosts -benchtime 1x
 	$(GO) test ./cmd/ticket -run '^$$' -bench FreeingAMillionLocks -benchtime 1x # with its stores on disk
 	benchmarks/run guard -seed $(SEED) $(GUARD)

@@ -36,7 +36,7 @@ func TestSeed(t *testing.T) {
 }
 
 func TestSeedRisesByEightEveryMicrosecond(t *testing.T) {
-	const date = 1_796_083_200_000_000 // 1 December 2026, which the formula in docs/UPGRADING.md relies on
+	const date = 1_796_083_200_000_000 // 1 December 2026, which docs/CONCEPTS.md names
 	for micros, want := range map[int64]uint64{
 		date - 1e6: date - 1e6,
 		date:       date,

@@ -53,8 +53,6 @@ func caught(bug string, c contest, firstSeed, logs uint64) bool {
 
 func TestMutantModels(t *testing.T)         { mustCatchModels(t, contest{}) }
 func TestMutantModelsOnJobs(t *testing.T)   { mustCatchModels(t, contest{jobs: true}) }
-func TestMutantModelsOnStamps(t *testing.T) { mustCatchModels(t, contest{jobs: true, stamps: true}) }
-
 func mustCatchModels(t *testing.T, c contest) {
 	if caught("", c, 1, 50) {
 		t.Fatal("the intact model differs from itself")

@@ -218,7 +218,7 @@ func TestALockIsKeptWhileEachMachineIsReimaged(t *testing.T) {
 	})
 }
 
-// No machine has --members at first. In the end the cluster adopts it, as docs/UPGRADING.md says.
+// No machine has --members at first. In the end the cluster adopts it, as docs/MEMBERS.md says.
 func TestStoresAreCreatedByHand(t *testing.T) {
 	t.Parallel()
 	blocks := readBlocks(t, cliPage)[byHandHeading]

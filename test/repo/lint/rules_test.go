@@ -32,7 +32,7 @@ var rules = []struct {
 	{"pages for application developers name releases", checkReleaseNames, "Name the release, as in \"release 1.2.0\"."},
 	{"documents named in code exist", checkDocumentsInCode, "Correct the path in the comment. For a new file, run git add first."},
 	{"functions named in documents exist", checkNamedFunctions, "Use the current name. For a new file, run git add first."},
-	{"make targets named in documents exist", checkMakeTargets, "Use a target that make help lists."},
+	{"make targets named in documents exist", checkMakeTargets, "Use a target that make targets lists."},
 	{"dependencies are accounted for", checkDependencies, "Keep one row for each direct dependency, with the version in go.mod."},
 	{"flags and variables named in documents exist", checkFlags,
 		"Use the name that --help shows. If the flag is another program's, add that to otherTools in test/repo/lint/flags_test.go."},

@@ -420,7 +420,7 @@ portable: build modules ## run the conformance suite and servertest's tests on L
 ##@ Measure
 
 .PHONY: bench
-bench: build ## compare with Redis, etcd and ZooKeeper, and record the results (BENCH=short: a quick trial run)
+bench: build ## compare with Redis and etcd, and record the results (BENCH=short: a quick trial run)
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard

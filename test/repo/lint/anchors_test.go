@@ -72,9 +72,9 @@ func checkAnchorsInFiles(t *tree) []string {
 }
 
 func TestReleasedAnchorRule(t *testing.T) {
-	p := fakeTree(map[string]string{"docs/OPERATIONS.md": "## Clocks\n\n<a id=\"watch\"></a>\n"})
-	if got := checkReleasedAnchors(p); len(got) != len(releasedAnchors)-2 {
-		t.Errorf("want a finding for all but the heading and the declared anchor, got %q", got)
+	p := fakeTree(map[string]string{"docs/OPERATIONS.md": "## Clocks\n"})
+	if got := checkReleasedAnchors(p); len(got) != len(releasedAnchors)-1 {
+		t.Errorf("want a finding for all but the heading, got %q", got)
 	}
 }
 

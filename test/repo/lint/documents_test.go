@@ -12,7 +12,6 @@ import (
 var (
 	mdLink        = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	mdHeading     = regexp.MustCompile(`(?m)^#+ +(.+)$`)
-	mdAnchor      = regexp.MustCompile(`<a id="([^"]+)"></a>`)
 	namedFunction = regexp.MustCompile("`([\\w-]+/[\\w./-]+\\.(?:go|py|txt|md))(?::([A-Za-z_][\\w.]*))?`")
 	makeTarget    = regexp.MustCompile("(?m)(?:`|^\\s*)make ([a-z][a-z-]*)")
 	mdInComment   = regexp.MustCompile(`\b[\w/-]+\.md\b`)
@@ -108,15 +107,12 @@ func (t *tree) exists(name string) bool {
 	return false
 }
 
-// slugs are the anchors of a document: those that forges make of its headings, and those that it declares itself.
+// slugs are the anchors of a document, which forges make of its headings.
 func slugs(text string) []string {
 	var out []string
 	for _, m := range mdHeading.FindAllStringSubmatch(text, -1) {
 		slug := notSlug.ReplaceAllString(strings.ToLower(m[1]), "")
 		out = append(out, strings.ReplaceAll(slug, " ", "-"))
-	}
-	for _, m := range mdAnchor.FindAllStringSubmatch(text, -1) {
-		out = append(out, m[1])
 	}
 	return out
 }

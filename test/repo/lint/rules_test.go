@@ -29,7 +29,7 @@ var rules = []struct {
 	{"tests skip only through test/kit/need", checkSkips, "State what the test needs with test/kit/need."},
 	{"packages are documented", checkPackageDocs, `Begin one file with "// Package NAME ..." or "// Command NAME ...".`},
 	{"links in documents lead somewhere", checkLinks, "Correct the link. For a new file, run git add first."},
-	{"pages for application developers name releases", checkReleaseNames, "Name the release, as in \"release 1.2.0\"."},
+	{"pages for application developers name releases", checkReleaseNames, "Name the release, as in \"release 1.9.0\"."},
 	{"documents named in code exist", checkDocumentsInCode, "Correct the path in the comment. For a new file, run git add first."},
 	{"functions named in documents exist", checkNamedFunctions, "Use the current name. For a new file, run git add first."},
 	{"make targets named in documents exist", checkMakeTargets, "Use a target that make targets lists."},
@@ -39,7 +39,7 @@ var rules = []struct {
 	{"flags and variables in deploy exist", checkDeployedFlags, "Use the name that --help shows."},
 	{"alerts have a runbook", checkRunbooks, "Annotate the alert with runbook: DOCUMENT#HEADING."},
 	{"anchors that releases point to exist", checkReleasedAnchors,
-		`Keep the heading, or put <a id="ANCHOR"></a> into the section that now has what its reader needs.`},
+		"Keep the heading until the next release."},
 	{"anchors named outside documents exist", checkAnchorsInFiles, "Correct the anchor, or bring the heading back."},
 }
 

@@ -13,7 +13,7 @@ import (
 type connWaiters struct {
 	inOrder container.Lists[Conn, waiterID]
 	resumed *container.Tree[connArrival, waiterID]
-	len     int // of all connections together
+	len     int // of all connections together, and of those that are away
 }
 
 type connArrival struct {
@@ -29,9 +29,14 @@ func newConnWaiters() connWaiters {
 	return connWaiters{inOrder: container.Lists[Conn, waiterID]{}, resumed: container.NewTree[connArrival, waiterID](connArrival.compare)}
 }
 
+// joinConn lists an attached waiter with its connection, or among those that are away.
 func (ws *waiters) joinConn(id waiterID) {
 	ws.byConn.len++
 	w := ws.At(id)
+	if w.awayUntil != 0 {
+		ws.away.ReplaceOrInsert(w.absence(), id)
+		return
+	}
 	if w.arrival() != ws.arrivals { // the latest arrival needs no look-up
 		if last := ws.byConn.inOrder[w.conn].Last; last != 0 && ws.At(last).arrival() > w.arrival() {
 			ws.byConn.resumed.ReplaceOrInsert(connArrival{w.conn, w.arrival()}, id)
@@ -44,7 +49,9 @@ func (ws *waiters) joinConn(id waiterID) {
 func (ws *waiters) leaveConn(id waiterID) {
 	ws.byConn.len--
 	w := ws.At(id)
-	if _, _, found := ws.byConn.resumed.Delete(connArrival{w.conn, w.arrival()}); !found {
+	if w.awayUntil != 0 {
+		ws.away.Delete(w.absence())
+	} else if _, _, found := ws.byConn.resumed.Delete(connArrival{w.conn, w.arrival()}); !found {
 		ws.byConn.inOrder.Remove(w.conn, id, ws.connLinks)
 	}
 }

@@ -2,14 +2,17 @@ package lock
 
 import "slices"
 
-// NextWait returns when waiters next need an entry, even an empty one: a wait, the grace period or
-// the waiting period has ended, or an entry has left work over.
+// NextWait returns when waiters next need an entry, even an empty one: a wait, a time away, the grace
+// period or the waiting period has ended, or an entry has left work over.
 func (t *Table) NextWait() (Time, bool) {
 	paused := t.handOffs.paused.Len() > 0 && !t.inWaitingPeriod()
 	if paused || len(t.closing) > 0 || t.anyUnresumable() || t.Detached() > t.settings.waiterCap() {
 		return t.now, true
 	}
 	at, ok := t.waiters.deadlines.Next()
+	if first, _, anyAway := t.waiters.away.Min(); anyAway && (!ok || first.until < Time(at)) {
+		at, ok = uint64(first.until), true
+	}
 	if t.Detached() > 0 && (!ok || t.graceEnd < Time(at)) {
 		at, ok = uint64(t.graceEnd), true
 	}

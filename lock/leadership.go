@@ -62,6 +62,7 @@ func (t *Table) detachAll() {
 	before := t.Detached()
 	t.term++
 	t.waiters.queued, t.waiters.byConn = 0, newConnWaiters()
+	t.waiters.away = newAbsences()
 	t.keys.reserved, t.handOffs.paused, t.closing = 0, newKeySet(), nil
 	t.keys.contended.Clear()
 	t.grants.putBackAll()
@@ -95,12 +96,18 @@ func (t *Table) anyLapsed() bool { return t.Detached() > 0 && !t.inGracePeriod()
 
 func (t *Table) oldestDetached() waiterID { return t.firstDetached(&t.waiters.all, t.waiters.allLinks) }
 
+// giveUpOn removes a waiter that is overdue, or whose client has not come back in time.
+func (t *Table) giveUpOn(id waiterID) {
+	t.rememberWaiter(id)
+	t.dismiss(id)
+}
+
 // dropLapsed removes as many lapsed waiters as one entry may.
 func (t *Table) dropLapsed() {
 	for work := 0; work < TimeoutsPerEntry && t.anyLapsed(); {
 		id := t.oldestDetached()
 		work += t.workOf(t.waiters.At(id).profile)
-		t.dismiss(id)
+		t.giveUpOn(id)
 	}
 }
 
@@ -108,7 +115,7 @@ func (t *Table) dropLapsed() {
 // that this entry may not remove are revived, which only lets them keep their positions longer.
 func (t *Table) forestallRevival() {
 	for t.anyLapsed() && t.mayRemoveWaiter(t.oldestDetached()) {
-		t.dismiss(t.oldestDetached())
+		t.giveUpOn(t.oldestDetached())
 	}
 }
 
@@ -128,6 +135,6 @@ func (t *Table) dropUnresumable() {
 // trimDetached removes the oldest detached waiters while there are too many.
 func (t *Table) trimDetached() {
 	for t.Detached() > t.settings.waiterCap() && t.mayRemoveWaiter(t.oldestDetached()) {
-		t.dismiss(t.oldestDetached())
+		t.giveUpOn(t.oldestDetached())
 	}
 }

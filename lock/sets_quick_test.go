@@ -199,9 +199,9 @@ func TestTheLargestPoolGoesThroughASnapshot(t *testing.T) {
 	for set := range slices.Chunk(keys, SetMax) {
 		b = AppendAcquireSet(b, 1, 2, 0, 60, set)
 	}
-	table.Apply(1, append(b, request...), &discard{})
+	table.Apply(GracePeriod, AppendDisconnect(append(b, request...), 1), &discard{}) // the record of an away waiter is the longest
 	chunks := records(table)
-	if len(chunks) != 8 || len(chunks[7]) != recordMax || len(request) != CommandMaxBytes {
+	if len(chunks) != 7 || len(chunks[6]) != recordMax || len(request) != CommandMaxBytes {
 		t.Fatalf("%d chunks, the last of %d bytes; a command of %d", len(chunks), len(chunks[len(chunks)-1]), len(request))
 	}
 	equalDigests(t, "restored", table, copyOf(t, table))

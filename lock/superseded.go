@@ -34,9 +34,9 @@ func (s *superseded) dropOldest() {
 	s.digest -= oldest.digest()
 }
 
-func (t *Table) rememberSuperseded(id waiterID) {
+func (t *Table) rememberSuperseded(number uint64) {
 	if t.hasStamps() {
-		t.superseded.add(supersededRecord{t.waiters.At(id).owner, t.after(GracePeriod)})
+		t.superseded.add(supersededRecord{number, t.after(GracePeriod)})
 	}
 }
 

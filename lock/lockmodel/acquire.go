@@ -10,7 +10,7 @@ func (m *Model) request(c Command) {
 	w, g := m.byNumber(c.Owner)
 	switch {
 	case w != nil && m.lapsed(w):
-		m.dismiss(w)
+		m.dropLapsed(w)
 		m.handOff()
 		m.newRequest(c)
 	case w != nil && !c.retriesWaiter(w), g != nil && !c.retriesGrant(g), g != nil && m.lingers(g):
@@ -74,7 +74,11 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 	w := m.newWaiter(c)
 	capped := predecessor == nil
 	if !capped {
-		w.Arrival, w.Since = predecessor.Arrival, predecessor.Since
+		w.Arrival, w.Since, w.tieBreak = predecessor.Arrival, predecessor.Since, predecessor.tieBreak
+	}
+	record := m.recordOf(c)
+	if record != nil {
+		m.restoreRank(w, record)
 	}
 	is := func(a availability) func(string) bool {
 		return func(key string) bool { return m.availability(key, w) == a }
@@ -92,6 +96,7 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 	case available:
 		m.endExpired(filter(keys, is(byTakeover)))
 		m.grant(w.Claim, keys)
+		m.departed = without(m.departed, record)
 	case w.Until == m.now:
 		lose("refused")
 		m.refuse(w, filter(w.Keys, is(unavailable)))
@@ -100,6 +105,7 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 		m.answer(Busy, c)
 	default:
 		m.enqueue(w)
+		m.departed = without(m.departed, record)
 		if !capped && m.keeps(predecessor) {
 			m.changed = nil // a keeper that is resumed marks nothing
 		}
@@ -108,7 +114,7 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 
 // newWaiter returns what c would be as the latest waiter.
 func (m *Model) newWaiter(c Command) *Waiter {
-	return &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.since(c), Until: m.until(c), legacy: !m.extended()}
+	return &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.since(c), Until: m.until(c), tieBreak: m.arrivals + 1, legacy: !m.extended()}
 }
 
 func (m *Model) claim(c Command) Claim {

@@ -7,5 +7,6 @@
 // knows nothing of snapshots, digests or encodings.
 //
 // Start at Model.Apply in model.go. The files acquire.go, rank.go, holderid.go, superseded.go,
-// release.go and leadership.go follow the sections of the document, and show.go has the queries.
+// release.go, away.go, departed.go and leadership.go follow the sections of the document, and show.go
+// has the queries.
 package lockmodel

@@ -13,13 +13,16 @@ func (m *Model) byHolder(c Command) ([]*Waiter, []*Grant) {
 
 // newRequest decides a Q or an S that has found no predecessor by its request number.
 func (m *Model) newRequest(c Command) {
-	if m.hasEnded(c) {
+	if c.Try == 0 {
+		m.forgetDeparted(c.Owner)
+	}
+	if m.hasEnded(c) || m.recordOf(c) != nil && m.CountByHolder(c) > 0 {
 		m.refuseFor(RefusedSuperseded, c.Set[0], c)
 		return
 	}
 	waiters, _ := m.byHolder(c)
 	for _, w := range filter(waiters, m.lapsed) {
-		m.dismiss(w)
+		m.dropLapsed(w)
 	}
 	m.handOff()
 	waiters, grants := m.byHolder(c)
@@ -58,7 +61,7 @@ func (m *Model) supersede(w *Waiter) {
 		m.refuseFor(RefusedSuperseded, w.Keys[0], Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
 	}
 	m.leave(w)
-	m.remember(w)
+	m.remember(w.Owner)
 }
 
 // refuseConflict refuses c at the first of its keys at which it has found something.
@@ -96,10 +99,15 @@ func (m *Model) findHolder(c Command) {
 		case len(grants) > 1:
 		case m.overdue(w):
 			m.dismiss(w)
-			m.remember(w)
+			m.remember(w.Owner)
 		default:
 			m.recordDismissal(w)
 			m.supersede(w)
+		}
+	}
+	if len(grants) <= 1 {
+		for _, key := range c.Set {
+			m.supersedeDeparted(c.Holder, key)
 		}
 	}
 	m.answerHolder(Found, c, grants)

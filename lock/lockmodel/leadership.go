@@ -45,7 +45,7 @@ func (m *Model) inGrace() bool { return m.now < m.graceEnd }
 func (m *Model) beginGrace(at uint64) {
 	for _, w := range filter(m.waiters, isDetached) {
 		if !m.inGrace() && m.mayRemove(w.Claim) {
-			m.dismiss(w)
+			m.dropLapsed(w)
 		}
 	}
 	m.graceEnd = at + gracePeriod
@@ -56,7 +56,7 @@ func (w *Waiter) resumable() bool { return w.Op != AcquireSet && !w.legacy }
 // detach takes a waiter that has lost its connection out of the queues. It keeps its position.
 func (m *Model) detach(w *Waiter) {
 	m.leaveQueues(w)
-	w.Detached, w.Conn = true, 0
+	w.Detached, w.Away, w.Conn = true, false, 0
 }
 
 // dropUnwanted removes the detached waiters that can't come back, and then those beyond the cap.
@@ -79,7 +79,7 @@ func (m *Model) dropDetached(work int) {
 	for _, w := range filter(m.waiters, isDetached) {
 		if work > 0 {
 			work -= m.workOf(w.Claim)
-			m.dismiss(w)
+			m.dropLapsed(w)
 		}
 	}
 }

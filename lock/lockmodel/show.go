@@ -101,6 +101,9 @@ func (m *Model) NextWait() (uint64, bool) {
 	if w := m.firstWait(); w != nil {
 		next = w.Until
 	}
+	if w := m.firstAway(); w != nil {
+		next = min(next, w.awayUntil)
+	}
 	if m.Detached() > 0 {
 		next = min(next, m.graceEnd)
 	}

@@ -5,9 +5,9 @@ import "slices"
 // endedWaiter is the record of a waiter that another command with its holder ID has ended.
 type endedWaiter struct{ number, until uint64 }
 
-func (m *Model) remember(w *Waiter) {
+func (m *Model) remember(number uint64) {
 	if m.stamps() {
-		m.ended = append(m.ended, endedWaiter{w.Owner, m.now + gracePeriod})
+		m.ended = append(m.ended, endedWaiter{number, m.now + gracePeriod})
 		m.ended = m.ended[max(0, len(m.ended)-4*m.perEntry):]
 	}
 }

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -92,6 +93,31 @@ func TestWorkThatArrivesDuringARoundGetsAnother(t *testing.T) {
 	}
 	ts.driver.call(again)
 	require.Eventually(t, "all calls have run", func() bool { return left.Load() == 0 })
+}
+
+// Each answer for the closed connection causes a command, and each such command another answer.
+func TestNoRunOfRoundsKeepsALoopFromItsSockets(t *testing.T) {
+	for _, loops := range []int{1, 3} {
+		ts := start(t, func(cfg *Config) { cfg.IOLoops = loops })
+		var others []*client
+		for range 2 * loops {
+			others = append(others, ts.connect(t))
+		}
+		dead := ts.connect(t)
+		dead.write(proto.AppendAcquire(nil, 9, 9, 1, []byte("wait")))
+		require.Eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 1 })
+		dead.Close()
+		require.Eventually(t, "it has gone", func() bool { return ts.goneCount() == 1 })
+
+		f := ts.fake
+		look(f, func() int { f.endlessRow, f.asked = true, slices.Clone(f.waiting); return 0 })
+		t.Cleanup(func() { look(f, func() int { f.endlessRow = false; return 0 }) })
+		ts.driver.request()
+		require.Eventually(t, "the row has begun", func() bool { return len(f.givenBack()) > 0 })
+		for _, c := range others {
+			c.expect(proto.AppendRelease(nil, 7, []byte("k")), reply{Op: 'R', Token: 7, Text: "k"})
+		}
+	}
 }
 
 func TestUnfetchedAnswersHoldBackCommands(t *testing.T) {

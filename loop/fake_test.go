@@ -30,6 +30,8 @@ type fakeSequencer struct {
 	lost  error
 	stuck bool // never Idle
 	wake  consensus.MonotonicTime
+	// endlessRow makes each grant that is given back go to the first waiter.
+	endlessRow bool
 
 	// Tests look at these.
 	token      uint64
@@ -69,6 +71,9 @@ func (f *fakeSequencer) Submit(edge int, up *exchange.Submission) {
 			f.gone++
 		case c.Op == 'F':
 			f.freed = append(f.freed, c.Token)
+			if f.endlessRow {
+				f.asked = append(f.asked, f.waiting[0])
+			}
 		case strings.HasPrefix(c.Key, "wait"):
 			f.log, f.waiting = append(f.log, c.Key), append(f.waiting, c)
 		default:

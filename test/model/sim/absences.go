@@ -1,6 +1,9 @@
 package sim
 
-import "ticketing/test/model/history"
+import (
+	"ticketing/lock"
+	"ticketing/test/model/history"
+)
 
 // AbsenceParams say what becomes of a call whose connection has ended. Normally it is repeated at once.
 type AbsenceParams struct {
@@ -8,8 +11,12 @@ type AbsenceParams struct {
 	Late   float64 // of the others, which return only around the end of awayTime, while the faults last
 }
 
+// drawAbsences also decides whether the run begins on rules 6.
 func drawAbsences(r rng, p *Params) {
 	p.Absences = AbsenceParams{Killed: 0.1 + 0.4*r.Float64(), Late: 0.5 * r.Float64()}
+	if p.UpgradeDelay == 0 && p.Settings[0].Version >= lock.AwayVersion && r.chance(0.4) {
+		p.beginOn(lock.StampsVersion, r)
+	}
 }
 
 // lost goes on after the connection of o, the latest request of c, has ended.

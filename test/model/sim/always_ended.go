@@ -6,7 +6,7 @@ import (
 	"ticketing/lock/lockmodel"
 )
 
-// alwaysEnded checks that under rules 6 a waiter stays ended once another call with its holder ID has superseded
+// alwaysEnded checks that from rules 6 on a waiter stays ended once another call with its holder ID has superseded
 // or released it. alwaysQueueOrder tells it of the waiters, so it too sees only requests and answers.
 type alwaysEnded struct {
 	until map[uint64]Time // by request number
@@ -21,7 +21,7 @@ func (a *alwaysEnded) ended(x *waiter, now Time) { a.until[x.Owner] = now + grac
 
 // admitted is called if the acquire x was granted at once, or has begun to wait.
 func (a *alwaysEnded) admitted(sim *Simulation, x *waiter) {
-	if a.has(x.Command) {
+	if a.has(x.Command) || x.outdated {
 		checkGhosts.failf("%v brings back a waiter that another call with its holder ID has ended", x.request(sim))
 	}
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"ticketing/consensus"
+	"ticketing/lock"
 )
 
 // alwaysLists follows the member lists in the chosen log, with a second statement of the rule
@@ -59,7 +60,7 @@ func (a *alwaysLists) extend(sim *Simulation, e *consensus.Entry) {
 		sim.checks.asked.follows(sim, a.latest(), l)
 		sim.checks.members.relisted(l)
 		a.chosen = append(a.chosen, l)
-		if !sim.checks.rules.written {
+		if max(sim.checks.rules.newest, sim.params.OldRules) == lock.ReleaseLaterVersion {
 			sim.checks.stats.ListsUnderRules4++
 		}
 		sim.listChosen()

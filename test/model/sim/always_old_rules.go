@@ -7,10 +7,11 @@ import (
 
 // alwaysOldRules: nothing of the new rules is written until every member has had the
 // new program for the upgrade delay. The first entry of a log needs no delay. With Params.SwitchAtOnce,
-// they are written exactly when the new program first leads.
+// lock.OldestLedVersion comes before them, exactly when the new program first leads.
 type alwaysOldRules struct {
 	newSince map[consensus.NodeID]Time // when each member first ran the new program
-	written  bool
+	newest   uint32                    // of the rules that have been written
+	written  bool                      // the old program does not know them
 	// allowLists says that rules 4 or later have been written, which may be the old ones.
 	allowLists bool
 }
@@ -20,7 +21,7 @@ func (a *alwaysOldRules) started(h *host) {
 	if a.newSince == nil {
 		a.newSince = map[consensus.NodeID]Time{}
 	}
-	if _, ok := a.newSince[h.id]; !ok && h.program.Rules > h.sim.params.OldRules {
+	if _, ok := a.newSince[h.id]; !ok && h.program.Rules > h.sim.params.oldProgramKnows() {
 		a.newSince[h.id] = h.sim.now
 	}
 }
@@ -32,27 +33,32 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 	if h.sim.params.SwitchAtOnce && !h.program.Stay && h.isOwnStart(e) && rules < lock.OldestLedVersion {
 		checkRules.failf("%v runs the new program, and begins to lead under rules %d in slot %d", h, rules, e.Slot)
 	}
-	if a.written || rules <= h.sim.params.OldRules {
+	if rules <= max(a.newest, h.sim.params.OldRules) {
 		return
 	}
 	if h.program.Stay {
 		checkRules.failf("%v activated the new rules in slot %d, although it runs with --stay-on-version", h, e.Slot)
 	}
-	a.written = true
-	var delay Time
-	if e.Slot > 1 && h.sim.params.SwitchAtOnce {
-		h.sim.checks.stats.UpgradesAtOnce++
+	a.newest, a.written = rules, rules > h.sim.params.oldProgramKnows()
+	if !a.written {
+		if e.Slot > 1 {
+			h.sim.checks.stats.UpgradesAtOnce++
+		}
 		return
-	} else if e.Slot > 1 {
+	}
+	var delay Time
+	if e.Slot > 1 {
 		delay = Time(float64(h.sim.params.UpgradeDelay) * (1 - h.sim.params.Drift))
 		h.sim.checks.stats.Upgrades++
-		switch h.sim.params.OldRules {
+		switch h.sim.params.oldProgramKnows() {
 		case lock.ExtendedVersion:
 			h.sim.checks.stats.UpgradesFromRules3++
 		case lock.ReleaseLaterVersion:
 			h.sim.checks.stats.UpgradesFromRules4++
 		case lock.JobsVersion:
 			h.sim.checks.stats.UpgradesFromRules5++
+		case lock.StampsVersion:
+			h.sim.checks.stats.UpgradesFromRules6++
 		}
 	}
 	list := h.node.List()
@@ -84,7 +90,7 @@ func rulesOf(e *consensus.Entry) uint32 {
 // stuckUpgrade says what a switch waits for though all members run the new program.
 func stuckUpgrade(sim *Simulation) *Failure {
 	for _, h := range sim.members() {
-		if h.program.Rules == sim.params.OldRules || h.program.Stay {
+		if h.program.Rules == sim.params.oldProgramKnows() || h.program.Stay {
 			return nil
 		}
 	}

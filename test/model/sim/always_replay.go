@@ -47,6 +47,7 @@ func (a *alwaysReplay) replay(sim *Simulation, e *consensus.Chosen) []lockmodel.
 		return nil
 	}
 	a.entry = *e
+	sim.checks.deadGrants.entry(e)
 	sim.checks.order.entry(sim, e, rulesOf(&consensus.Entry{Kind: e.Kind, Payload: e.Payload}))
 	if e.Kind == consensus.KindLeaderStart {
 		s, err := lock.DecodeSettings(e.Payload)

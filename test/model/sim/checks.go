@@ -27,6 +27,7 @@ type checks struct {
 	notified    alwaysNotified
 	order       alwaysQueueOrder
 	ghosts      alwaysNoGhosts
+	deadGrants  alwaysNoDeadGrants
 	listed      alwaysListed
 	votes       alwaysDurableBeforeSend
 	undelivered alwaysUndeliveredReleased
@@ -54,7 +55,7 @@ func (c *checks) newLog() {
 	c.log, c.counts, c.members, c.asked = alwaysAgreement{}, alwaysEffective{}, alwaysMembers{}, alwaysAsked{}
 	c.digests, c.ghosts, c.votes, c.clock = alwaysEqualDigests{}, alwaysNoGhosts{}, alwaysDurableBeforeSend{}, alwaysLogTime{}
 	c.lists = alwaysLists{proposedStores: map[consensus.StoreID]bool{}}
-	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}, ended: alwaysEnded{until: map[uint64]Time{}}}
+	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}, grants: map[uint64]*grant{}, ended: alwaysEnded{until: map[uint64]Time{}}}
 	c.replay = alwaysReplay{conns: map[consensus.Ballot]map[lock.Conn]*session{}, model: lockmodel.New(lock.TimeoutsPerEntry)}
 	c.replay.model.Watch = c.step
 	if !c.tokens.begun { // the seed of a log that granted nothing binds no successor
@@ -70,6 +71,7 @@ func (c *checks) step(command *lockmodel.Command, outcomes []lockmodel.Outcome) 
 	if command != nil {
 		c.ghosts.logged(c.sim, command)
 	}
+	c.deadGrants.step(command, outcomes)
 	c.order.step(c.sim, command, outcomes)
 }
 
@@ -189,6 +191,7 @@ func (c *checks) table(h *host, installed, first bool) {
 		alwaysMultiKeyAtomic(h)
 	}
 	if first {
+		alwaysAway{}.applied(h)
 		c.listed.applied(h, c.replay.model)
 		c.quotas.applied(h)
 	}

@@ -30,6 +30,7 @@ const (
 	checkQueueOrder    Check = "queue-order"
 	checkGhosts        Check = "ghosts"
 	checkAway          Check = "dead-waiters"
+	checkDeadGrants    Check = "dead-grants"
 	checkKnownOutcomes Check = "known-outcomes"
 	checkListings      Check = "listings"
 	checkInspects      Check = "inspects"
@@ -70,7 +71,7 @@ var Checks = append([]Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
-	checkLimits, checkQueueOrder, checkGhosts, checkAway, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
+	checkLimits, checkQueueOrder, checkGhosts, checkAway, checkDeadGrants, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }, loadChecks...)
 

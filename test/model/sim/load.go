@@ -61,6 +61,7 @@ type loadRun struct {
 	gateway    *loadConn              // the connection that all HTTP callers share
 	tenants    map[string]*loadTenant // by the secret's name
 	holders    []*holder
+	watched    *absence // waits for the proposal of its disconnect
 	starts     []func() // each starts a client, once the holders have their locks
 	finally    []func() // each checks a client at the end of the run
 	lastNumber uint64   // see newNumber

@@ -24,12 +24,12 @@ type Params struct {
 	Limits                     consensus.Limits
 
 	UpgradeDelay Time   // 0: there is only the new program, whose rules are those of Settings
-	OldRules     uint32 // the newest that the old program knows
+	OldRules     uint32 // those under which the old program runs
 	NewProgramAt Time   // no process runs the new program earlier
 	// StayOnOldRules says that the new program runs with --stay-on-version.
 	StayOnOldRules bool
 	// SwitchAtOnce says that the new program leaves OldRules with its first entry as a leader, as ticketd does with
-	// all rules before lock.OldestLedVersion. The old program then knows the new rules, and only stays on OldRules.
+	// all rules before lock.OldestLedVersion. The old program then knows that version, and only stays on OldRules.
 	SwitchAtOnce bool
 
 	SnapshotBytes      uint64

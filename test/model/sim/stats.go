@@ -19,17 +19,16 @@ type Stats struct {
 	Vanished                        int // clients that left without closing
 	CutOff                          int // clients that did not read
 
-	Shared, AtLimit                    int // locks held beside others; of these, the last that fitted
-	ReaderBursts                       int // of more readers than one entry grants
-	Repeats, BadRepeats                int // that were answered
-	Regranted                          int // repeats of a request whose grant was lost
-	OvertakenTries                     int // logged after a later try or the withdrawal
-	Withdrawals, CrossedGrants         int // answered; grants that came after one was sent
-	ResumedByOwner, ResumedByRepeat    int // positions in a queue
-	GrantedAfterResuming               int
-	ResumedAfterBreak, PassedWhileAway int // waiters whose connection had ended, in the same term
-	KilledCalls                        int // that were neither repeated nor withdrawn
-	Forced                             int // releases by an operator
+	Shared, AtLimit                 int // locks held beside others; of these, the last that fitted
+	ReaderBursts                    int // of more readers than one entry grants
+	Repeats, BadRepeats             int // that were answered
+	Regranted                       int // repeats of a request whose grant was lost
+	OvertakenTries                  int // logged after a later try or the withdrawal
+	Withdrawals, CrossedGrants      int // answered; grants that came after one was sent
+	ResumedByOwner, ResumedByRepeat int // positions in a queue
+	GrantedAfterResuming            int
+	KilledCalls                     int // that were neither repeated nor withdrawn
+	Forced                          int // releases by an operator
 
 	HeavyBursts, SupersededWhileHeld int
 	OverQuota                        int // acquires that were refused for it
@@ -54,6 +53,13 @@ type Stats struct {
 	KeptByDetached int // acquires that began to wait behind a detached waiter for several keys
 	EndedRefused   int // retries of a waiter that another call with its holder ID had ended
 
+	SentAway                           int // waiters
+	ResumedAfterBreak, PassedWhileAway int // of these: repeated in time; their turn came
+	AwayTimeOver, AwayIntoGrace        int // their time ended; it did so in a grace period
+	Returned, ReturnedAfterRevoke      int // retries of a waiter that was gone; of a grant that was given back
+	ReturnsSuperseded                  int // retries that met a later call with their holder ID
+	GoneReleasedByID                   int // waiters
+
 	Deferrals int // rounds that left routine renewals or acquires for a later entry
 
 	Overslept               int // leaders that woke up after another had taken over
@@ -77,6 +83,7 @@ type Stats struct {
 	UpgradesFromRules3          int // of these
 	UpgradesFromRules4          int
 	UpgradesFromRules5          int
+	UpgradesFromRules6          int
 	UpgradesAtOnce              int // other switches, by a leader's first entry
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
@@ -116,6 +123,17 @@ func (s *Stats) countJob(o *op) {
 	count(&s.Conflicts, o.Outcome == history.Conflict)
 	count(&s.RenewalsByID, o.Outcome == history.Kept)
 	count(&s.ReleasesByID, o.Outcome == history.Found)
+}
+
+func (s *Stats) countReturn(superseded, afterRevoke bool) {
+	switch {
+	case superseded:
+		s.ReturnsSuperseded++
+	case afterRevoke:
+		s.ReturnedAfterRevoke++
+	default:
+		s.Returned++
+	}
 }
 
 func (s *Stats) countDropped(m consensus.Member, next consensus.MemberList) {

@@ -1,8 +1,14 @@
 package lock
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
+
+	"ticketing/test/kit/need"
 )
 
 // killedRow returns a table in which the holder of "k", with token 1, has so many waiters on conns connections
@@ -99,5 +105,68 @@ func TestAFullMemoryKeepsTheFrontOfARowUntilItIsOld(t *testing.T) {
 	departAt(departure+departedKeptFor, late)
 	if got := remembered(early, late, 1, 2); fmt.Sprint(got) != "[false true false true]" {
 		t.Errorf("the early and the late newcomer, and the two oldest are remembered: %v", got)
+	}
+}
+
+// The sum covers all outcomes, digests and snapshots. A change of it needs new rules.
+func TestRules7AreUnchanged(t *testing.T) {
+	need.Slow(t)
+	sum := sha256.New()
+	var away, returned, jobs int // after so many entries
+	for seed := range uint64(20) {
+		w := newPinnedWalk(seed)
+		for i := range 240 {
+			e := w.pinnedEntry(i, func(s *Settings) {
+				s.Version, s.ReleaseOnDisconnect = AwayVersion, seed%4 == 0
+				s.MaxKeys *= 4
+				s.MaxWaiters *= 4
+			})
+			if w.IntN(3) == 0 {
+				e.batch = AppendDisconnect(e.batch, Conn(1+w.IntN(w.conns)))
+			}
+			applyAndSum(sum, w.table, e)
+			away += min(1, w.table.waiters.away.Len())
+			jobs += min(1, len(w.table.departed.byJob))
+			if last := w.table.waiters.all.Last; last != 0 && w.table.waiters.At(last).firstArrival != w.table.waiters.At(last).arrival() {
+				returned++
+			}
+		}
+	}
+	if min(away, returned, jobs) < 20 {
+		t.Errorf("a waiter is away after %d entries, has returned after %d, and a job has departed after %d", away, returned, jobs)
+	}
+	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "SUM"; got != want {
+		t.Errorf("the sum is %s, want %s", got, want)
+	}
+}
+
+// Two waiters with one rank would hide each other in their queue, so a restore must refuse them before it sees the digest.
+func TestASnapshotWithARankOrARequestTwiceIsRefused(t *testing.T) {
+	table, kill := killedRow(3, 3)
+	table.Apply(GracePeriod, kill, &discard{})
+	table.Apply(GracePeriod+AwayTime, waitFor(nil, 3, 1, 1), &discard{})
+	// The records of requests 2 and 3 are followed by the live waiter with arrival 4, and request 1 with its first arrival.
+	const number, arrival, firstArrival = 1, 1 + 2*8, 1 + 4*8 + 4 + 2*8
+	for name, c := range map[string]struct {
+		kind  byte
+		at    int
+		value uint64
+		want  string
+	}{
+		"two records with one request":        {recordDeparted, number, 3, "departed waiter"},
+		"two records with one rank":           {recordDeparted, arrival, 3, "departed waiter"},
+		"a record with a future rank":         {recordDeparted, arrival, 6, "departed waiter"},
+		"a record with a waiter's request":    {recordDeparted, number, 1, "twice"},
+		"a record with a waiter's rank":       {recordDeparted, arrival, 4, "broken waiter"},
+		"a returned waiter with a record's":   {recordAbsentWaiter, firstArrival, 2, "broken waiter"},
+		"a returned waiter with a waiter's":   {recordAbsentWaiter, firstArrival, 4, "broken waiter"},
+		"a returned waiter with a later rank": {recordAbsentWaiter, firstArrival, 6, "broken waiter"},
+	} {
+		chunks := records(table)
+		i := slices.IndexFunc(chunks, func(record []byte) bool { return record[0] == c.kind })
+		binary.BigEndian.PutUint64(chunks[i][c.at:], c.value)
+		if _, err := Restore(chunks); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
 	}
 }

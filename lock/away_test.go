@@ -135,7 +135,7 @@ func TestRules7AreUnchanged(t *testing.T) {
 	if min(away, returned, jobs) < 20 {
 		t.Errorf("a waiter is away after %d entries, has returned after %d, and a job has departed after %d", away, returned, jobs)
 	}
-	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "SUM"; got != want {
+	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "2cb61d07c8f1e210fa8757b264d103c4"; got != want {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
 }

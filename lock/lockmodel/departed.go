@@ -69,9 +69,11 @@ func (m *Model) recordOf(c Command) *departedWaiter {
 
 // restoreRank gives an acquire that returns the rank of its record.
 func (m *Model) restoreRank(w *Waiter, d *departedWaiter) {
-	if d.tieBreak == 0 {
-		w.Since = min(d.since, m.now)
-	} else {
+	switch {
+	case w.Since < d.since: // its own stamp is earlier
+	case d.tieBreak == 0:
+		w.Since = d.since
+	default:
 		w.Since, w.tieBreak = d.since, d.tieBreak
 	}
 }

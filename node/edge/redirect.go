@@ -85,6 +85,7 @@ func (e *Edge) sendDeferred() {
 			e.dismiss(c)
 		}
 		c.deferred = notRefused
+		c.probes = 0 // nothing is in flight, and the failure of a request does not say whether it was a probe
 		return true
 	})
 }

@@ -31,11 +31,11 @@ func queuedSince(ops []Op) map[*Op]int64 {
 	return since
 }
 
-// mayPassQueue reports whether the grant o may be the takeover of an expired key in a standalone server, or
-// is for a holder that enters again.
-func (r *Rules) mayPassQueue(o *Op, queued map[*Op]int64) bool {
+// mayPassQueue reports whether the grant o may be the takeover of an expired key in a standalone server, is
+// for a holder that enters again, or may have the position of a lost grant.
+func (k *keyLog) mayPassQueue(o *Op, r *Rules, queued map[*Op]int64) bool {
 	_, waited := queued[o]
-	return o.Pinned || r.TakeOverExpired && !waited
+	return o.Pinned || k.promoted[o] || r.TakeOverExpired && !waited
 }
 
 // unfair finds an acquire that overtook a queued waiter.
@@ -50,7 +50,7 @@ func (k *keyLog) unfair(f *findings, r *Rules, queued map[*Op]int64) {
 		if _, ok := queued[o]; ok && (o.Outcome == Granted || o.Outcome == TimedOut) {
 			waiters = append(waiters, o)
 		}
-		if o.Kind == Acquire && o.Outcome == Granted && !r.mayPassQueue(o, queued) {
+		if o.Kind == Acquire && o.Outcome == Granted && !k.mayPassQueue(o, r, queued) {
 			granted = append(granted, o)
 		}
 	}

@@ -81,6 +81,7 @@ type keyLog struct {
 	disorder int64
 
 	inherited map[*Op]int64 // see firstCall
+	promoted  map[*Op]bool  // see findPromoted
 	stamps    *stampLog     // of the whole history
 	shared    bool          // see shared.go
 	rivals    []rival       // of a shared key, by call
@@ -142,6 +143,7 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 		k.findGhosts(r)
 		slices.SortStableFunc(k.ops, func(a, b *Op) int { return cmp.Compare(a.Call, b.Call) })
 		k.findInherited(r)
+		k.findPromoted(r)
 		k.findReservers(r)
 		if k.shared {
 			k.findRivals(r)

@@ -141,10 +141,11 @@ func linkWaiters(calls []*Op, r *Rules) {
 	}
 	for i, o := range calls {
 		switch {
-		case o.Outcome == Superseded && o.Try > 0: // under rules 6, that may have happened to an earlier try
+		case o.Outcome == Superseded && o.Try > 0: // that may have happened to an earlier try
 			firstTry := calls[slices.IndexFunc(calls, func(try *Op) bool { return try.Request == o.Request })]
 			o.baseless = !slices.ContainsFunc(calls, func(other *Op) bool {
-				return contends(other) && other.Request != o.Request && other.Call <= o.Return && r.decided(other) >= firstTry.Call
+				takesOver := other.Kind == Acquire || other.Kind == FindByID // even a single try, once the waiter has departed
+				return takesOver && other.Request != o.Request && other.Call <= o.Return && r.decided(other) >= firstTry.Call
 			})
 		case o.Outcome == Superseded:
 			o.baseless = !met[i]

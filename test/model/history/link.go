@@ -119,6 +119,26 @@ func (k *keyLog) findInherited(r *Rules) {
 	}
 }
 
+// findPromoted finds the acquires that may rank before waiters that asked first. The retry of a grant that was given back
+// unseen goes before all who waited for its keys. That is more than its first try had only if this took over an expired
+// key past the queue, or got another key of a pool. A later call with its holder ID may inherit that position.
+func (k *keyLog) findPromoted(r *Rules) {
+	k.promoted = map[*Op]bool{}
+	openUntil := map[holder]int64{} // of the promoted acquires
+	for _, o := range k.ops {
+		if o.Kind != Acquire {
+			continue
+		}
+		until, hasID := openUntil[o.holder()]
+		if o.Try > 0 && (r.TakeOverExpired || len(o.namedKeys()) > o.takes()) || hasID && o.Call <= until {
+			k.promoted[o] = true
+			if o.Holder != "" && !o.hasReceipt() {
+				openUntil[o.holder()] = max(until, r.decided(o))
+			}
+		}
+	}
+}
+
 // arrival returns the earliest time that can count for the position of o in the queue.
 func (k *keyLog) arrival(o *Op) int64 {
 	if stamp := k.stamps.rangeOf(o).lowest; stamp != noStamp {

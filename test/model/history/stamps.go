@@ -110,7 +110,7 @@ func (k *keyLog) passedStamp(w *Op, f *findings, r *Rules, queued map[*Op]int64)
 			continue // it may have had the key by then
 		}
 		since := min(k.stamps.rangeOf(o).lowest, k.stamps.reachedBefore(k.firstCall(o)))
-		if since > stamp && !r.mayPassQueue(o, queued) {
+		if since > stamp && !k.mayPassQueue(o, r, queued) {
 			f.add(Fair, k.name, "%v overtook %v, which was queued with an earlier stamp", o, w)
 		}
 	}

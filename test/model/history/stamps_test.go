@@ -76,3 +76,33 @@ func TestARetryMayLearnThatItsWaiterHasEnded(t *testing.T) {
 	explained(t)("after a release by its ID", calm, retried+"0.5 0.6 2 a O/j = N")
 	refuseAll(t, calm, []wrongStory{{"without another call", history.Answers, retried}})
 }
+
+func TestARetryMayMeetALaterTryWithItsID(t *testing.T) {
+	explained(t)("that has got the key", calm, aHeld+`
+		0.2 0.3 1 a S/9/9/1/1/0/1/j = ?
+		1.0 1.1 8 a R/8             = R
+		2.0 2.1 2 a S/0/9/1/2/0/1/j = G 10 a 9
+		3.0 3.1 3 a S/6/9/1/1/1/1/j = superseded`)
+}
+
+func TestTheRetryOfALostGrantMayPassEarlierWaiters(t *testing.T) {
+	// Connection 2 waits before the first try is sent, and the retry is known to have waited too.
+	story := func(first, retry string) string {
+		return aHeld + `
+			0.2 4.1 2 a A/9/9 = A 13
+			0.3 0.4 2 z R/99  = N
+			1.0 1.1 1 ` + first + ` = ?
+			2.0 3.1 3 ` + retry + `
+			2.1 2.2 3 z R/99  = N
+			3.0 3.1 8 a R/8   = R
+			4.0 4.1 3 a R/12  = R
+		`
+	}
+	oneKey := story("a Q/9/9/1/1/0", "a Q/8/9/1/1/1 = A 12")
+	standalone := calm
+	standalone.TakeOverExpired = true
+	explained(t)("in a standalone server", standalone, oneKey)
+	explained(t)("for a pool", calm, "0.0 0.1 9 b A/0/1 = A 9\n 1.5 1.6 9 b A/0/9 = A 11\n"+
+		story("a+b S/9/9/1/1/0/1", "a+b S/8/9/1/1/1/1 = G 12 a 9"))
+	refuseAll(t, calm, []wrongStory{{"for one key in a cluster", history.Fair, oneKey}})
+}

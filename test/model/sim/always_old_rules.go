@@ -21,8 +21,11 @@ func (a *alwaysOldRules) started(h *host) {
 	if a.newSince == nil {
 		a.newSince = map[consensus.NodeID]Time{}
 	}
-	if _, ok := a.newSince[h.id]; !ok && h.program.Rules > h.sim.params.oldProgramKnows() {
+	_, wasNew := a.newSince[h.id]
+	if isNew := h.program.Rules > h.sim.params.oldProgramKnows(); isNew && !wasNew {
 		a.newSince[h.id] = h.sim.now
+	} else if wasNew && !isNew {
+		h.sim.checks.stats.RolledBack++
 	}
 }
 

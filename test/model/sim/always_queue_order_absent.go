@@ -57,9 +57,7 @@ func (a *alwaysQueueOrder) passTime(sim *Simulation) {
 	a.passAway(sim, nil)
 	a.detach(sim, a.graceEnd, func(x *waiter) bool {
 		over := x.away && x.keptUntil <= a.now
-		if over && a.now < a.graceEnd {
-			sim.checks.stats.AwayIntoGrace++
-		} else if over {
+		if over {
 			sim.checks.stats.AwayTimeOver++
 		}
 		return over
@@ -195,7 +193,6 @@ func (a *alwaysQueueOrder) revoked(g *grant) {
 			continue
 		}
 		x.best = earlier(x.best, position{since: justBefore(y.best)})
-		x.worst = later(x.worst, position{since: a.now})
 		if i < len(a.waiters) && a.blocks(y) && slices.Contains(a.holding, g) {
 			x.position.since, x.returnsUntil = min(x.position.since, justBefore(y.position)), lockmodel.Forever
 		}

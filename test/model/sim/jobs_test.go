@@ -45,10 +45,25 @@ func TestRunsThatSwitchToStampsKeepTheirPromises(t *testing.T) {
 	requireSituations(t, seeds, "UpgradesFromRules5")
 }
 
+func TestRunsWithAbsencesKeepTheirPromises(t *testing.T) {
+	need.Slow(t)
+	seeds := seedsWith(need.Size(8, 40), func(p *Params) bool {
+		return p.Absences.Killed > 0 && p.Jobs.ByID > 0 && p.UpgradeDelay == 0 && !p.changesMembers() && !p.mayReleaseOnDisconnect()
+	})
+	requireSituations(t, seeds, "SentAway", "ResumedAfterBreak", "PassedWhileAway", "AwayTimeOver", "DetachedWhileAway",
+		"Returned", "ReturnedAfterRevoke", "ReturnsSuperseded", "GoneReleasedByID")
+}
+
+func TestRunsThatSwitchFromRules6KeepTheirPromises(t *testing.T) {
+	need.Slow(t)
+	seeds := seedsWith(need.Size(3, 20), func(p *Params) bool { return p.OldRules == lock.StampsVersion })
+	requireSituations(t, seeds, "UpgradesFromRules6", "RolledBack", "SentAway")
+}
+
 func TestRunsThatSwitchAtOnceKeepTheirPromises(t *testing.T) {
 	need.Slow(t)
 	seeds := seedsWith(need.Size(4, 40), func(p *Params) bool { return p.SwitchAtOnce })
-	requireSituations(t, seeds, "UpgradesAtOnce")
+	requireSituations(t, seeds, "UpgradesAtOnce", "UpgradesFromRules6")
 }
 
 func TestMembersChangeUnderRules4(t *testing.T) {

@@ -231,6 +231,9 @@ func (sim *Simulation) live() (stuck *Failure) {
 	if at := sim.params.Sharing.ReaderBurstAt; at != 0 && sim.reduction.Requests == 0 {
 		sim.at(max(at, sim.reduction.Idle), sim.sendReaderBurst)
 	}
+	if at := sim.params.Absences.CutEvery; at != 0 {
+		sim.at(max(at, sim.reduction.Idle), sim.keepCutting)
+	}
 	sim.until(sim.params.Duration)
 	sim.heal()
 	if sim.params.changesMembers() {

@@ -55,7 +55,7 @@ type Stats struct {
 
 	SentAway                           int // waiters
 	ResumedAfterBreak, PassedWhileAway int // of these: repeated in time; their turn came
-	AwayTimeOver, AwayIntoGrace        int // their time ended; it did so in a grace period
+	AwayTimeOver, DetachedWhileAway    int // their time ended; the leader changed
 	Returned, ReturnedAfterRevoke      int // retries of a waiter that was gone; of a grant that was given back
 	ReturnsSuperseded                  int // retries that met a later call with their holder ID
 	GoneReleasedByID                   int // waiters
@@ -85,6 +85,7 @@ type Stats struct {
 	UpgradesFromRules5          int
 	UpgradesFromRules6          int
 	UpgradesAtOnce              int // other switches, by a leader's first entry
+	RolledBack                  int // starts of the old program after the new one
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
 

@@ -18,6 +18,9 @@ const (
 	electionTimeoutMax = time.Minute
 )
 
+// upgradeDelay overrides Config.UpgradeDelay. Tests set it with -ldflags -X.
+var upgradeDelay string
+
 // configure checks the flags, reads the files that they name, and fills in the parts of cfg that need no store.
 func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	if err := f.useSecretsDir(f.Cluster != ""); err != nil {
@@ -37,6 +40,11 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	}
 	if err := f.configureProxies(cfg); err != nil {
 		return err
+	}
+	if upgradeDelay != "" {
+		if cfg.UpgradeDelay, err = time.ParseDuration(upgradeDelay); err != nil {
+			panic("BUG: " + err.Error())
+		}
 	}
 	f.copySettings(cfg)
 	cfg.Names = dial.NewNames(cfg.Log.Logger)

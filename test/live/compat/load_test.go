@@ -3,14 +3,13 @@
 package compat
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
-	"os/exec"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"ticketing/client"
@@ -41,18 +40,27 @@ type keySet struct {
 }
 
 func startLoad(d *deployment) *load {
-	const clients, keys, hold = 3, 1, 40 * time.Millisecond
-	t := d.t
-	l := &load{deployment: d, c: d.client(), done: map[string]uint64{}}
-	var err error
-	require.Eventually(t, "the workers to connect", func() bool {
-		l.workers, err = fencing.StartLoad(t.Context(), d.addrs(), clients, keys, hold)
-		return err == nil
-	})
-	t.Cleanup(func() { require.NoError(t, l.workers.Stop()) })
+	l := &load{deployment: d, c: d.client(), workers: startWorkers(d.t, d.addrs()), done: map[string]uint64{}}
 	l.held = l.hold(l.newKey)
 	l.check()
 	return l
+}
+
+func startWorkers(t *testing.T, addrs []string) (workers *fencing.Load) {
+	const clients, keys, hold = 3, 1, 40 * time.Millisecond
+	require.Eventually(t, "the workers to connect", func() bool {
+		var err error
+		workers, err = fencing.StartLoad(t.Context(), addrs, clients, keys, hold)
+		return err == nil
+	})
+	t.Cleanup(func() { require.NoError(t, workers.Stop()) })
+	return workers
+}
+
+func awaitProgress(t *testing.T, workers *fencing.Load) {
+	t.Helper()
+	goal := workers.Writes() + 3
+	require.Eventually(t, "the workers to make progress", func() bool { return workers.Writes() >= goal })
 }
 
 // newKey is for one attempt, since an acquire that fails may still have taken its key.
@@ -155,8 +163,7 @@ func (l *load) checkHistory(n *node) {
 func (l *load) check() {
 	l.t.Helper()
 	l.settle()
-	goal := l.workers.Writes() + 3
-	require.Eventually(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
+	awaitProgress(l.t, l.workers)
 	earlierSet := l.set
 	l.holdAnotherSet()
 	l.share()
@@ -205,50 +212,6 @@ func (l *load) checkHeld(n *node, tokens map[string][]uint64, token uint64, keys
 	for _, key := range keys {
 		if !slices.Contains(tokens[key], token) {
 			l.t.Fatalf("node %d has tokens %d for %s, want %d", n.number, tokens[key], key, token)
-		}
-	}
-}
-
-// ticketFor is a command line of ticket that knows all nodes.
-func (v version) ticketFor(d *deployment, args ...string) *exec.Cmd {
-	cmd := v.ticket(d.t, d.leader().Server, args...)
-	cmd.Env = append(cmd.Env, "TICKET_ADDR="+strings.Join(d.addrs(), ","))
-	return cmd
-}
-
-// holdAndWaitWithTicket has one command keep renewing a lock, and another wait for it. handOver checks that
-// the first has had it all the time, and that the second gets it then.
-func holdAndWaitWithTicket(d *deployment, v version) (handOver func()) {
-	const key = "renewed"
-	t := d.t
-	awaitHolder := func() (lock listedLock) {
-		require.Eventually(t, "a holder of "+key, func() (held bool) {
-			lock, held = listed(d, key)
-			return held
-		})
-		return lock
-	}
-	awaitWaiter := func() {
-		require.Eventually(t, "a waiter for "+key, func() bool {
-			return bytes.Contains(get(t, d.leader().HTTP, "/locks/waiters?key="+key), []byte("the waiter"))
-		})
-	}
-	holder := v.ticketFor(d, "run", key, "--lease", "1m", "--", "cat")
-	input := require.Value(holder.StdinPipe())
-	holderResult := start(t, holder)
-	token := awaitHolder().Token
-	waiterResult := start(t, v.ticketFor(d, "run", key, "--wait", "1h", "--note", "the waiter", "--", "true"))
-	awaitWaiter()
-	return func() {
-		awaitWaiter()
-		if now := awaitHolder().Token; now != token {
-			t.Errorf("%s is held with token %d, and was granted with %d", key, now, token)
-		}
-		require.NoError(t, input.Close())
-		for who, r := range map[string]result{"holder": holderResult(), "waiter": waiterResult()} {
-			if r.end != succeeded {
-				t.Errorf("the %s: %s: %s", who, r.end, r.stderr)
-			}
 		}
 	}
 }

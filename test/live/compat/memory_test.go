@@ -3,7 +3,6 @@
 package compat
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -16,13 +15,15 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/client"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
 
 // briefLease is the --max-lease of a test that keeps no lock, and so wants a short waiting period.
 const briefLease = time.Second
+
+// lastingLease outlasts a change of leader on a busy machine.
+const lastingLease = 10 * time.Second
 
 // memoryCluster has three members with --memory. A deployment cannot run those, because it
 // waits for each node's line "ready", which in memory comes only once a majority runs.
@@ -42,23 +43,38 @@ func newMemoryCluster(t *testing.T, maxLease time.Duration, flags ...string) *me
 func (c *memoryCluster) start(v version, members ...int) {
 	c.t.Helper()
 	for _, member := range members {
-		if c.Running(member) {
-			require.NoError(c.t, c.Stop(member))
-		}
-		c.SetCommand(member, v.server(c.t, c.flags...))
-		require.NoError(c.t, c.Start(member))
+		c.run(v.server(c.t), member)
 	}
 }
+
+func (c *memoryCluster) run(command cluster.Command, member int) {
+	c.t.Helper()
+	if c.Running(member) {
+		require.NoError(c.t, c.Stop(member))
+	}
+	command.Args = append(command.Args, c.flags...)
+	c.SetCommand(member, command)
+	require.NoError(c.t, c.Start(member))
+}
+
+func (c *memoryCluster) addrs() []string { return c.Addrs() }
+
+func (c *memoryCluster) leaderServer() *cluster.Server { return c.server(c.leader()) }
 
 // server has only the addresses of a member.
 func (c *memoryCluster) server(member int) *cluster.Server {
 	return &cluster.Server{Addr: c.Machine(member).Client, HTTP: c.HTTP(member)}
 }
 
-// settle waits until every member has its vote and the newest rules, and the waiting period is over.
-func (c *memoryCluster) settle() {
+// settle waits until every member has its vote and the rules of v, and the waiting period is over.
+func (c *memoryCluster) settle(v version) {
 	c.t.Helper()
-	require.NoError(c.t, c.AwaitSettled(patiently(c.t)))
+	for _, member := range c.Numbers() {
+		require.Eventually(c.t, fmt.Sprintf("node %d to vote under rules %d", member, v.Rules), func() bool {
+			s, err := c.Status(c.t.Context(), member)
+			return err == nil && s.Ready && s.Role != "learner" && int(s.Rules.Active) == v.Rules && s.GrantsInS == 0
+		})
+	}
 }
 
 func (c *memoryCluster) leader() int {
@@ -66,14 +82,6 @@ func (c *memoryCluster) leader() int {
 	leader, err := c.Leader(patiently(c.t))
 	require.NoError(c.t, err)
 	return leader
-}
-
-func (c *memoryCluster) client() *client.Client {
-	c.t.Helper()
-	locks, err := client.Dial(patiently(c.t), c.Addrs())
-	require.NoError(c.t, err)
-	c.t.Cleanup(locks.Close)
-	return locks
 }
 
 // grantAbove waits for a grant, and returns its token. That must be above the last one.
@@ -102,8 +110,8 @@ func (c *memoryCluster) grantAbove(last uint64) (token uint64) {
 func observeClusterInMemory(t *testing.T, v version, f *facts) {
 	c := newMemoryCluster(t, briefLease, "--token-floor", tokenFloor)
 	c.start(v, 1, 2, 3)
-	c.settle()
-	s := c.server(c.leader())
+	c.settle(v)
+	s := c.leaderServer()
 	f.addJSON("whole: GET /status, memory", jsonField(t, get(t, s.HTTP, "/status"), "memory"))
 	f.addMetrics("in memory", linesWith(get(t, s.HTTP, "/metrics"), "ticketd_memory_"))
 	f.addResponse("POST /members/remove?node=3", request(t, s.HTTP, "POST /members/remove?node=3", adminHeader))
@@ -122,7 +130,7 @@ func observeClusterInMemory(t *testing.T, v version, f *facts) {
 
 	require.NoError(t, c.Kill(2))
 	c.start(v, 2, 3)
-	c.settle()
+	c.settle(v)
 	observeFinding(t, v, f, survivor, "locks_lost")
 	memory := jsonField(t, get(t, survivor.HTTP, "/status"), "memory")
 	f.addJSON("after a loss: GET /status, memory", memory)
@@ -133,27 +141,26 @@ func observeClusterInMemory(t *testing.T, v version, f *facts) {
 
 // A member that restarts has forgotten everything. So it gets the locks and its vote from members of the other version.
 func TestRollingUpgradeInMemoryAndBack(t *testing.T) {
-	const lease = 10 * time.Second // it outlasts a change of leader on a busy machine
 	t.Parallel()
-	c := newMemoryCluster(t, lease)
+	c := newMemoryCluster(t, lastingLease)
 	c.start(lastRelease, 1, 2, 3)
-	c.settle()
-	err := c.client().Do(t.Context(), "held", func(ctx context.Context, held *client.Lock) error {
-		last := held.Token()
-		for _, v := range []version{today, lastRelease} {
-			for _, member := range c.Numbers() {
-				t.Logf("node %d changes to %s", member, v)
-				c.start(v, member)
-				c.settle()
-				last = c.grantAbove(last)
-				if err := held.Keep(ctx); err != nil {
-					return fmt.Errorf("after node %d has changed to %s: %w", member, v, err)
-				}
-			}
+	c.settle(lastRelease)
+	workers, handOver := startWorkers(t, c.addrs()), queueWithTicket(t, c, lastRelease, lastingLease)
+	last := c.grantAbove(0)
+	for _, v := range []version{today, lastRelease, today} {
+		for _, member := range c.Numbers() {
+			t.Logf("node %d changes to %s", member, v)
+			c.start(v, member)
+			c.settle(lastRelease)
+			last = c.grantAbove(last)
 		}
-		return nil
-	}, client.WithLease(lease))
-	require.NoError(t, err)
+		awaitProgress(t, workers)
+	}
+	upgrade(t, c)
+	c.settle(today)
+	c.grantAbove(last)
+	awaitProgress(t, workers)
+	handOver()
 }
 
 // Only two machines run, one of each version, so neither can found the cluster or repair it without the other.
@@ -176,8 +183,18 @@ func TestAMachineOfTheOtherVersionCanComeLateToAClusterInMemory(t *testing.T) {
 		c.start(founders, 1, 2)
 		before := c.grantAbove(0)
 		c.start(late, 3)
-		c.settle()
+		c.settle(lastRelease)
 		require.NoError(t, c.Kill(1))
 		c.grantAbove(before) // needs the vote of the late machine
 	})
+}
+
+// Its founders have met no older program, so they need not leave ten minutes for a rollback.
+func TestAClusterInMemorySwitchesWhenItsLastMachineComes(t *testing.T) {
+	t.Parallel()
+	c := newMemoryCluster(t, briefLease)
+	c.start(today, 1, 2)
+	c.grantAbove(0)
+	c.start(today, 3)
+	c.settle(today)
 }

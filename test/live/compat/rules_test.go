@@ -3,8 +3,10 @@
 package compat
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -36,7 +38,7 @@ func startOnOldRules(d *deployment) *load {
 // One member is enough, and --stay-on-version does not hold it back.
 func TestTodaysLeaderEndsOldRulesAndTheReleaseCanStillTakeOver(t *testing.T) {
 	inBothModes(t, lastRelease, func(t *testing.T, d *deployment) {
-		l, handOver := startOnOldRules(d), holdAndWaitWithTicket(d, lastRelease)
+		l, handOver := startOnOldRules(d), queueWithTicket(t, d, lastRelease, time.Minute)
 		upgraded := d.nodes[0]
 		upgraded.start(today.server(t, "--stay-on-version"))
 		d.elect(upgraded)
@@ -53,9 +55,13 @@ func TestTodaysLeaderEndsOldRulesAndTheReleaseCanStillTakeOver(t *testing.T) {
 func TestTodaysTicketSwitchesTheRulesOfTheRelease(t *testing.T) {
 	inBothModes(t, lastRelease, func(t *testing.T, d *deployment) {
 		l := startOnOldRules(d)
-		require.Eventually(t, "ticket upgrade to succeed", func() bool {
-			return run(t, today.ticket(t, d.leader().Server, "upgrade")).end == succeeded
-		})
+		for _, line := range []string{"acquire a --take 1", "acquire a --holder-id j --lease 1m", "renew a --holder-id j --lease 1m", "release a --holder-id j"} {
+			require.Eventually(t, "ticket "+line+" to advise the switch, and to say that it is final", func() bool {
+				r := run(t, today.ticketFor(t, d, strings.Fields(line)...))
+				return r.end == "exit status 75" && bytes.Contains(r.stderr, []byte("`ticket upgrade`; a switch to new rules is final"))
+			})
+		}
+		upgrade(t, d)
 		d.awaitRules(lastRelease.Rules)
 		l.check()
 	})
@@ -66,7 +72,7 @@ func TestTheReleaseCanTakeOverANewStoreThatStaysOnItsVersion(t *testing.T) {
 		for i, n := range d.nodes {
 			n.start(today.server(t, fmt.Sprint("--stay-on-version=", i == 0))) // one member is enough
 		}
-		d.settle()
+		d.awaitRules(lastRelease.Rules)
 		l := startLoad(d)
 		d.startAll(lastRelease.server(t))
 		l.check()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/lock"
 	"ticketing/test/kit/need"
 )
 
@@ -207,21 +208,80 @@ func (b *balanced) checkClients() {
 	}
 }
 
-func TestProxiesHAProxy(t *testing.T) {
+// newBehindHAProxy also sets up the user's shell.
+func newBehindHAProxy(t *testing.T) *balanced {
 	need.Program(t, "haproxy")
 	b := newBalanced(t)
 	blocks := b.blocks["HAProxy"]
 	b.configure("/etc/haproxy/haproxy.cfg", blocks[0], blocks[2])
-	b.balancer.run(root, "%s haproxy -f /etc/haproxy/haproxy.cfg >$SITE/haproxy.log 2>&1 &", favoured)
+	b.startHAProxy()
+	b.follow(blocks[1])
+	return b
+}
+
+func (b *balanced) startHAProxy() {
+	b.balancer.run(root, "rm -f $SITE/haproxy.log; %s haproxy -f /etc/haproxy/haproxy.cfg >$SITE/haproxy.log 2>&1 & echo $! >/run/haproxy.pid", favoured)
 	b.await("HAProxy to find the leader", func() bool { // at first it takes all members to be up
 		log, _ := os.ReadFile(b.dir + "/haproxy.log")
 		return strings.Count(string(log), "Server web/") >= len(memberHosts)-1
 	})
-	b.follow(blocks[1])
+}
+
+func TestProxiesHAProxy(t *testing.T) {
+	b := newBehindHAProxy(t)
 	b.checkHTTP("passed-through", "https://locks.example:5280", "https://locks.example:5280")
 	b.checkHTTP("decrypted", "https://locks.example", "https://locks.example")
 	b.checkPage("https://locks.example/")
 	b.checkClients()
+}
+
+func TestProxiesARestartOfHAProxyCostsWaitersAtMostOneTurn(t *testing.T) {
+	b := newBehindHAProxy(t)
+	time.Sleep(time.Duration(lock.GracePeriod)) // until then, the leader would keep all positions anyway
+	// A frozen proxy takes the first waiter's grant with it. A dead one has ended all connections before the release.
+	for _, signal := range []string{"STOP", "KILL"} {
+		b.checkOrderAcrossRestart(signal)
+	}
+}
+
+// checkOrderAcrossRestart releases a key between a signal to HAProxy and its restart.
+func (b *balanced) checkOrderAcrossRestart(signal string) {
+	const waiters = 40
+	key, leader := "queue-"+signal, b.leader()
+	ask := func(route string) string { // past the proxy
+		return b.machine(leader).run(root, `cd $SITE/ticketd-secrets; curl -fsS --cacert clients/ca.crt --resolve %s:5280:%s \
+			-H "Authorization: Bearer $(cat a.example/admin-secret)" -H 'Ticketd-Admin: 1' https://%[1]s:5280%[3]s`, sharedName, addressOf(leader), route)
+	}
+	queue := func() (list []api.Waiter) {
+		b.must(json.Unmarshal([]byte(ask("/locks/waiters?key="+key)), &list))
+		return list
+	}
+	b.user.run(root, "%sticket acquire %s --lease 1h", b.shell, key)
+	for i := range waiters {
+		b.user.run(root, `%sticket run %s --wait 1h -- sh -c 'echo %d >>%[2]s; until [ -e %[2]s.go ]; do sleep 0.1; done' >>$SITE/waiters.log 2>&1 &`, b.shell, key, i)
+		b.await("the waiter to queue", func() bool { return len(queue()) == i+1 })
+	}
+
+	b.balancer.run(root, "kill -%s $(cat /run/haproxy.pid)", signal)
+	ask("/locks/release?key=" + key + " -X POST")
+	b.balancer.run(root, "pid=$(cat /run/haproxy.pid); while kill -KILL $pid 2>/dev/null; do sleep 0.01; done")
+	b.startHAProxy()
+
+	// Whoever is back first gets the free key. Its turn lasts until all others are back.
+	b.await("the others to return", func() bool {
+		list, live := queue(), strings.Fields(b.user.run(root, "ss -Htn state established"))
+		return len(list) == waiters-1 && !slices.ContainsFunc(list, func(w api.Waiter) bool { return !slices.Contains(live, w.Address) })
+	})
+	b.user.run(root, "touch /run/%s.go", key)
+	var order []int
+	b.await("all turns", func() bool {
+		b.must(json.Unmarshal([]byte("["+b.user.run(root, "touch /run/%s; paste -sd, /run/%[1]s", key)+"]"), &order))
+		return len(order) == waiters
+	})
+	b.t.Logf("after SIG%s, the order is %v", signal, order)
+	if !slices.IsSorted(order[1:]) {
+		b.t.Error("more than the first turn is out of order")
+	}
 }
 
 func TestProxiesNginx(t *testing.T) {

@@ -37,8 +37,14 @@ func (a *archive) file(extension string) string {
 	return filepath.Join("testdata", a.release, a.kind+extension)
 }
 
-func readArchives(t *testing.T) (all []*archive) {
-	for _, file := range require.Value(filepath.Glob("testdata/[0-9]*/*.zip")) {
+// These are patterns for folders of testdata.
+const (
+	anyRelease = "[0-9]*"
+	unreleased = "unreleased"
+)
+
+func readArchives(t *testing.T, folder string) (all []*archive) {
+	for _, file := range require.Value(filepath.Glob("testdata/" + folder + "/*.zip")) {
 		a := &archive{release: filepath.Base(filepath.Dir(file)), kind: strings.TrimSuffix(filepath.Base(file), ".zip")}
 		text, err := os.ReadFile(a.file(".txt"))
 		require.NoError(t, err)

@@ -16,30 +16,42 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/internal/api"
+	"ticketing/lock"
 	"ticketing/storage"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
 
-var record = flag.Bool("record", false, "archive the kinds of store that the last release lacks")
+var record = flag.Bool("record", false, "write archives; see doc.go")
 
 // recordMissing never replaces an archive, so that a promise cannot be lost by recording again.
 func recordMissing(t *testing.T) {
 	for name := range kinds {
 		a := &archive{release: cluster.LastRelease.Name, kind: name, rules: cluster.LastRelease.Rules}
 		if _, err := os.Stat(a.file(".zip")); err != nil {
-			t.Run(name, a.record)
+			t.Run(name, func(t *testing.T) {
+				a.record(t, cluster.LastRelease.Program(t, "ticketd"), "commit "+cluster.LastRelease.Commit[:7])
+			})
 		}
 	}
 }
 
-func (a *archive) record(t *testing.T) {
+// recordUnreleased replaces its archives, since rules may be mended until they are released.
+func recordUnreleased(t *testing.T) {
+	for _, name := range unreleasedKinds {
+		a := &archive{release: unreleased, kind: name, rules: int(lock.Version)}
+		t.Run(name, func(t *testing.T) { a.record(t, today(t), "the working tree") })
+	}
+}
+
+func (a *archive) record(t *testing.T, program, source string) {
 	const rareElections = "--election-timeout=2s" // the requests here are not repeated
 	a.host = fmt.Sprintf("127.82.%d.%d", rand.IntN(256), 1+rand.IntN(254))
-	s := newSite(t, a.host, cluster.LastRelease.Program(t, "ticketd"))
-	s.flags = []string{rareElections, floorFlag}
+	s := newSite(t, a.host, program)
+	s.flags, s.rules = []string{rareElections, floorFlag}, a.rules
 	kinds[a.kind].write(s)
 	s.kill(s.nodes...)
 	zipped, draft := s.zip(), filepath.Join(t.TempDir(), "draft.zip")
@@ -54,12 +66,15 @@ func (a *archive) record(t *testing.T) {
 		if !strings.Contains(strings.Join(a.waiters, "\n"), "snapshot/reserved") {
 			t.Fatal("the waiters of the snapshot have lapsed, so try again on a quieter machine")
 		}
+		if s.hasAbsences() {
+			s.wantReadersInOrder(a.answers)
+		}
 		s.unpack(draft)
 		s.wantSnapshotBetweenParts()
 	}
 
 	text := strings.Join([]string{
-		"# What commit " + cluster.LastRelease.Commit[:7] + " found in " + a.kind + ".zip. Do not edit.",
+		"# What " + source + " found in " + a.kind + ".zip. Do not edit.",
 		fmt.Sprintf(headFormat, a.host, a.rules),
 		strings.Join(a.table, "\n"), strings.Join(a.waiters, "\n"), strings.Join(a.answers, "\n"),
 	}, "\n\n")
@@ -78,9 +93,18 @@ func (s *site) zip() []byte {
 
 // fill puts every sort of lock and waiter into a snapshot, and again into the log after it.
 func (s *site) fill() {
+	// The table forgets the ended job of queueJobs after 10 s, so most of the padding comes before that.
+	s.dial().pad(100_000)
+	if s.hasAbsences() {
+		time.Sleep(time.Duration(lock.GracePeriod)) // until then, a disconnect detaches its waiters
+	}
 	s.queueJobs("snapshot")
 	s.fillPart("snapshot")
-	s.snapshot()
+	if s.hasAbsences() {
+		s.snapshotWithAbsent()
+	} else {
+		s.snapshot(func() {})
+	}
 	for range 2 { // the second start lets the engine delete its files with the padding
 		s.kill(s.nodes...)
 		startAll(s)
@@ -94,8 +118,20 @@ func (s *site) fill() {
 	s.filled = true
 }
 
-// snapshot pads the log with releases of a free key, until every node has taken a snapshot.
-func (s *site) snapshot() {
+const paddingBatch = 500
+
+// pad adds releases of a free key to the log.
+func (w *wire) pad(releases int) {
+	for range releases / paddingBatch {
+		w.send(strings.Repeat(release(1, strings.Repeat("0", 128)), paddingBatch))
+		for range paddingBatch {
+			w.expect("N")
+		}
+	}
+}
+
+// snapshot pads the log until every node has taken a snapshot.
+func (s *site) snapshot(meanwhile func()) {
 	count := func(n *node) string {
 		_, metrics := s.ask(n, "GET /metrics")
 		return string(regexp.MustCompile(`ticketd_snapshot_duration_seconds_count \d+`).Find(metrics))
@@ -104,13 +140,10 @@ func (s *site) snapshot() {
 	for _, n := range s.nodes {
 		before[n] = count(n)
 	}
-	const batch = 500
 	w := s.dial()
 	require.Eventually(s.t, "the snapshots", func() bool {
-		w.send(strings.Repeat(release(1, strings.Repeat("0", 128)), batch))
-		for range batch {
-			w.expect("N")
-		}
+		meanwhile()
+		w.pad(4 * paddingBatch)
 		return !slices.ContainsFunc(s.nodes, func(n *node) bool { return count(n) == before[n] })
 	})
 }
@@ -125,8 +158,12 @@ func (s *site) wantSnapshotBetweenParts() {
 	store, _, chunks, err := storage.Open(dir, options)
 	require.NoError(s.t, err)
 	require.NoError(s.t, store.Close())
-	if snapshot := bytes.Join(chunks, nil); !bytes.Contains(snapshot, []byte("snapshot/held")) || bytes.Contains(snapshot, []byte("log/held")) {
+	snapshot := bytes.Join(chunks, nil)
+	if !bytes.Contains(snapshot, []byte("snapshot/held")) || bytes.Contains(snapshot, []byte("log/held")) {
 		s.t.Fatal("the snapshot does not lie between the parts")
+	}
+	if s.hasAbsences() {
+		s.wantAbsentIn(snapshot)
 	}
 }
 
@@ -253,6 +290,9 @@ func (s *site) questions() (lines []string) {
 		add(part+": find a pinned grant", findByHolder(number+310, "deploy", part+"/staging"))
 		add(part+": another number of keys", acquireForJob(number+320, 0, 1, "training", devices(part)...))
 		add(part+": enter again", acquireForJob(number+330, 0, 2, "training", devices(part)...))
+		if s.hasAbsences() {
+			askAboutAbsent(add, part, tokens[part+"/queue"])
+		}
 		lines = append(lines, fmt.Sprintf("%s: the tokens of an abandoned call [POST /acquire?key=%[1]s/called&abandoned=%s]", part, callID(part)))
 	}
 	return lines

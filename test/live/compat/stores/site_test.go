@@ -36,6 +36,7 @@ type site struct {
 	secret  string   // the file with the cluster secret
 	nodes   []*node
 	opened  time.Time // when the servers were first started on an archive
+	rules   int       // of the stores that the recorder makes
 	filled  bool      // the recorder has made locks and waiters
 }
 

@@ -28,7 +28,7 @@ func TestEveryReleaseIsArchived(t *testing.T) {
 		recordMissing(t)
 	}
 	archived := map[string][]string{}
-	for _, a := range readArchives(t) {
+	for _, a := range readArchives(t, anyRelease) {
 		archived[a.release] = append(archived[a.release], a.kind)
 	}
 	if got, want := archived[cluster.LastRelease.Name], slices.Sorted(maps.Keys(kinds)); !slices.Equal(got, want) {
@@ -47,8 +47,29 @@ func TestEveryReleaseIsArchived(t *testing.T) {
 	}
 }
 
+var unreleasedKinds = []string{"members", "standalone"}
+
+func TestUnreleasedRulesAreArchived(t *testing.T) {
+	if *record {
+		recordUnreleased(t)
+	}
+	var got, want []string
+	for _, a := range readArchives(t, unreleased) {
+		got = append(got, fmt.Sprint(a.kind, " with rules ", a.rules))
+	}
+	if int(lock.Version) > cluster.LastRelease.Rules {
+		for _, kind := range unreleasedKinds {
+			want = append(want, fmt.Sprint(kind, " with rules ", lock.Version))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("testdata/%s has %q, want %q; see doc.go", unreleased, got, want)
+	}
+}
+
 func TestEveryArchiveOpensWhole(t *testing.T) {
-	forEachArchive(t, today(t), func(s *site, a *archive) (mishap string) {
+	archives := append(readArchives(t, anyRelease), readArchives(t, unreleased)...)
+	forEachArchive(t, archives, today(t), func(s *site, a *archive) (mishap string) {
 		if mishap := s.open(a); mishap != "" {
 			return mishap
 		}
@@ -67,7 +88,7 @@ func TestEveryArchiveOpensWhole(t *testing.T) {
 
 func TestTheLastReleaseRollsToTodayAndBackOnEveryArchive(t *testing.T) {
 	last, today := cluster.LastRelease.Program(t, "ticketd"), today(t)
-	forEachArchive(t, last, func(s *site, a *archive) (mishap string) {
+	forEachArchive(t, readArchives(t, anyRelease), last, func(s *site, a *archive) (mishap string) {
 		if mishap := s.open(a); mishap != "" {
 			return mishap
 		}
@@ -86,9 +107,9 @@ func TestTheLastReleaseRollsToTodayAndBackOnEveryArchive(t *testing.T) {
 
 // forEachArchive runs test on fresh copies of each archive. A mishap is a difference that a stalled machine can
 // cause, so test may repeat it twice.
-func forEachArchive(t *testing.T, program string, test func(*site, *archive) (mishap string)) {
+func forEachArchive(t *testing.T, archives []*archive, program string, test func(*site, *archive) (mishap string)) {
 	t.Parallel()
-	for _, a := range readArchives(t) {
+	for _, a := range archives {
 		t.Run(a.release+"/"+a.kind, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, a.host, program)

@@ -40,7 +40,7 @@ func (m *Model) rememberRevoked(g *Grant) {
 
 func (m *Model) addDeparted(d *departedWaiter) {
 	m.supersedeDeparted(d.holder, d.key)
-	if len(m.departed) == 4*m.perEntry {
+	if m.departedFull() {
 		if m.now < m.departed[0].at+departedKeptFor {
 			return
 		}
@@ -48,6 +48,8 @@ func (m *Model) addDeparted(d *departedWaiter) {
 	}
 	m.departed = append(m.departed, d)
 }
+
+func (m *Model) departedFull() bool { return len(m.departed) == 4*m.perEntry }
 
 // supersedeDeparted supersedes the record with a holder ID and a first key, if there is one.
 func (m *Model) supersedeDeparted(holder [16]byte, key string) {

@@ -25,10 +25,13 @@ const jobCalls = `
 // Random logs may miss a short sequence, so this test tries them all.
 func TestEveryOrderOfAFewJobs(t *testing.T) {
 	calls := parseBatch(t, jobCalls)
-	for _, text := range []string{"start strict tie rules=5", "start lazy rules=5 keys=2 waiters=4", "start strict rules=6"} {
+	for _, text := range []string{"start strict tie rules=5", "start lazy rules=5 keys=2 waiters=4", "start strict rules=6", "start strict rules=7"} {
 		settings := parseSettings(t, text)
 		seen := map[string]bool{}
 		logs := [][]step{{{start: &settings}}}
+		if settings.Version >= awayVersion { // a disconnect sends a waiter away only after the grace period
+			logs[0] = append(logs[0], step{now: gracePeriod, batch: parseBatch(t, "Q c3 o8 w0 l9000 n1 y0 a+b")})
+		}
 		for range need.SizeUnlessShort(3, 6) {
 			var longer [][]step
 			for _, log := range logs {
@@ -105,7 +108,14 @@ func (r *referee) stateText() string {
 		fmt.Fprintln(&b, g.Owner, g.Keys, g.Conn, left(g.Deadline), g.Done, g.Pinned, g.superseded)
 	}
 	for _, w := range m.waiters {
-		fmt.Fprintln(&b, w.Owner, left(w.Until), w.Detached)
+		fmt.Fprintln(&b, w.Owner, left(w.Until), w.Detached, w.Away, left(w.awayUntil))
+	}
+	for _, w := range slices.SortedFunc(slices.Values(m.waiters), byRank) {
+		fmt.Fprintln(&b, w.Owner)
+	}
+	for _, d := range m.departed {
+		ahead := filter(m.waiters, func(w *Waiter) bool { return byRank(w, &Waiter{Since: d.since, tieBreak: d.tieBreak}) < 0 })
+		fmt.Fprintln(&b, d.number, d.key, len(ahead))
 	}
 	for _, i := range r.validReceipts() {
 		fmt.Fprintln(&b, i.Owner, i.Receipt.Keys, left(i.until))

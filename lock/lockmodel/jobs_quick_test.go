@@ -86,6 +86,7 @@ func FuzzTableAgreesWithModel(f *testing.F) {
 	f.Fuzz(func(t *testing.T, seed uint64, steering []byte) {
 		c := jobsContest()
 		c.stamps = seed%2 == 1
+		c.away = seed%4 == 3
 		g := newGenerator(seed, c)
 		g.rng = rand.New(&steeredSource{rand.NewPCG(seed, 1), steering})
 		if log, difference := c.follow(g); difference != "" {
@@ -94,10 +95,11 @@ func FuzzTableAgreesWithModel(f *testing.F) {
 	})
 }
 
-// playWithSmallBounds plays a random log of jobs and one with stamps on the model, in entries that often leave work over.
+// playWithSmallBounds plays a random log of jobs, one with stamps and one with gone waiters on the model, in entries that often leave work over.
 func playWithSmallBounds(seed uint64) {
-	for _, stamps := range []bool{false, true} {
-		contest{perEntry: 2 + int(seed%2)*2, jobs: true, stamps: stamps, reached: tally{}}.playAlone(seed)
+	for _, c := range []contest{{}, {stamps: true}, {stamps: true, away: true}} {
+		c.perEntry, c.jobs, c.reached = 2+int(seed%2)*2, true, tally{}
+		c.playAlone(seed)
 	}
 }
 

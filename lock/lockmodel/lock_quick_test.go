@@ -91,7 +91,7 @@ func TestDigestTellsStatesApart(t *testing.T) {
 	need.Slow(t)
 	first := need.Seed(t)
 	for seed := first; seed < first+need.Size[uint64](40, 400); seed++ {
-		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0, stamps: seed%8 == 0})
+		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0, stamps: seed%8 == 0, away: seed%16 == 0})
 		var log []step
 		for s, ok := g.next(); ok; s, ok = g.next() {
 			log = append(log, s)
@@ -176,6 +176,12 @@ func stateText(m *Model) string {
 		text += fmt.Sprintf("; %v c%d o%d l%d n%d y%d until %d %v", w.Keys, w.Conn, w.Owner, w.Lease, w.Limit, w.Try, w.Until, w.Label)
 		text += fmt.Sprintf(" %t %x %t %x k%d", w.Detailed, w.CallID, w.Op == JobRequest, w.Holder, w.Take)
 		text += fmt.Sprint(" since ", w.rankedSince())
+		if w.Away {
+			text += fmt.Sprint(" away until ", w.awayUntil)
+		}
+		if hasReturned(w) {
+			text += fmt.Sprint(" returned as ", w.tieBreak)
+		}
 	}
-	return text + fmt.Sprint("\nended ", m.ended)
+	return text + fmt.Sprint("\nended ", m.ended, "\ndeparted ", copies(m.departed))
 }

@@ -2,6 +2,7 @@ package lockmodel
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -17,23 +18,42 @@ func (e *event) arrivedAt() uint64 {
 	return min(cmp.Or(e.command.Stamp, Forever), e.model.now)
 }
 
-// noteArrivals gives a new waiter the time of the one that it continues, or else its own.
+// turn is a position among all waiters.
+type turn struct {
+	at    uint64 // when the job has arrived
+	order uint64 // among those of that time
+}
+
+func (t turn) compare(other turn) int {
+	return cmp.Or(cmp.Compare(t.at, other.at), cmp.Compare(t.order, other.order))
+}
+
+// noteArrivals gives a new waiter the turn of the one that it continues, or else its own.
 func (r *referee) noteArrivals() {
 	for _, w := range r.model.waiters {
-		if _, known := r.arrived[w.Arrival]; !known {
-			r.arrived[w.Arrival] = r.arrivedAt()
+		if _, known := r.arrived[w.Arrival]; known {
+			continue
+		}
+		r.arrived[w.Arrival] = turn{r.arrivedAt(), w.Arrival}
+		if a := r.returning(); a != nil {
+			if former := a.resumed(r.arrivedAt(), w.Arrival); !a.unsure || former == (turn{w.Since, w.tieBreak}) {
+				r.arrived[w.Arrival] = former
+			}
 		}
 	}
 }
 
 // inTurn returns waiters in the order in which they are to be served.
 func (r *referee) inTurn(waiters []*Waiter) []*Waiter {
-	return slices.SortedStableFunc(slices.Values(waiters), func(a, b *Waiter) int { return cmp.Compare(r.arrived[a.Arrival], r.arrived[b.Arrival]) })
+	return slices.SortedStableFunc(slices.Values(waiters), func(a, b *Waiter) int { return r.arrived[a.Arrival].compare(r.arrived[b.Arrival]) })
 }
 
 // comesBefore reports whether the grant o is for the command, whose job has arrived before that of w.
 func (r *referee) comesBefore(o Outcome, w *Waiter) bool {
-	return r.command.Stamp != 0 && r.command.Owner == o.Owner && r.arrivedAt() < r.arrived[w.Arrival]
+	a, other := r.returning(), r.arrived[w.Arrival]
+	byReturn := a != nil && a.resumed(r.arrivedAt(), math.MaxUint64).compare(other) < 0
+	byStamp := r.command.Stamp != 0 && r.arrivedAt() < other.at
+	return r.command.Owner == o.Owner && (byReturn || byStamp)
 }
 
 // reserves reports whether nobody may pass w, although it may have lost its connection.
@@ -55,7 +75,7 @@ func (r *referee) noteEnded() {
 	for _, w := range waiters {
 		granted := slices.ContainsFunc(r.outcomes, func(o Outcome) bool { return o.Result == Granted && o.Owner == w.Owner })
 		retried := c.Op == JobRequest && c.Owner == w.Owner
-		if !r.stillWaits(w) && !granted && !retried && !m.lapsed(w) {
+		if !r.stillWaits(w) && !granted && !retried && !m.lapsed(w) && !r.mayHaveMissedTurn(w) {
 			r.endedAt[w.Owner] = m.now
 		}
 	}

@@ -21,6 +21,9 @@ const (
 	onePerHolder promise = "one-per-id"    // at each key, at most one waiter or live grant has a given holder ID
 	keptReceipts promise = "receipts"      // a holder ID has a receipt's keys and place until its time is over
 	fullRelease  promise = "release-by-id" // after an O, the holder ID has nothing at its keys but what was found
+	noDeadGrants promise = "gone"          // no key is granted to a waiter whose disconnect has been applied
+	keptPosition promise = "position"      // a waiter that returns has its exact position, so by "order" it is passed only while it is gone
+	newerStays   promise = "newer"         // it takes neither the lock nor the position of a later call with its holder ID
 )
 
 // breach is the panic for a broken promise.
@@ -57,6 +60,8 @@ type event struct {
 	// What there was before.
 	waiters []*Waiter
 	grants  []Grant
+	records []*departedWaiter // only for counting cases
+	before  uint64            // the time
 }
 
 // referee watches a model.
@@ -65,8 +70,10 @@ type referee struct {
 	reached   tally // see contest
 	lastToken uint64
 	receipts  []*issued
-	arrived   map[uint64]uint64 // the time of each waiter's job, by arrival number
+	arrived   map[uint64]turn   // of each waiter, by arrival number
 	endedAt   map[uint64]uint64 // by request number
+	connected map[asker]bool
+	absent    map[uint64]*absence // by request number
 }
 
 // issued is a receipt for a holder ID.
@@ -78,7 +85,10 @@ type issued struct {
 }
 
 func newReferee(perEntry int, reached tally) *referee {
-	r := &referee{event: event{model: New(perEntry)}, reached: reached, arrived: map[uint64]uint64{}, endedAt: map[uint64]uint64{}}
+	r := &referee{
+		event: event{model: New(perEntry)}, reached: reached,
+		arrived: map[uint64]turn{}, endedAt: map[uint64]uint64{}, connected: map[asker]bool{}, absent: map[uint64]*absence{},
+	}
 	r.model.Watch = r.watch
 	return r
 }
@@ -89,12 +99,15 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 		r.command = *c
 	}
 	r.outcomes = outcomes
+	r.checkGone()
+	r.noteAbsences()
 	r.noteArrivals()
 	for _, o := range outcomes {
 		r.checkGranted(o)
 		r.voidReceipts(o)
 		r.noteReceipt(o)
 	}
+	r.checkReturn()
 	r.checkExclusion()
 	r.checkPositions()
 	r.checkProgress()
@@ -106,9 +119,12 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 	if r.reached != nil {
 		countJobCases(r.reached, &r.event)
 		countStampCases(r.reached, &r.event)
+		countAwayCases(r.reached, &r.event)
 	}
 	r.waiters = slices.Clone(r.model.waiters)
 	r.grants = copies(r.model.grants)
+	r.records = slices.Clone(r.model.departed)
+	r.before = r.model.now
 }
 
 // asked returns the S, U or O that a receipt answers.

@@ -17,7 +17,7 @@ from ticketlock._system import READABLE, WRITABLE, look_up
 
 A, B, C = "192.0.2.1", "192.0.2.2", "192.0.2.3"
 BALANCER = "192.0.2.9"
-HEADER_SIZES = {"X": 21, "P": 12, "D": 12, "R": 8, "W": 8, "Y": 1}
+HEADER_SIZES = {"X": 21, "S": 23, "U": 13, "P": 12, "D": 12, "R": 8, "W": 8, "Y": 1}
 PROBE_TOKEN = (1).to_bytes(8)
 TRIP = 0.001
 TURNS_MAX = 100  # at one instant; any more are a busy loop

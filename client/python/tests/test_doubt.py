@@ -126,6 +126,42 @@ class SilentAcquires(DoubtCase):
                 self.wait(SLACK)
                 self.assertEqual([i for i, frame in enumerate(self.world.frames) if frame.op == "probe"], positions)
 
+    def test_a_burst_has_a_probe_behind_the_acquire_that_completes_256_keys(self) -> None:
+        def claim(size: int, wait: float | None = None, **options: Any) -> Any:
+            return copy._claim.make_claim(tuple(f"k{i}" for i in range(size)), wait, note="", **options)
+
+        def start(size: int, **options: Any) -> None:
+            copy._hold.Hold(claim(size, **options), self.router).start(False)
+
+        def start_as_holder(size: int) -> None:
+            copy._holder_calls.AcquireAs(self.router, "job", claim(size))._start()
+
+        def start_behind_try(size: int) -> None:
+            start(size, wait=0)
+            start(size)
+
+        def start_behind_renewal(size: int) -> None:
+            copy._holder_calls.RenewAs(self.router, "job", claim(size).names, LONG_LEASE)._start()
+            start(size)
+
+        for name, begin, positions in [
+            ("sets", lambda: start(16), [16, 33]),
+            ("sets that do not add up to 256", lambda: start(15), [18, 37]),
+            ("pools", lambda: start(64, take=1), [4, 9]),
+            ("with a holder ID", lambda: start_as_holder(16), [16, 33]),
+            ("among single tries", lambda: start_behind_try(16), [16, 33]),
+            ("among renewals by ID", lambda: start_behind_renewal(16), [16, 33]),
+        ]:
+            with self.subTest(name):
+                self.setUp()
+                self.connect()
+                self.world.frames.clear()
+                self.world.links[0].deaf = True
+                for _ in range(40):
+                    begin()
+                self.wait(SLACK)
+                self.assertEqual([i for i, frame in enumerate(self.world.frames) if frame.op == "probe"][:2], positions)
+
     def test_a_stream_of_waiters_causes_a_probe_a_second(self) -> None:
         self.queue_up()
         for _ in range(250):

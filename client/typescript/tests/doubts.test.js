@@ -229,6 +229,27 @@ describe("A burst of acquires", () => {
     });
   }
 
+  const keys = (count) => Array.from({ length: count }, (_, i) => `k${i}`);
+  for (const [name, begin, positions] of [
+    ["for sets", (client) => [client.acquire(keys(16))], [16, 33]],
+    ["for sets that do not add up to that", (client) => [client.acquire(keys(15))], [18, 37]],
+    ["from pools", (client) => [client.acquire(keys(64), { take: 1 })], [4, 9]],
+    ["with a holder ID", (client) => [client.acquireAs("job", keys(16), { leaseMs: HOUR })], [16, 33]],
+    ["among single tries", (client) => [client.tryAcquire(keys(16)), client.acquire(keys(16))], [16, 33]],
+    ["among renewals by ID", (client) => [client.renewAs("job", keys(16), { leaseMs: HOUR }), client.acquire(keys(16))], [16, 33]],
+  ]) {
+    test(`${name} has a probe behind the one that completes 256 keys`, async (t) => {
+      const world = new World(t, 1);
+      const client = world.client();
+      await world.within(STEPS, client.ping());
+      world.links[0].deaf = true;
+      world.requests.length = 0;
+      void Promise.allSettled(Array.from({ length: 40 }, () => begin(client)).flat());
+      await world.pass(STEPS);
+      assert.deepEqual(world.sent("probe").slice(0, 2).map((probe) => world.requests.indexOf(probe)), positions);
+    });
+  }
+
   // A new connection would be answered sooner, but only until the same acquires were repeated there.
   for (const [name, key] of [["join a queue", "taken"], ["are granted slowly", "free"]]) {
     test(`that ${name} is not repeated at an overloaded server`, async (t) => {

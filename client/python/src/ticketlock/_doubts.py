@@ -10,7 +10,7 @@ from ._lanes import Lane
 from ._request import Origin, Request, new_probe
 from ._timers import ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN, KEEP_ALIVE_MISSED
 
-REQUESTS_PER_PROBE = 256  # how many requests of a burst a server must get through in ANSWER_TIME
+KEYS_PER_PROBE = 256  # how many keys of a burst a server must get through in ANSWER_TIME
 
 _OUTDONE = Disconnected("no response in time")
 
@@ -86,12 +86,12 @@ class Doubts:
         return connection.ask_at
 
     def probe_within_burst(self, connection: Connection, request: Request) -> None:
-        """Put a probe behind an acquire that has just been sent, if it ends a long run of unanswered requests.
+        """Put a probe behind an acquire that has just been sent, if the unanswered requests name many keys by now.
 
         An overloaded server may take minutes for a burst of waiters, and answers none of them. A single probe behind
         them all would be late, and again on each connection that they are repeated on. These probes show the progress.
         """
-        if request.wait and request.serial - connection.checked_up_to >= REQUESTS_PER_PROBE:
+        if request.wait and request.serial - connection.checked_up_to >= KEYS_PER_PROBE:
             self._router.probe(connection, ANSWER_TIME)
 
     def check_waiters(self, connection: Connection) -> None:

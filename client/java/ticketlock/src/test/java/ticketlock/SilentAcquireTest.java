@@ -6,15 +6,17 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.NullSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.FakeServer.Frame;
 
 /** The silence of an acquire may mean that its key is held, or that nobody hears it. A probe tells these apart. */
 class SilentAcquireTest extends Scene {
-    private static final int REQUESTS_PER_PROBE = 256;
+    private static final int KEYS_PER_PROBE = 256;
 
     private void startWaiter() throws Exception {
         new Caller<>(request()::acquire);
@@ -22,10 +24,14 @@ class SilentAcquireTest extends Scene {
     }
 
     private void sendBurst(LockRequest request) throws Exception {
-        for (int i = 0; i < REQUESTS_PER_PROBE; i++) {
+        for (int i = 0; i < KEYS_PER_PROBE; i++) {
             new Caller<>(request::acquire);
             a.expect('X');
         }
+    }
+
+    private static String[] keys(int count) {
+        return IntStream.range(0, count).mapToObj(i -> "k" + i).toArray(String[]::new);
     }
 
     private Frame expectProbeAfter(long time) throws Exception {
@@ -86,6 +92,31 @@ class SilentAcquireTest extends Scene {
         passAlive(60 * SECOND, a);
         a.expectNothing();
         assertEquals(1, count("dial"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"X, 16, 16", "X, 15, 18", "S, 64, 4"})
+    void theProbeFollowsTheAcquireThatCompletes256Keys(char op, int size, int acquires) throws Exception {
+        LockRequest request = op == 'S' ? client.pool(keys(size)) : client.lock(keys(size));
+        for (int probes = 0; probes < 2; probes++) {
+            for (int i = 0; i < acquires; i++) {
+                new Caller<>(request::acquire);
+                a.expect(op);
+            }
+            a.expect('R');
+        }
+    }
+
+    @Test
+    void theKeysOfSingleTriesAndOfRenewalsByIdCountToo() throws Exception {
+        for (int i = 0; i < 8; i++) {
+            new Caller<>(client.lock(keys(16)).tryOnce()::acquire);
+            a.expect('X');
+            new Caller<>(() -> client.renewAs("job", List.of(keys(16)), HOUR));
+            a.expect('U');
+        }
+        startWaiter();
+        a.expect('R');
     }
 
     @Test

@@ -3,6 +3,7 @@ package main
 import (
 	"time"
 
+	"ticketing/proto"
 	"ticketing/test/live/conformance/internal/proxy"
 )
 
@@ -15,6 +16,7 @@ var noticingACut = []scenario{
 	{name: "a call that waits without limit", needs: needs(lockProtocol), play: func(s *scene) { loseAcquire(s, 0) }},
 	{name: "a call that may wait for a minute", needs: needs(lockProtocol), play: func(s *scene) { loseAcquire(s, time.Minute) }},
 	{name: "many waiters cause few probes", needs: needs(lockProtocol, livesLong), only: standalone, play: countProbesOfWaiters},
+	{name: "a burst of key sets has probes within it", needs: needs(lockProtocol, livesLong, hasKeySets), only: standalone, play: countKeysBetweenProbes},
 	{name: "an answer to an earlier request does not hide it", needs: needs(lockProtocol, livesLong), only: standalone, play: answerEarlierRequest},
 	{name: "grants for other calls do not hide it", needs: needs(lockProtocol, livesLong), only: standalone, play: grantDuringCut},
 	{name: "a waiter's relay vanishes, and the same leader is elected again", needs: needs(lockProtocol), only: threeNodes, play: electSameLeader},
@@ -48,6 +50,26 @@ func countProbesOfWaiters(s *scene) {
 	}
 	for conn, sent := range probes {
 		s.require(sent <= allowed, "%d waiters that arrived within %v have caused %d probes on connection %d", waiters, arriving, sent, conn)
+	}
+}
+
+// countKeysBetweenProbes checks the probes by which an overloaded server shows its progress. Without them, the client would take
+// it for dead, and repeat the waiters on one connection after another. No acquire is answered here, so timing excuses no gap.
+func countKeysBetweenProbes(s *scene) {
+	const waiters, keysPerProbe = 100, 256
+	a := s.start()
+	s.take(s.key)
+	for range waiters {
+		a.call(ask{keys: append(numberedKeys(s, proto.SetMaxKeys-1), s.key), lease: longLease})
+	}
+	s.awaitWaiters(s.key, waiters)
+
+	unprobed := map[int]int{}
+	for _, f := range find(s.journal, frame.IsRequest) {
+		s.require(f.Kind == proxy.Probe || unprobed[f.Conn] < keysPerProbe, "no probe follows %d keys on connection %d", unprobed[f.Conn], f.Conn)
+		if unprobed[f.Conn] += f.Keys; f.Kind == proxy.Probe {
+			unprobed[f.Conn] = 0
+		}
 	}
 }
 

@@ -41,6 +41,15 @@ var releasedInTheEnd = []scenario{
 		})
 		s.take(s.key)
 	}},
+	{name: "a withdrawal for a call that has found no server", needs: needs(livesLong, lockProtocol), play: func(s *scene) {
+		s.setRule(proxy.Every(proxy.Granted, swallow))
+		c := s.start().call(ask{wait: time.Second, lease: longLease})
+		s.awaitFrame(proxy.Granted)
+		s.resetEverything()
+		s.expectAmong(c.expectRefusal(), "unavailable")
+		s.setRule(nil)
+		s.take(s.key)
+	}},
 	{name: "a delayed release after an outage keeps its end", needs: needs(livesLong, hasAtLeast), play: func(s *scene) {
 		const atLeast = time.Minute
 		c := s.start().hold(ask{atLeast: atLeast, lease: longLease})

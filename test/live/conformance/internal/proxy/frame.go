@@ -62,6 +62,8 @@ type Frame struct {
 
 	Text               string // the first key, an address or a reason
 	Token              uint64
+	Number             uint64 // of an Acquire of wire 2, as the next two are
+	Try, Keys          int    // Keys is how many it names
 	Wait, Lease, Delay time.Duration
 	Resumed            bool   // of a Digest: its connection has resumed a TLS session
 	AsksForRelay       bool   // of a Probe
@@ -91,6 +93,9 @@ func (f Frame) String() string {
 	switch f.Kind {
 	case Acquire:
 		text += fmt.Sprintf(" wait %v lease %v", f.Wait, f.Lease)
+		if f.Try > 0 {
+			text += fmt.Sprint(" try ", f.Try)
+		}
 	case Renew, RenewByID:
 		text += fmt.Sprint(" lease ", f.Lease)
 	case ReleaseLater:

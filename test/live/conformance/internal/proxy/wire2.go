@@ -71,6 +71,7 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	}
 	return Frame{
 		Kind: kindOf(requestKinds, r.Op), Text: string(r.Key), Token: r.Token, bytes: raw,
+		Number: r.Owner, Try: int(r.Try), Keys: 1 + bytes.Count(r.Keys, []byte(" ")),
 		Wait:  time.Duration(r.Wait)*time.Second + time.Duration(r.WaitMillis)*time.Millisecond,
 		Lease: time.Duration(r.Lease)*time.Second + time.Duration(r.LeaseMillis)*time.Millisecond,
 		Delay: time.Duration(r.DelayMillis) * time.Millisecond,

@@ -161,14 +161,12 @@ func repeatEachKind(s *scene) {
 			s.await("an acquire for "+key, func() bool {
 				return slices.ContainsFunc(s.framesAfter(afterConn, proxy.Acquire), func(f frame) bool { return f.Text == key })
 			})
+			s.expectRetries(key)
 		}
 	}
 	awaitTries(0)
 	awaitTries(s.cutAll())
 	awaitTries(s.cutAll())
-	for _, key := range keys {
-		s.expectRetries(key)
-	}
 }
 
 // expectRetries checks that the acquires for a key are the tries of one request. The server takes any other for a new waiter.

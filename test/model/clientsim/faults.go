@@ -129,7 +129,7 @@ func blockConnections(w *world, f *strike) func() {
 	for _, s := range w.network.sockets {
 		s.blocked = s.blocked || s.here == f.client || s.there == f.client
 	}
-	w.judge.breakWay(f.client)
+	w.judge.breakConnections(f.client)
 	return nil
 }
 
@@ -140,7 +140,7 @@ func resetConnections(w *world, f *strike) func() {
 			s.fail(syscall.ECONNRESET)
 		}
 	}
-	w.judge.breakWay(f.client)
+	w.judge.breakConnections(f.client)
 	return nil
 }
 

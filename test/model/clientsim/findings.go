@@ -9,11 +9,12 @@ import (
 type Property string
 
 const (
-	oneHolder    Property = "one-holder"    // two users never hold a key at once, and tokens only rise
-	lockIsKept   Property = "lock-is-kept"  // no lock is lost while a way is open
-	nothingStays Property = "nothing-stays" // no key is taken for nobody
-	inOrder      Property = "in-order"      // no waiter is passed by one that reached the leader a second later
-	noLongPause  Property = "no-long-pause" // no caller pauses for long, or fails, while a way is open and its keys are free
+	oneHolder     Property = "one-holder"       // two users never hold a key at once, and tokens only rise
+	lockIsKept    Property = "lock-is-kept"     // no lock is lost while a way is open
+	nothingStays  Property = "nothing-stays"    // no key is taken for nobody
+	goneGetsNoKey Property = "gone-gets-no-key" // no key is granted to a call whose disconnect has been applied
+	inOrder       Property = "in-order"         // no waiter is passed by one that reached the leader later
+	noLongPause   Property = "no-long-pause"    // no caller pauses for long, or fails, while a way is open and its keys are free
 )
 
 // Excuse is a fault of the run that releases a client from a property. It never is a symptom, and the manual states each.
@@ -32,8 +33,6 @@ const (
 	killedHolder Excuse = "killed-holder"
 	// turnBeforeReturn: a waiter's turn came before it could have returned from a change of leader or a break.
 	turnBeforeReturn Excuse = "turn-before-return"
-	// lateReturn: faults kept a waiter from hearing of a new leader, or from reaching it, while its position was kept.
-	lateReturn Excuse = "late-return"
 	// unheardGrant: a grant's lease ended before its waiter could have found a way around a fault.
 	unheardGrant Excuse = "unheard-grant"
 )

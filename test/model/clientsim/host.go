@@ -21,11 +21,12 @@ type host struct {
 // process is an application with one real client. Go cannot kill goroutines, so those of a killed process run to their
 // end, cut off from the world.
 type process struct {
-	host     *host
-	client   *client.Client
-	ctx      context.Context // ends with the process, or when its users have had their time
-	cancel   func()
-	isKilled bool
+	host      *host
+	client    *client.Client
+	ctx       context.Context // ends with the process, or when its users have had their time
+	cancel    func()
+	isKilled  bool
+	hasCalled bool
 }
 
 func (h *host) start() {

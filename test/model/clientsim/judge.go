@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/lock"
 )
 
 // This file judges what the users report. table.go judges by the leader's table, and order.go the order of waiters.
@@ -52,20 +53,22 @@ func (c *call) isSameHolder(other *call) bool {
 type judge struct {
 	w *world
 	term
-	ways       [clientCount]ways
-	calls      map[string]*call
-	lastCalls  map[int]*call // by the number of their user
-	open       []*call       // acquires that have not returned
-	holding    []*call
-	lastTokens map[string]uint64 // by key
-	table      table
-	findings   []Finding
+	ways        [clientCount]ways
+	calls       map[string]*call
+	lastCalls   map[int]*call // by the number of their user
+	open        []*call       // acquires that have not returned
+	holding     []*call
+	lastTokens  map[string]uint64      // by key
+	connections map[string]*connection // by name
+	replay      replay
+	table       view
+	findings    []Finding
 }
 
 func newJudge(w *world) *judge {
 	return &judge{
 		w: w, calls: map[string]*call{}, lastCalls: map[int]*call{}, lastTokens: map[string]uint64{},
-		table: table{connections: map[string]*connection{}},
+		connections: map[string]*connection{}, replay: replay{Table: lock.New(), conns: map[lock.Conn]*connection{}},
 	}
 }
 
@@ -92,6 +95,10 @@ func (j *judge) name(c *call) {
 func (j *judge) begins(c *call) {
 	c.beganAt = j.w.now()
 	j.open = append(j.open, c)
+	if !c.process.hasCalled {
+		c.process.hasCalled = true
+		j.waysOf(c.user.client).delaySpares(j.w.now() + j.w.plan.spareBound(firstSpareDelay))
+	}
 	j.updateFreeSince(c)
 	if c.manner == withLimit || c.manner == cancelled {
 		j.note(c, "asks for %v with a lease of %v, and %s %v", c.keys, c.lease, c.manner, c.wait.Round(millisecond))
@@ -131,8 +138,8 @@ func (j *judge) fails(c *call, err error) {
 	switch isFree := c.freeSince == c.beganAt; {
 	case errors.Is(err, context.DeadlineExceeded):
 	case errors.Is(err, client.ErrTimeout) && !isFree:
-	case errors.Is(err, client.ErrLost) && c.position.lost:
-		j.find(noLongPause, c.position.excuse, c, "%v fails: %v", c, err)
+	case errors.Is(err, client.ErrLost) && c.position.lostGrant != nil:
+		j.find(noLongPause, c.position.lostGrant.excuse, c, "%v fails: %v", c, err)
 	case errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrLost):
 		j.find(noLongPause, j.excuseByWays(c.user.client, j.w.plan.callBound(c.manner)), c, "%v fails: %v", c, err)
 	default:
@@ -176,6 +183,7 @@ func (j *judge) sample() {
 	j.surveyWays()
 	for _, c := range j.open {
 		j.judgePause(c)
+		j.watchAbsence(c)
 	}
 	for _, g := range j.table.grants {
 		j.judgeGrant(g)

@@ -126,7 +126,7 @@ func (s *server) round() {
 		s.node.PeerConnected(to, node.Dialled{})
 	}
 	if applied := s.output.Applied; len(applied) > 0 {
-		s.w.judge.readTable(s.node.Table(), &applied[len(applied)-1])
+		s.w.judge.readLog(applied, s.node.Digest())
 	}
 	s.respond()
 	if s.edge.TakeSubmission(&s.submission) || !s.submission.Empty() {

@@ -109,6 +109,9 @@ func TestTheBoundsFollowFromTheTimersOfTheClients(t *testing.T) {
 		"PATIENT_PAUSE_MAX":       patientPauseMax,
 		"KEEP_ALIVE_MISSED":       keepAliveMissed,
 		"SILENCE_LIMIT":           silenceLimit,
+		"DIAL_LIMIT":              dialLimit,
+		"FIRST_SPARE_DELAY":       firstSpareDelay,
+		"SPARE_DELAY_MAX":         spareDelayMax,
 		"RELAY_AFTER":             relayAfter,
 	} {
 		if !regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%d$`, name, value.Milliseconds())).Match(timers) {
@@ -127,6 +130,71 @@ func TestAGrantThatEndsEarlyOnAnOpenConnectionHasNoExcuse(t *testing.T) {
 			time.Sleep(age)
 			if got := j.excuseForLostGrant(c, &grant{call: c, try: try{connection: &connection{}}}); got != want {
 				t.Errorf("after %v, the excuse is %q", age, got)
+			}
+		})
+	}
+}
+
+// These clients have no users, so they have no connections and hear nothing.
+func TestAClientGainsNoTimeAfterAnElectionByBeingDeaf(t *testing.T) {
+	victim := clientMachine(0)
+	vanish := fault{kind: vanishMember, at: 20 * second, lasts: 3 * second}
+	for name, c := range map[string]struct {
+		faults    []fault
+		hasExcuse bool
+	}{
+		"the leader vanishes, and is soon back": {[]fault{vanish}, false},
+		"a firewall has cost it its spares":     {[]fault{{kind: blockConnections, at: 15 * second, client: victim}, vanish}, true},
+		"it was cut from a follower":            {[]fault{{kind: cutBoth, at: 15 * second, lasts: second, client: victim, member: 1}, vanish}, true},
+		"it loses a way after the election":     {[]fault{vanish, {kind: cutBoth, at: 25 * second, lasts: second, client: victim}}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(planOf(c.faults))
+			w.locked(w.begin)
+			stop := make(chan struct{})
+			defer close(stop)
+			go w.run(stop)
+			time.Sleep(30 * second)
+			w.locked(func() {
+				if due := w.judge.waitersDue(victim); (due > w.now()) != c.hasExcuse {
+					t.Errorf("%s: after the election at %v, its waiters are due at %v", name, w.judge.electedAt, due)
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyAnAbsenceThatIsNotLateExcusesAPassedWaiter(t *testing.T) {
+	for name, test := range map[string]struct {
+		absentFor, sinceFault time.Duration
+		isBack                bool
+		want                  Excuse
+	}{
+		"just after its break":       {absentFor: second, want: turnBeforeReturn},
+		"once it is back":            {absentFor: second, isBack: true},
+		"after its time away":        {absentFor: 4 * second},
+		"in a fault that comes late": {absentFor: 4 * second, sinceFault: second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			j := newWorld(planOf(nil)).judge
+			time.Sleep(10 * second)
+			broken := &connection{endedAt: j.w.now(), isGone: true}
+			c := &call{user: user{client: clientMachine(0)}, keys: sharedKeys, wait: forever, tries: []try{{broken, second}}}
+			c.position = position{isAbsent: true, connection: broken}
+			j.open = []*call{c}
+			j.breakWay(c.user.client)
+			time.Sleep(test.absentFor)
+			j.watchAbsence(c)
+			if test.sinceFault != 0 {
+				j.waysOf(c.user.client).noneUntil = j.w.now()
+				time.Sleep(test.sinceFault)
+			}
+			if test.isBack {
+				j.notePresence(c, try{connection: &connection{}})
+			}
+			j.judgeOrder(&call{keys: sharedKeys, tries: []try{{arrivedAt: second + millisecond}}})
+			if len(j.findings) != 1 || j.findings[0].Excuse != test.want {
+				t.Errorf("%s: found %v", name, j.findings)
 			}
 		})
 	}

@@ -17,7 +17,9 @@ type ways struct {
 	changedAt time.Duration        // also by a new leader, and by a fault that has broken the connections
 	noneUntil time.Duration        // when there last was no way
 	lostAt    [2]time.Duration     // the last two changes that have broken a way, the latest first
-	heard     []time.Duration      // when members have greeted the client, or announced a leader to it
+	heard     []time.Duration      // when members have greeted the client or announced a leader to it, or would have on a spare
+	// spareDue is from when nothing that has happened so far excuses the lack of a spare at each member.
+	spareDue [memberCount]time.Duration
 
 	reachedAt [memberCount]time.Duration // when its links with each member were last open
 	// misledAt is when a member was last elected from which the client had been cut, so recently that it still trusts its spare.
@@ -53,10 +55,12 @@ func (j *judge) surveyWays() {
 	leader := j.w.leader()
 	if leader != nil {
 		if ballot := leader.server.node.Consensus().Ballot; ballot != j.ballot {
+			former := j.lastLeader
 			j.term = term{leader.machine, ballot, j.w.now()}
 			j.w.noteFault("%v leads", leader.machine)
 			for _, h := range j.w.hosts {
 				j.waysOf(h.machine).noteElection(leader.machine, j.w.now())
+				j.expectAnnouncement(h.machine, former)
 			}
 		}
 	}
@@ -69,6 +73,9 @@ func (j *judge) surveyWays() {
 			through[i] = leader != nil && m.leadsTo(leader) && !m.server.isDraining && j.w.network.connects(h.machine, m.machine)
 			if j.w.network.connects(h.machine, m.machine) {
 				ways.reachedAt[i] = j.w.now()
+			}
+			if !j.w.network.connects(h.machine, m.machine) || !m.runs() || m.server.isDraining {
+				ways.spareDue[i] = j.spareReplacedBy()
 			}
 		}
 		if through != ways.through || links != ways.links {
@@ -94,6 +101,36 @@ func (j *judge) breakWay(client machine) {
 	ways.lostAt = [2]time.Duration{j.w.now(), ways.lostAt[0]}
 }
 
+// breakConnections notes that none of a client's connections works any longer, although its links are open.
+func (j *judge) breakConnections(client machine) {
+	j.breakWay(client)
+	j.waysOf(client).delaySpares(j.spareReplacedBy())
+}
+
+// spareReplacedBy returns when a client has replaced a spare that dies in silence now, even if one dial hangs.
+func (j *judge) spareReplacedBy() time.Duration {
+	return j.w.now() + silenceLimit + dialLimit + j.w.plan.spareBound(spareDelayMax)
+}
+
+func (w *ways) delaySpares(until time.Duration) {
+	for i := range w.spareDue {
+		w.spareDue[i] = max(w.spareDue[i], until)
+	}
+}
+
+// expectAnnouncement is called after an election. A client that must have had a spare counts as told, so that it gains no
+// time by being deaf. It may have only one, at either follower of the former leader.
+func (j *judge) expectAnnouncement(client, former machine) {
+	ways, isTold := j.waysOf(client), true
+	for m := range machine(memberCount) {
+		isTold = isTold && (m == former || ways.spareDue[m] < j.w.now() && j.w.network.connects(m, j.lastLeader))
+	}
+	if isTold {
+		j.hearsOfLeader(client)
+	}
+	ways.delaySpares(j.w.now() + j.w.plan.spareBound(spareDelayMax)) // its spare may become the current connection
+}
+
 // hearsOfLeader notes that the client has had reason to ask who leads.
 func (j *judge) hearsOfLeader(client machine) {
 	ways := j.waysOf(client)
@@ -104,13 +141,13 @@ func (j *judge) hearsOfLeader(client machine) {
 const electionSpread = 200 * millisecond
 
 // waitersDue returns when a client's waiters must be on a connection that works. After an election that is sooner if
-// the client has heard from a member since.
+// the client has heard from a member since, or should have, and has lost no way.
 func (j *judge) waitersDue(client machine) time.Duration {
 	ways, p := j.waysOf(client), j.w.plan
 	due := ways.changedAt + limits.KeepAlive + p.waiterBound() // if only its own packets are lost, one more keep-alive arrives
 	i, _ := slices.BinarySearch(ways.heard, j.electedAt-electionSpread)
-	if ways.changedAt < j.electedAt+electionSpread && i < len(ways.heard) {
-		return min(due, max(ways.heard[i], ways.changedAt)+p.callBound(withoutLimit))
+	if settledAt := j.electedAt + electionSpread; max(ways.lostAt[0], ways.noneUntil) < settledAt && i < len(ways.heard) {
+		return min(due, max(ways.heard[i], min(ways.changedAt, settledAt))+p.callBound(withoutLimit))
 	}
 	return due
 }

@@ -22,6 +22,7 @@ type options struct {
 	runs                    int
 	tell                    string
 	trace, digests, planted bool
+	excuses, record         bool
 }
 
 func main() {
@@ -32,6 +33,8 @@ func main() {
 	flag.BoolVar(&o.trace, "trace", false, "print all that happens in each run, or in the shortened run of a story")
 	flag.BoolVar(&o.digests, "digests", false, "print a digest of each run, to show that a change of the client changes no behaviour")
 	flag.BoolVar(&o.planted, "planted", false, "require that the search finds each bug in the folder bugs")
+	flag.BoolVar(&o.excuses, "excuses", false, "also play the fixed seeds, and compare how often each excuse is used with excuses.txt")
+	flag.BoolVar(&o.record, "record", false, "play only the fixed seeds, and write excuses.txt")
 	flag.Parse()
 	if flag.NArg() > 0 || o.runs < 1 {
 		flag.Usage()
@@ -56,18 +59,28 @@ func run(o options, edits []edit, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if o.tell != "" {
+	switch {
+	case (o.excuses || o.record) && !p.isExact:
+		return errInexact
+	case o.record:
+		return recordExcuses(p, out)
+	case o.tell != "":
 		return tellFirst(p, o, out)
 	}
-	return searchForViolations(p, o, out)
+	if _, err := searchForViolations(p, o, out); err != nil || !o.excuses {
+		return err
+	}
+	return checkExcuses(p, out)
 }
 
-func searchForViolations(p *program, o options, out io.Writer) error {
-	var summary summary
+var errInexact = errors.New("seeds must repeat their runs: fit the edits in test/model/clientsim/simulate/overlay.go to this Go, " +
+	"or use a Go that is not in the module cache")
+
+func searchForViolations(p *program, o options, out io.Writer) (summary summary, _ error) {
 	var failed *clientsim.Report
 	for report, err := range p.search(clientsim.Order{Seed: o.seed, Digest: o.digests, Trace: o.trace}, o.runs) {
 		if err != nil {
-			return err
+			return summary, err
 		}
 		if fmt.Fprint(out, report.Trace); o.digests {
 			fmt.Fprintf(out, "seed %d: %016x\n", report.Seed, report.Digest)
@@ -81,14 +94,14 @@ func searchForViolations(p *program, o options, out io.Writer) error {
 	if failed != nil {
 		violation, _ := failed.Violation()
 		if err := tell(p, clientsim.Order{Seed: failed.Seed, Tell: violation.Kind()}, out); err != nil {
-			return err
+			return summary, err
 		}
-		return fmt.Errorf("seed %d violates %s: %s", failed.Seed, violation.Property, violation.What)
+		return summary, fmt.Errorf("seed %d violates %s: %s", failed.Seed, violation.Property, violation.What)
 	}
 	if p.isExact {
-		return checkRepeat(p, o.seed, out)
+		return summary, checkRepeat(p, o.seed, out)
 	}
-	return nil
+	return summary, nil
 }
 
 func tellFirst(p *program, o options, out io.Writer) error {
@@ -154,6 +167,14 @@ func (s *summary) add(r *clientsim.Report) {
 			s.seeds[f.Kind()] = append(seeds, r.Seed)
 		}
 	}
+}
+
+func (s *summary) counts() counts {
+	c := counts{}
+	for kind, seeds := range s.seeds {
+		c[kind] = len(seeds)
+	}
+	return c
 }
 
 func (s *summary) print(out io.Writer) {

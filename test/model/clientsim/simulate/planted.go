@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"ticketing/test/model/clientsim"
 	"ticketing/test/model/mutation"
@@ -13,7 +14,7 @@ import (
 //go:embed bugs/*.txt
 var bugFiles embed.FS
 
-// findPlantedBugs shows that the search can fail. It begins at seed for each bug.
+// findPlantedBugs shows that the search can fail. It begins at seed for each bug that must cause a violation.
 func findPlantedBugs(dir string, seed uint64, edits []edit, out io.Writer) error {
 	bugs, err := mutation.Load(bugFiles)
 	if err != nil {
@@ -31,6 +32,9 @@ func findPlantedBugs(dir string, seed uint64, edits []edit, out io.Writer) error
 	if err != nil {
 		return err
 	}
+	if !p.isExact {
+		return errInexact
+	}
 	var failures []error
 	for _, bug := range bugs {
 		p.bug = bug.Name
@@ -41,6 +45,9 @@ func findPlantedBugs(dir string, seed uint64, edits []edit, out io.Writer) error
 
 func find(p *program, bug mutation.Bug, seed uint64, out io.Writer) error {
 	runs := int(bug.Seed) // see the top of bugs/client.txt
+	if strings.Contains(bug.Check, "/") {
+		return findExcess(p, bug.Check, runs, out)
+	}
 	for report, err := range p.search(clientsim.Order{Seed: seed}, runs) {
 		if err != nil {
 			return fmt.Errorf("%s: %w", bug.Name, err)

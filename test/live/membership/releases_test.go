@@ -39,8 +39,12 @@ func TestMembersOfTheLastReleaseStopAReimagedMachine(t *testing.T) {
 
 func TestAClaimHoldsAfterARollbackToTheLastRelease(t *testing.T) {
 	t.Parallel()
-	s, held, claim := claimedSoleVoter(t)
-	s.SetCommand(1, cluster.Command{Program: cluster.LastRelease.Program(t, "ticketd"), Args: s.Machine(1).Command.Args})
+	old := cluster.LastRelease.Program(t, "ticketd")
+	s := runningSite(t, cluster.Options{Nodes: 1, Program: old})
+	s.setProgram(1, ticketd(t))
+	s.must(errors.Join(s.Stop(1), s.Start(1)))
+	held, claim := s.hold("report"), s.claimByStray()
+	s.setProgram(1, old)
 	s.must(errors.Join(s.Stop(1), s.Start(1)))
 	if got := s.awaitClaim(1).ClaimedBy; *got != *claim {
 		t.Errorf("the claim is %+v, and was %+v", got, claim)

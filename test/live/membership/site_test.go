@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -48,7 +49,7 @@ type site struct {
 // newSite creates the stores and starts nothing.
 func newSite(t testing.TB, opt cluster.Options) *site {
 	t.Helper()
-	opt.Program, opt.Dir, opt.SamePorts = ticketd(t), t.TempDir(), true
+	opt.Program, opt.Dir, opt.SamePorts = cmp.Or(opt.Program, ticketd(t)), t.TempDir(), true
 	secret := filepath.Join(opt.Dir, "cluster-secret")
 	opt.Args = append(opt.Args, "--cluster-secret-file", secret)
 	s := &site{t: t}

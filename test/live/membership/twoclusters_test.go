@@ -33,6 +33,11 @@ func (s *site) each(do func(int) error, numbers ...int) {
 	}
 }
 
+// setProgram takes effect at the node's next start.
+func (s *site) setProgram(n int, program string) {
+	s.SetCommand(n, cluster.Command{Program: program, Args: s.Machine(n).Command.Args})
+}
+
 func (s *site) start(n int) error { return s.Start(n) }
 
 // awaitClaim returns the status of a node once another cluster has stopped it.
@@ -96,19 +101,17 @@ func TestAReimagedMachineStopsGrantingForGood(t *testing.T) {
 
 // check has the members of the real cluster run that program.
 func (r reimaging) check(t *testing.T, program string) {
-	s := runningSite(t, cluster.Options{Nodes: r.founders})
+	s := runningSite(t, cluster.Options{Nodes: r.founders, Program: program})
 	if r.founders == 1 {
 		s.grow()
 	}
 	held := s.hold("report")
 	others := slices.DeleteFunc(s.Numbers(), func(n int) bool { return n == r.node })
 	s.each(s.Kill, 1, 2, 3)
+	s.setProgram(r.node, ticketd(t))
 	s.reimage(r.node)
 	s.must(s.Start(r.node))
 	s.leader() // it serves, so the wait after its start is over
-	for _, n := range others {
-		s.SetCommand(n, cluster.Command{Program: program, Args: s.Machine(n).Command.Args})
-	}
 	s.each(s.start, others...)
 
 	claim := *s.awaitClaim(r.node).ClaimedBy
@@ -160,16 +163,20 @@ func (s *site) expectHeld(lock *client.Lock) {
 // that is gone again.
 func claimedSoleVoter(t *testing.T) (s *site, held *client.Lock, claim *api.Claim) {
 	s = runningSite(t, cluster.Options{Nodes: 1})
-	held = s.hold("report")
+	return s, s.hold("report"), s.claimByStray()
+}
+
+func (s *site) claimByStray() *api.Claim {
+	program := s.Machine(1).Command.Program
 	stray, absent := s.newMachine(), s.newMachine()
-	_, err := cluster.Run(ticketd(t), "init", "--data-dir", stray.Dir, "--cluster", cluster.Name, "--node", "2",
+	_, err := cluster.Run(program, "init", "--data-dir", stray.Dir, "--cluster", cluster.Name, "--node", "2",
 		"--member", "1="+s.Machine(1).Flag(), "--member", "2="+stray.Flag(), "--member", "3="+absent.Flag())
 	s.must(err)
-	serve := exec.Command(ticketd(t), append([]string{"serve", "--cluster", cluster.Name, "--data-dir", stray.Dir}, stray.Command.Args...)...)
+	serve := exec.Command(program, append([]string{"serve", "--cluster", cluster.Name, "--data-dir", stray.Dir}, stray.Command.Args...)...)
 	p, err := cluster.Start(serve, new(cluster.Log), nil)
 	s.must(err)
 	defer func() { s.must(p.Kill()) }()
-	return s, held, s.awaitClaim(1).ClaimedBy
+	return s.awaitClaim(1).ClaimedBy
 }
 
 func TestRecoverRefusesAStoreThatAnotherClusterHasStopped(t *testing.T) {

@@ -108,7 +108,7 @@ func forEachArchive(t *testing.T, program string, test func(*site, *archive) (mi
 
 func (s *site) open(a *archive) (mishap string) {
 	s.t.Helper()
-	s.opened = time.Now()
+	s.graceBegan = time.Now()
 	kinds[a.kind].open(s)
 	return s.compare(a.rules, a.table, a.waiters)
 }
@@ -119,8 +119,12 @@ func (s *site) roll(program string, rules int, table, waiters []string) (mishap 
 	s.t.Helper()
 	s.program = program
 	for left := slices.Clone(s.nodes); len(left) > 0; {
-		i := max(slices.Index(left, s.leader()), 0)
+		leader := s.leader()
+		i, stopping := max(slices.Index(left, leader), 0), time.Now()
 		s.stop(left[i])
+		if left[i] == leader && s.isInGrace() {
+			s.graceBegan = stopping
+		}
 		s.start(left[i])
 		s.settle()
 		left = slices.Delete(left, i, i+1)
@@ -134,8 +138,7 @@ func (s *site) compare(rules int, table, waiters []string) (mishap string) {
 	for _, n := range s.nodes {
 		if d := difference(s.waiters(n), waiters); d != "" {
 			mishap = fmt.Sprintf("the waiters of %s on %s:\n%s", s.program, n.dir, d)
-			// Their clients are gone, so they stay only for this long after each change of leader.
-			if time.Since(s.opened) < time.Duration(lock.GracePeriod) {
+			if s.isInGrace() {
 				s.t.Fatal(mishap)
 			}
 		}
@@ -147,6 +150,10 @@ func (s *site) compare(rules int, table, waiters []string) (mishap string) {
 	}
 	return mishap
 }
+
+// isInGrace reports whether no waiter can have lapsed. Their clients are gone, so they stay only for the grace period
+// after each change of leader.
+func (s *site) isInGrace() bool { return time.Since(s.graceBegan) < time.Duration(lock.GracePeriod) }
 
 func (s *site) wantRisingToken(last uint64) uint64 {
 	s.t.Helper()

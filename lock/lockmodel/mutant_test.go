@@ -51,8 +51,8 @@ func caught(bug string, c contest, firstSeed, logs uint64) bool {
 	return false
 }
 
-func TestMutantModels(t *testing.T)         { mustCatchModels(t, contest{}) }
-func TestMutantModelsOnJobs(t *testing.T)   { mustCatchModels(t, contest{jobs: true}) }
+func TestMutantModels(t *testing.T)       { mustCatchModels(t, contest{}) }
+func TestMutantModelsOnJobs(t *testing.T) { mustCatchModels(t, contest{jobs: true}) }
 func mustCatchModels(t *testing.T, c contest) {
 	if caught("", c, 1, 50) {
 		t.Fatal("the intact model differs from itself")

@@ -28,15 +28,14 @@ const clusterName = "fixture"
 
 // site is a directory with the stores of a standalone server or of a cluster, and the servers that run on them.
 type site struct {
-	t          *testing.T
-	dir        string
-	host       string   // a loopback address; the stores of members contain it
-	program    string   // the ticketd that is started next
-	flags      []string // of every start
-	secret     string   // the file with the cluster secret
-	nodes      []*node
-	graceBegan time.Time // see isInGrace
-	filled     bool      // the recorder has made locks and waiters
+	t       *testing.T
+	dir     string
+	host    string   // a loopback address; the stores of members contain it
+	program string   // the ticketd that is started next
+	flags   []string // of every start
+	secret  string   // the file with the cluster secret
+	nodes   []*node
+	filled  bool // the recorder has made locks and waiters
 }
 
 type node struct {

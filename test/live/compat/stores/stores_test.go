@@ -3,7 +3,6 @@
 package stores
 
 import (
-	"fmt"
 	"maps"
 	"math"
 	"os"
@@ -48,99 +47,69 @@ func TestEveryReleaseIsArchived(t *testing.T) {
 }
 
 func TestEveryArchiveOpensWhole(t *testing.T) {
-	forEachArchive(t, today(t), func(s *site, a *archive) (mishap string) {
-		if mishap := s.open(a); mishap != "" {
-			return mishap
-		}
-		leader := s.leader()
-		before := s.status(leader)
+	forEachArchive(t, today(t), func(s *site, a *archive) {
+		s.open(a)
+		last := s.status(s.leader()).LastToken
 		if d := difference(s.answers(a.answers), a.answers); d != "" {
-			if after := s.status(leader); after.Ballot != before.Ballot || after.Role != before.Role {
-				return "the answers across an election:\n" + d
-			}
 			s.t.Fatalf("the answers:\n%s", d)
 		}
-		s.wantRisingToken(before.LastToken)
-		return ""
+		s.wantRisingToken(last)
 	})
 }
 
 func TestTheLastReleaseRollsToTodayAndBackOnEveryArchive(t *testing.T) {
 	last, today := cluster.LastRelease.Program(t, "ticketd"), today(t)
-	forEachArchive(t, last, func(s *site, a *archive) (mishap string) {
-		if mishap := s.open(a); mishap != "" {
-			return mishap
-		}
-		if mishap := s.roll(today, a.rules, a.table, a.waiters); mishap != "" {
-			return mishap
-		}
+	forEachArchive(t, last, func(s *site, a *archive) {
+		s.open(a)
+		s.roll(today, a.rules, a.table, a.waiters)
 		token := s.wantRisingToken(s.status(s.leader()).LastToken)
 		s.settle()
-		if mishap := s.roll(last, cluster.LastRelease.Rules, s.table(s.leader(), cluster.LastRelease.Rules), a.waiters); mishap != "" {
-			return mishap
-		}
+		s.roll(last, cluster.LastRelease.Rules, s.table(s.leader(), cluster.LastRelease.Rules), a.waiters)
 		s.wantRisingToken(token)
-		return ""
 	})
 }
 
-// forEachArchive runs test on fresh copies of each archive. A mishap is a difference that a stalled machine can
-// cause, so test may repeat it twice.
-func forEachArchive(t *testing.T, program string, test func(*site, *archive) (mishap string)) {
+// forEachArchive runs test on a fresh copy of each archive.
+func forEachArchive(t *testing.T, program string, test func(*site, *archive)) {
 	t.Parallel()
 	for _, a := range readArchives(t) {
 		t.Run(a.release+"/"+a.kind, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, a.host, program)
-			for range 3 {
-				s.program, s.flags = program, []string{quickElections}
-				s.unpack(a.file(".zip"))
-				mishap := test(s, a)
-				if mishap == "" {
-					return
-				}
-				t.Log(mishap)
-			}
-			t.Fatal("that was the third mishap")
+			s.flags = []string{quickElections}
+			s.unpack(a.file(".zip"))
+			test(s, a)
 		})
 	}
 }
 
-func (s *site) open(a *archive) (mishap string) {
+func (s *site) open(a *archive) {
 	s.t.Helper()
-	s.graceBegan = time.Now()
 	kinds[a.kind].open(s)
-	return s.compare(a.rules, a.table, a.waiters)
+	s.compare(a.rules, a.table, a.waiters)
 }
 
-// roll restarts one node after the other with program, and then compares. It takes the leader whenever it can,
-// because each change of leader keeps the waiters for another grace period.
-func (s *site) roll(program string, rules int, table, waiters []string) (mishap string) {
+// roll restarts one node after the other with program, and then compares. It takes the leader whenever it can. The
+// waiters' clients are gone, so they stay only for the grace period after each change of leader.
+func (s *site) roll(program string, rules int, table, waiters []string) {
 	s.t.Helper()
 	s.program = program
 	for left := slices.Clone(s.nodes); len(left) > 0; {
-		leader := s.leader()
-		i, stopping := max(slices.Index(left, leader), 0), time.Now()
+		i := max(slices.Index(left, s.leader()), 0)
 		s.stop(left[i])
-		if left[i] == leader && s.isInGrace() {
-			s.graceBegan = stopping
-		}
 		s.start(left[i])
 		s.settle()
 		left = slices.Delete(left, i, i+1)
 	}
-	return s.compare(rules, table, waiters)
+	s.compare(rules, table, waiters)
 }
 
 // compare requires that every node lists the given table and waiters.
-func (s *site) compare(rules int, table, waiters []string) (mishap string) {
+func (s *site) compare(rules int, table, waiters []string) {
 	s.t.Helper()
 	for _, n := range s.nodes {
 		if d := difference(s.waiters(n), waiters); d != "" {
-			mishap = fmt.Sprintf("the waiters of %s on %s:\n%s", s.program, n.dir, d)
-			if s.isInGrace() {
-				s.t.Fatal(mishap)
-			}
+			s.t.Fatalf("the waiters of %s on %s:\n%s", s.program, n.dir, d)
 		}
 	}
 	for _, n := range s.nodes {
@@ -148,12 +117,7 @@ func (s *site) compare(rules int, table, waiters []string) (mishap string) {
 			s.t.Fatalf("the table of %s on %s:\n%s", s.program, n.dir, d)
 		}
 	}
-	return mishap
 }
-
-// isInGrace reports whether no waiter can have lapsed. Their clients are gone, so they stay only for the grace period
-// after each change of leader.
-func (s *site) isInGrace() bool { return time.Since(s.graceBegan) < time.Duration(lock.GracePeriod) }
 
 func (s *site) wantRisingToken(last uint64) uint64 {
 	s.t.Helper()

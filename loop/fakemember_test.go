@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/lock"
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/proto/peer"
@@ -156,7 +157,9 @@ type memberServer struct {
 }
 
 func identity(n consensus.NodeID) peer.Identity {
-	return peer.Identity{Cluster: "blue", Node: n, Store: consensus.StoreID{byte(n)}, Secrets: [][]byte{[]byte("one")}}
+	return peer.Identity{
+		Cluster: "blue", Node: n, Store: consensus.StoreID{byte(n)}, Secrets: [][]byte{[]byte("one")}, Program: peer.Program{Rules: lock.Version},
+	}
 }
 
 // self shows the same identity in each handshake.

@@ -51,6 +51,18 @@ func refusing(err error) func(*Config) {
 	}
 }
 
+func TestNoStoreJoinsThroughAMemberThatItWouldRefuseAsTooOld(t *testing.T) {
+	old := identity(1)
+	old.Program.Rules = lock.OldestLedVersion - 1
+	ms := startMember(t, func(cfg *Config) {
+		answering(t, node.Progress{Done: true, Node: 3})(cfg)
+		cfg.Transport.Self = self(old)
+	})
+	if joined, err := transport.Join(t.Context(), ms.joinConfig(), joiner, func(string) {}); !errors.Is(err, peer.ErrTooOld) {
+		t.Errorf("joined as %+v, %v", joined, err)
+	}
+}
+
 func TestJoinAsksUntilItIsDone(t *testing.T) {
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
 		ms := startMember(t, func(cfg *Config) {

@@ -60,7 +60,7 @@ type Joined struct {
 }
 
 // Describe asks the member at cfg.Address for its list, or any one if that is a name for several. It tries once.
-// The error wraps peer.ErrNoVisits if that member answers, but its release is too old.
+// The error wraps peer.ErrTooOld if that member answers, but knows no visitors.
 func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
 	v, err := visit(ctx, &cfg, cfg.Address, "")
 	if err != nil {
@@ -118,7 +118,7 @@ func AwaitCluster(ctx context.Context, cfg JoinConfig, progress func(waitingFor 
 	}
 }
 
-func needsOperator(err error) bool { return isRejection(err) || errors.Is(err, peer.ErrNoVisits) }
+func needsOperator(err error) bool { return isRejection(err) || errors.Is(err, peer.ErrTooOld) }
 
 // Join asks the cluster to add a store as a learner, and returns when that is done. It fails at
 // once if cfg.Address does not answer or the leader refuses. Otherwise it follows the leader
@@ -131,6 +131,9 @@ func Join(ctx context.Context, cfg JoinConfig, r peer.JoinRequest, progress func
 	}
 	j := joining{cfg: &cfg, cluster: v.host, visit: v, address: cfg.Address, lastEndpoint: v.endpoint, known: []string{cfg.Address}}
 	defer j.leave()
+	if v.host.Rules < lock.OldestLedVersion { // it would list the store, which would then refuse it
+		return Joined{}, fmt.Errorf("%s: %w", cfg.Address, peer.ErrTooOld)
+	}
 	for waitingFor := ""; ; {
 		a, err := j.ask(ctx, &r)
 		pause := joinPoll

@@ -16,8 +16,8 @@ const visitMagic = "visit/1."
 // answer. No cluster can have this name, so a program that knows no visitors rejects it.
 const visitorCluster = "(joining)"
 
-// ErrNoVisits says that the member runs a program that knows no visitors.
-var ErrNoVisits = errors.New("it runs a release that is too old: " + upgradeAdvice)
+// ErrTooOld says that a member knows no visitors, or lacks the rules that a joiner needs.
+var ErrTooOld = errors.New("it runs a release that is too old: " + upgradeAdvice)
 
 // Host is the member that a visitor has reached.
 type Host struct {
@@ -25,6 +25,7 @@ type Host struct {
 	Config  [32]byte // see Identity.Config
 	Node    consensus.NodeID
 	Store   consensus.StoreID
+	Rules   uint32 // the newest that its program knows
 }
 
 // VisitHandshake is ClientHandshake for a visitor, which may then call Ask. node is the
@@ -41,7 +42,7 @@ func VisitHandshake(c net.Conn, secrets [][]byte, node consensus.NodeID) (Host, 
 	case err != nil:
 		return Host{}, err
 	case reason != "": // a program that knows visitors accepts each one that has the secret
-		return Host{}, ErrNoVisits
+		return Host{}, ErrTooOld
 	}
 	if err := t.write(c, diallerAnswers, ""); err != nil {
 		return Host{}, fmt.Errorf("send handshake response: %w", err)
@@ -49,5 +50,5 @@ func VisitHandshake(c net.Conn, secrets [][]byte, node consensus.NodeID) (Host, 
 	if other.node == 0 {
 		return Host{}, &ApplicantError{Cluster: other.cluster, Config: other.config}
 	}
-	return Host{Cluster: other.cluster, Config: other.config, Node: other.node, Store: other.store}, nil
+	return Host{Cluster: other.cluster, Config: other.config, Node: other.node, Store: other.store, Rules: other.member().Program.Rules}, nil
 }

@@ -1,5 +1,5 @@
 // Package octal finds the numbers that kong has read as octal because of a leading zero,
-// such as 010 for 8. Released programs read them like that, so we can only warn.
+// such as 010 for 8. The last release reads them like that, so we can only warn.
 package octal
 
 import (

@@ -17,7 +17,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"ticketing/internal/api"
 	"ticketing/test/kit/cluster"

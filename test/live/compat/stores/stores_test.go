@@ -3,6 +3,7 @@
 package stores
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"os"
@@ -13,7 +14,6 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/lock"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )

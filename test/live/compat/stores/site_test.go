@@ -17,7 +17,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"ticketing/internal/api"
 	"ticketing/test/kit/cluster"
@@ -35,9 +34,8 @@ type site struct {
 	flags   []string // of every start
 	secret  string   // the file with the cluster secret
 	nodes   []*node
-	opened  time.Time // when the servers were first started on an archive
-	rules   int       // of the stores that the recorder makes
-	filled  bool      // the recorder has made locks and waiters
+	rules   int  // of the stores that the recorder makes
+	filled  bool // the recorder has made locks and waiters
 }
 
 type node struct {

@@ -72,8 +72,8 @@ FUZZTIME    ?= 5s
 FUZZ_RUNS   ?= 10000
 DURATION    ?= 2m
 SEEDS       ?= 1000
-# How many runs `make client-sim` makes. A thousand take about 40 s of processor time.
-CLIENT_RUNS ?= $(if $(filter 1,$(NIGHTLY)),10000,1500)
+# How many runs `make client-sim` makes, besides its 1,000 fixed ones. A thousand take about 40 s of processor time.
+CLIENT_RUNS ?= $(if $(filter 1,$(NIGHTLY)),10000,750)
 SCHEDULES   ?= 50
 MUTANTS     ?= 300
 # How many programs `make jpa` runs on each database. If it is empty, 30, or 500 with NIGHTLY=1.
@@ -443,8 +443,8 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED, and a
 	bin/ticketsim --load --seed $(SEED) --seeds $$((($(SEEDS) + 3) / 4))
 
 .PHONY: client-sim
-client-sim: need-go ## run real Go clients against real replicas in virtual time, with CLIENT_RUNS (1500) seeds, starting at SEED
-	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -runs $(CLIENT_RUNS)
+client-sim: need-go ## run real Go clients against real replicas in virtual time, with CLIENT_RUNS (750) seeds from SEED, and bound the excuses
+	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -runs $(CLIENT_RUNS) -excuses
 
 .PHONY: walks
 walks: need-go ## long random walks through the log, the lock table, the store and the founding of clusters
@@ -464,7 +464,7 @@ sim-canary: build mutants ## check that the simulator catches every mutation; RE
 	test/model/mutation/sim
 
 .PHONY: client-sim-canary
-client-sim-canary: need-go ## check that the client simulator catches its mutations of the Go client
+client-sim-canary: need-go ## check that the client simulator catches its planted bugs
 	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -planted
 
 .PHONY: conformance-canary

@@ -40,6 +40,8 @@ func drawJobs(r rng, p *Params) {
 	p.Client.Keys = max(p.Client.Keys, 3)
 	if r.chance(0.15) {
 		p.Jobs.SpareKeys = r.between(lock.SetMax, lock.PoolMax-p.Client.Keys)
+		// A small window would hold only one such command, and the ordinary clients alone would queue for longer than the checks allow.
+		p.Overload.WindowBytes *= 1 + p.Jobs.SpareKeys/lock.SetMax
 	}
 	// Enough clients must be able to send job requests.
 	p.Sharing.Extended = max(p.Sharing.Extended, 0.7)

@@ -14,7 +14,11 @@ type alwaysOldRules struct {
 	written  bool                      // the old program does not know them
 	// allowLists says that rules 4 or later have been written, which may be the old ones.
 	allowLists bool
+	chosen     uint32 // the newest rules in the log
 }
+
+// membersMayChange reports whether an operator can count on lists. A switch that is only written may still be lost.
+func (a *alwaysOldRules) membersMayChange() bool { return a.chosen >= lock.ReleaseLaterVersion }
 
 // started: h begins to run h.program.
 func (a *alwaysOldRules) started(h *host) {

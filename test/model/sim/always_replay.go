@@ -48,7 +48,9 @@ func (a *alwaysReplay) replay(sim *Simulation, e *consensus.Chosen) []lockmodel.
 	}
 	a.entry = *e
 	sim.checks.deadGrants.entry(e)
-	sim.checks.order.entry(sim, e, rulesOf(&consensus.Entry{Kind: e.Kind, Payload: e.Payload}))
+	rules := rulesOf(&consensus.Entry{Kind: e.Kind, Payload: e.Payload})
+	sim.checks.rules.chosen = max(sim.checks.rules.chosen, rules)
+	sim.checks.order.entry(sim, e, rules)
 	if e.Kind == consensus.KindLeaderStart {
 		s, err := lock.DecodeSettings(e.Payload)
 		if err != nil {

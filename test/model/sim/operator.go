@@ -113,7 +113,7 @@ func (sim *Simulation) settled() bool {
 func (sim *Simulation) canSpare(h *host) bool {
 	l := sim.list()
 	if l.Slot == 0 { // the first list can't be written while a store is being replaced in the old way
-		return sim.checks.rules.allowLists && sim.canLoseStore(h)
+		return sim.checks.rules.membersMayChange() && sim.canLoseStore(h)
 	}
 	left := slices.DeleteFunc(sim.soundVoters(l), func(other *host) bool { return other == h })
 	return isListed(l, h.store) && len(left) > l.Voters()/2 && sim.settled()

@@ -13,7 +13,7 @@ import (
 
 // canRecover reports whether h can be the survivor now.
 func (sim *Simulation) canRecover(h *host) bool {
-	return sim.operator.procedures == 0 && len(sim.duplicates) == 0 && sim.checks.rules.allowLists &&
+	return sim.operator.procedures == 0 && len(sim.duplicates) == 0 && sim.checks.rules.membersMayChange() &&
 		!h.dead && h.copy != nil && isListed(sim.list(), h.store)
 }
 

@@ -145,7 +145,7 @@ export class TestServer implements AsyncDisposable {
   async #spawn(): Promise<void> {
     const named = process.env.TICKETLOCK_TICKETD;
     const program = named?.trim() ? named : "ticketd";
-    const flags = ["serve", "--memory", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
+    const flags = ["serve", "--memory", "--grant-after=0", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(TICKETD_|NODE_OPTIONS$)/.test(name)));
     const keeper = spawn(process.execPath, ["-e", KEEPER, "--", program, ...flags], { env, stdio: ["pipe", "pipe", "ignore"] });
     this.#keeper = keeper;

@@ -107,7 +107,7 @@ test("the test server refuses to release a free key, and forgets its locks in a 
 
 /** Starts a ticketd as a container would, and names it in the variables until the test ends. */
 async function nameRunningServer(t, flag) {
-  const flags = ["serve", flag, "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
+  const flags = ["serve", flag, "--grant-after=0", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
   const ticketd = spawn(process.env.TICKETLOCK_TICKETD, flags, { stdio: ["ignore", "ignore", "pipe"] });
   t.after(() => {
     ticketd.kill("SIGKILL");

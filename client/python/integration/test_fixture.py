@@ -217,7 +217,7 @@ def test_it(lock_server, attempt):
 
 def test_a_running_server_that_keeps_its_locks_is_refused(project, tmp_path):
     flags = [f"--data-dir={tmp_path}/store", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"]
-    with subprocess.Popen(["ticketd", "serve", *flags], stderr=subprocess.PIPE) as server:
+    with subprocess.Popen(["ticketd", "serve", "--grant-after=0", *flags], stderr=subprocess.PIPE) as server:
         try:
             ready = next(line for line in map(json.loads, server.stderr) if line["msg"] == "ready")
             output = project.run(TAKES_A_LOCK, env=running(ready["listen"], ready["http"]), code=1)

@@ -83,7 +83,8 @@ class Server:
         self.http = f"127.0.0.1:{free_port()}"
         self.dir = tempfile.mkdtemp(prefix="ticketd-interop-", dir=STORES)
         store = ["--data-dir", f"{self.dir}/data"] if durable else ["--memory"]
-        self.command = [BINARY, "serve", "--listen", self.addr, "--http", self.http, *store, *flags]
+        addresses = ["--listen", self.addr, "--http", self.http]
+        self.command = [BINARY, "serve", *addresses, *store, "--grant-after=0", *flags]
         self.process: subprocess.Popen | None = None
 
     def __enter__(self) -> "Server":

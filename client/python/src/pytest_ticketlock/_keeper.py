@@ -126,7 +126,7 @@ class Keeper:
 
     def _start(self) -> list[str]:
         """Return the lock address and the HTTP address of a new server."""
-        flags = ["--memory", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"]
+        flags = ["--memory", "--grant-after=0", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"]
         self._process = subprocess.Popen(
             [self._program, "serve", *flags],
             env={name: value for name, value in os.environ.items() if not name.startswith("TICKETD_")},

@@ -13,7 +13,7 @@ public final class LimitedServer {
 
     /** A new store would grant nothing for as long as the limit, so the server first runs without it. */
     public static LockServer start(Path directory, Duration maxLease) throws IOException {
-        String command = "#!/bin/sh\nexec '%s' serve --data-dir='%s' --listen=127.0.0.1:0 --http=127.0.0.1:0 --log-format=json"
+        String command = "#!/bin/sh\nshift 2; exec '%s' serve --data-dir='%s' \"$@\"" // the flags after --memory
                 .formatted(ServerProcess.findProgram(System.getenv()), directory.resolve("store"));
         Path script = Files.writeString(directory.resolve("serve"), command);
         Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));

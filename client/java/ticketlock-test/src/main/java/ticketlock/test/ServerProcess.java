@@ -34,7 +34,7 @@ final class ServerProcess implements Server {
      * killed. The shell closes its own output, so that the log ends when the server does.
      */
     private static final String KEEPER = """
-            "$0" serve --memory --listen=127.0.0.1:0 --http=127.0.0.1:0 --log-format=json </dev/null &
+            "$0" serve --memory --grant-after=0 --listen=127.0.0.1:0 --http=127.0.0.1:0 --log-format=json </dev/null &
             trap '' HUP INT TERM
             exec >/dev/null 2>&1
             read -r _

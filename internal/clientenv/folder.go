@@ -69,8 +69,12 @@ func readFolder(dir string) (f Folder, err error) {
 		return f, fmt.Errorf(`the secrets folder %s has none of %s, %s and %s: name the folder "clients" that "ticketd certs" made`,
 			dir, CAFile, ClientSecretFile, AddressesFile)
 	}
-	if addresses != "" {
-		f.Addrs, err = readAddresses(addresses)
+	if addresses == "" {
+		return f, nil
+	}
+	list, err := ReadList(addresses)
+	if err == nil {
+		f.Addrs, err = Addrs(addresses, list)
 	}
 	return f, err
 }
@@ -78,10 +82,11 @@ func readFolder(dir string) (f Folder, err error) {
 // comment goes from a # to the end of the line.
 var comment = regexp.MustCompile(`#[^\r\n]*`)
 
-func readAddresses(path string) ([]string, error) {
+// ReadList returns the items of a file, which has commas or white space between them, and may have comments.
+func ReadList(path string) ([]string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return Addrs(path, strings.Split(comment.ReplaceAllString(string(text), ""), ","))
+	return SplitList(strings.Split(comment.ReplaceAllString(string(text), ""), ",")), nil
 }

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"ticketing/internal/clientenv"
 	"ticketing/internal/memberaddr"
 )
 
@@ -176,6 +179,30 @@ func (l *roster) addresses() (list []string) {
 		list = append(list, h[0].address())
 	}
 	return list
+}
+
+func (l *roster) hosts() (list []string) {
+	for _, h := range l.Hosts {
+		list = append(list, h.folder())
+	}
+	return list
+}
+
+// Hosts returns the servers for which folders were made together with dir, the folder of one of them. If dir does not
+// list them, it returns the hosts that clients dial, and nil if it lacks those too.
+func Hosts(dir string) (hosts []string, err error) {
+	if list, err := clientenv.ReadList(filepath.Join(dir, hostsFile)); !errors.Is(err, fs.ErrNotExist) {
+		return list, err
+	}
+	addrs, err := clientenv.ReadList(filepath.Join(dir, clientenv.AddressesFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, addr := range addrs {
+		host, _, _ := net.SplitHostPort(addr)
+		hosts = append(hosts, cmp.Or(host, addr))
+	}
+	return hosts, err
 }
 
 // loopback is in every certificate, for health checks, tunnels and published container ports.

@@ -24,6 +24,7 @@ const (
 
 	authorityKeyFile = "ca.key"
 	rosterFile       = "hosts.json"
+	hostsFile        = "hosts" // in the folder of each host
 
 	secretBytes = 32
 )
@@ -44,7 +45,7 @@ type source struct {
 
 func modeOf(file string) fs.FileMode {
 	switch file {
-	case clientenv.CAFile, clientenv.CertificateFile, clientenv.AddressesFile:
+	case clientenv.CAFile, clientenv.CertificateFile, clientenv.AddressesFile, hostsFile:
 		return publicMode
 	}
 	return privateMode

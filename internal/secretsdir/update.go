@@ -176,12 +176,20 @@ func (r *Request) planCopies(s *source, folder string, copies []string) (Folder,
 			f.Kept = append(f.Kept, name)
 		}
 	}
-	addresses := []byte(strings.Join(s.roster.addresses(), "\n") + "\n")
-	old, err := readIfThere(filepath.Join(f.Path, clientenv.AddressesFile))
-	if !bytes.Equal(old, addresses) {
-		f.put(clientenv.AddressesFile, addresses)
+	err := f.planList(clientenv.AddressesFile, s.roster.addresses())
+	if err == nil && isForHost(folder) {
+		err = f.planList(hostsFile, s.roster.hosts())
 	}
 	return f, err
+}
+
+func (f *Folder) planList(name string, lines []string) error {
+	text := []byte(strings.Join(lines, "\n") + "\n")
+	old, err := readIfThere(filepath.Join(f.Path, name))
+	if !bytes.Equal(old, text) {
+		f.put(name, text)
+	}
+	return err
 }
 
 func (r *Request) planCertificate(s *source, h Host, f *Folder) (err error) {

@@ -116,7 +116,7 @@ func (f folders) trusts(host, name string) bool {
 }
 
 func hostFiles(host string) string {
-	return strings.ReplaceAll("@/addresses @/admin-secret @/ca.crt @/client-secret @/cluster-secret @/tls.crt @/tls.key", "@", host)
+	return strings.ReplaceAll("@/addresses @/admin-secret @/ca.crt @/client-secret @/cluster-secret @/hosts @/tls.crt @/tls.key", "@", host)
 }
 
 func TestTheFirstRunGivesEachFolderOnlyWhatItNeeds(t *testing.T) {
@@ -128,7 +128,7 @@ func TestTheFirstRunGivesEachFolderOnlyWhatItNeeds(t *testing.T) {
 	for name, text := range f.contents() {
 		file, _ := os.Stat(f.at(name))
 		folder, _ := os.Stat(filepath.Dir(f.at(name)))
-		public := strings.HasSuffix(name, ".crt") || strings.HasSuffix(name, "addresses")
+		public := strings.HasSuffix(name, ".crt") || strings.HasSuffix(name, "addresses") || strings.HasSuffix(name, "hosts")
 		if folder.Mode().Perm() != 0o700 || file.Mode().Perm() != map[bool]fs.FileMode{true: 0o644, false: 0o600}[public] {
 			t.Errorf("%s has the mode %v, and its folder %v", name, file.Mode(), folder.Mode())
 		}
@@ -162,8 +162,8 @@ func TestLaterRunsChangeOnlyWhatTheyAreAskedTo(t *testing.T) {
 	f.changes("b/tls.crt b/tls.key ca/hosts.json", Request{}, "b,b2")
 	f.changes("@operators/addresses a/addresses a/tls.crt a/tls.key b/addresses b/tls.crt b/tls.key ca/hosts.json clients/addresses", Request{Shared: []Name{{Host: "all"}}})
 	f.changes(certificates+" ca/hosts.json", Request{Shared: []Name{{Host: "balancer", Port: "443"}}})
-	f.changes(hostFiles("c")+" ca/hosts.json", Request{}, "c")
-	f.changes("b/tls.crt b/tls.key ca/hosts.json", Request{Remove: []Name{{Host: "c"}, {Host: "b2"}}})
+	f.changes("a/hosts b/hosts "+hostFiles("c")+" ca/hosts.json", Request{}, "c")
+	f.changes("a/hosts b/hosts b/tls.crt b/tls.key ca/hosts.json", Request{Remove: []Name{{Host: "c"}, {Host: "b2"}}})
 	f.changes(certificates, Request{Renew: true})
 	if !f.trusts("a", "a2") || !f.trusts("c", "all") || !f.trusts("c", "balancer") || f.trusts("b", "b2") || string(f.read("b/addresses")) != "all:5225\n" {
 		t.Errorf("the names were not remembered: %s", f.read("ca/hosts.json"))
@@ -297,6 +297,28 @@ func TestWhatEditorsAddChangesNoCopy(t *testing.T) {
 	f.refuses("ca.crt is encoded as UTF-16", Request{})
 }
 
+func TestEachHostsFolderListsAllHosts(t *testing.T) {
+	f := newFolders(t)
+	want := func(hosts ...string) {
+		t.Helper()
+		if got, err := Hosts(f.at("a")); err != nil || !slices.Equal(got, hosts) {
+			t.Errorf("got %q and %v, want %q", got, err, hosts)
+		}
+	}
+	f.update(Request{}, "a,a2:6000")
+	want("a")
+	f.update(Request{}, "b:6000")
+	f.must(os.Remove(f.at("a/hosts")))
+	want("a", "b") // from the addresses
+	f.update(Request{Shared: []Name{{Host: "all"}}}, "c")
+	want("a", "b", "c")
+	f.update(Request{Remove: []Name{{Host: "b"}, {Host: "c"}}})
+	want("a")
+	f.must(os.Remove(f.at("a/hosts")))
+	f.must(os.Remove(f.at("a/addresses")))
+	want()
+}
+
 func TestAFinalDotIsDialledButNotCertified(t *testing.T) {
 	f := newFolders(t, "a.example.:6000", "b.example")
 	f.changes("", Request{}, "a.example")
@@ -412,7 +434,7 @@ func TestRunsAtTheSameTimeShareOneCA(t *testing.T) {
 func TestARunThatFailsHalfwayNamesWhatItHasChanged(t *testing.T) {
 	f := newFolders(t, "a", "b")
 	f.must(errors.Join(os.RemoveAll(f.at("b")), os.Symlink("unmounted", f.at("b"))))
-	if _, err := f.try(Request{}, "c"); err == nil || !strings.HasSuffix(err.Error(), ": "+f.at("a/addresses")) {
+	if _, err := f.try(Request{}, "c"); err == nil || !strings.HasSuffix(err.Error(), ": "+f.at("a/addresses")+", "+f.at("a/hosts")) {
 		t.Errorf("got %v", err)
 	}
 }

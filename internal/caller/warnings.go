@@ -1,10 +1,7 @@
 package caller
 
-// These are the messages of the two warnings of a Client that ticket does not print, because cron would mail them.
-const (
-	ShortenedLeaseWarning = "the server's --max-lease has shortened the default lease, so a shorter pause or outage now costs a lock"
-	WaitingPeriodWarning  = "a call was refused, although its key may be free"
-)
+// ShortenedLeaseWarning is the message of the one warning of a Client that ticket does not print, because cron would mail it.
+const ShortenedLeaseWarning = "the server's --max-lease has shortened the default lease, so a shorter pause or outage now costs a lock"
 
 // These are the messages of the warnings that ticket always prints. Each has one attribute, which is a whole sentence.
 const (

@@ -33,7 +33,7 @@ func (l ClientLog) Handle(_ context.Context, record slog.Record) error {
 		return nil
 	}
 	switch record.Message {
-	case caller.ShortenedLeaseWarning, caller.WaitingPeriodWarning:
+	case caller.ShortenedLeaseWarning:
 		return nil
 	case caller.TypoWarning, caller.LeftBehindWarning:
 		for problem := range record.Attrs {

@@ -38,7 +38,6 @@ func TestWhatCronWouldMailIsNeverPrinted(t *testing.T) {
 	var printed strings.Builder
 	log := slog.New(ClientLog{Out: &output.Streams{Stderr: &printed}, Waiting: t.Context(), Began: time.Now().Add(-troubleDelay)})
 	log.Warn(caller.ShortenedLeaseWarning)
-	log.Warn(caller.WaitingPeriodWarning)
 	log.Warn("another warning")
 	if want := "ticket: still waiting: another warning\n"; printed.String() != want {
 		t.Errorf("printed %q, want %q", &printed, want)

@@ -61,6 +61,8 @@ type Config struct {
 
 	// Transport is nil for a standalone server.
 	Transport *transport.Config
+	// Standalone identifies a standalone server's store to its clients, so that they can tell two servers from one. It is 0 for a member.
+	Standalone uint64
 
 	// Listen and ListenTLS are host:port. ListenTLS is optional, and requires TLS.
 	Listen    string

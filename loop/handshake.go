@@ -52,7 +52,7 @@ func (f *frontend) connOpened(c *conn) {
 func (f *frontend) challenge(c *conn) {
 	f.fetchAnswers() // the challenge depends on which rules are active
 	relays := f.relays.areOffered() && !c.protocol.gateway
-	c.handshake = c.protocol.newHandshake(f.edge, challengeFacts{full: c.pending != nil, relays: relays})
+	c.handshake = c.protocol.newHandshake(f.edge, challengeFacts{full: c.pending != nil, relays: relays, standalone: f.standalone})
 	if c.protocol.gateway && !f.edge.Extended() {
 		// This member has not yet applied the rules that a gateway needs, so it must try another.
 		f.finish(c, nil)

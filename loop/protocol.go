@@ -31,6 +31,8 @@ func (p *protocol) isDirect() bool { return !p.gateway && !p.relayed }
 type challengeFacts struct {
 	full   bool // the server may yet refuse the client
 	relays bool // the client may ask for a relay
+
+	standalone uint64 // see Config.Standalone
 }
 
 // handshake authenticates one connection.
@@ -50,7 +52,7 @@ func protocolWire2(overTLS bool) *protocol {
 			rand.Read(random[:])
 			offer := proto.Capabilities{
 				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Jobs: e.Jobs(), Stamps: e.Stamps(),
-				Relays: facts.relays && e.Extended(), Full: facts.full, MaxLeaseMillis: e.MaxLeaseMillis,
+				Relays: facts.relays && e.Extended(), Full: facts.full, MaxLeaseMillis: e.MaxLeaseMillis, Standalone: facts.standalone,
 			}
 			return &handshakeWire2{
 				wire2: edge.V2{

@@ -131,10 +131,12 @@ func TestANonceAnnouncesTheLimitOnLeasesBesideAnyCapabilities(t *testing.T) {
 		{Extended: true, Detailed: true, Inspect: true, Jobs: true, Stamps: true, Full: true},
 	} {
 		without := string(offer.Nonce((*[proto.NonceBytes]byte)(random)))
-		for _, offer.MaxLeaseMillis = range []uint32{proto.LeaseMinMillis, 1<<32 - 1} {
-			nonce := offer.Nonce((*[proto.NonceBytes]byte)(random))
-			if got := capabilities(proto.Challenge{Nonce: nonce}); got != offer || string(nonce[:32]) != without[:32] {
-				t.Errorf("%+v: %q announces %+v", offer, nonce, got)
+		for _, offer.MaxLeaseMillis = range []uint32{0, proto.LeaseMinMillis, 1<<32 - 1} {
+			for _, offer.Standalone = range []uint64{0, 1, 1<<64 - 1} {
+				nonce := offer.Nonce((*[proto.NonceBytes]byte)(random))
+				if got := capabilities(proto.Challenge{Nonce: nonce}); got != offer || string(nonce[:32]) != without[:32] {
+					t.Errorf("%+v: %q announces %+v", offer, nonce, got)
+				}
 			}
 		}
 	}
@@ -166,7 +168,7 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 func capabilities(c proto.Challenge) proto.Capabilities {
 	return proto.Capabilities{
 		Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Jobs: c.Jobs(), Stamps: c.Stamps(),
-		Full: c.Full(), MaxLeaseMillis: c.MaxLeaseMillis(),
+		Full: c.Full(), MaxLeaseMillis: c.MaxLeaseMillis(), Standalone: c.Standalone(),
 	}
 }
 

@@ -80,7 +80,7 @@ const (
 	// Every reply can be parsed.
 	_ = uint(LineMaxBytes + newlineBytes - ReplyMaxBytes)
 	// The challenge fits into the first line (4 characters for 3 bytes).
-	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len("."+letterMaxLease+"4294967295"+detailedSuffix)))
+	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len("."+letterAlone+"18446744073709551615"+letterMaxLease+"4294967295"+detailedSuffix)))
 	// Enough of a nonce stays random when it has every letter.
 	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterStamps+letterRelays+letterFull))*3/4 - nonceMinBytes)
 )

@@ -86,6 +86,9 @@ type Identity struct {
 	Created time.Time
 }
 
+// ID returns the store's ID.
+func (s *Store) ID() ID { return s.identity.Store }
+
 // check panics on an invalid identity.
 func (id Identity) check() {
 	single := id.Mode == ModeSingle && id.Cluster == "" && id.Node == 0

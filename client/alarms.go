@@ -93,12 +93,14 @@ func (s *alarms) startTimer(now time.Duration) {
 	if s.wakeful > 0 {
 		delay = min(delay, suspendCheck)
 	}
+	// This comes before the timer is set. Otherwise the time for that would make it look late at each further call.
+	firesAt := time.Now().Add(delay)
 	switch {
 	case s.timer == nil:
 		s.timer = time.AfterFunc(delay, s.fire)
 	case !s.running:
 		s.timer.Reset(delay)
-	case delay < time.Until(s.firesAt):
+	case firesAt.Before(s.firesAt):
 		// Resetting a running timer makes Go look through all timers of the processor when it is due. In a
 		// program with thousands of timers, that costs more than all of the client's other work.
 		s.timer.Stop()
@@ -106,7 +108,7 @@ func (s *alarms) startTimer(now time.Duration) {
 	default:
 		return
 	}
-	s.firesAt, s.running = time.Now().Add(delay), true
+	s.firesAt, s.running = firesAt, true
 }
 
 // fire rings the alarms that are due.

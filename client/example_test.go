@@ -34,8 +34,8 @@ func Example() {
 	// Output: writing invoices
 }
 
-// Acquire and release by separate calls, and have the lease renewed in between.
-func ExampleAutoRenew() {
+// Acquire and release by separate calls. The lease is renewed in between.
+func ExampleClient_Acquire() {
 	ctx := context.Background()
 	c, err := client.New(servers())
 	if err != nil {
@@ -43,7 +43,7 @@ func ExampleAutoRenew() {
 	}
 	defer c.Close()
 
-	lock, err := c.Acquire(ctx, "customer: Ada Lovelace", client.AutoRenew(), client.WithWait(10*time.Second))
+	lock, err := c.Acquire(ctx, "customer: Ada Lovelace", client.WithWait(10*time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -233,7 +233,7 @@ func TestAShortLeaseSurvivesAVanishedLeader(t *testing.T) {
 				s.send(proto.AppendMoved(nil, "a:1"))
 			}
 		})
-		lock, err := env.acquire(t.Context(), "k", 0, lease)
+		lock, err := env.client.TryAcquire(t.Context(), "k", WithLease(lease), WithStopBefore(0))
 		wantErrors(t, err)
 		wantErrors(t, lock.Hold(t.Context(), func(ctx context.Context) error {
 			pass(3 * lease)

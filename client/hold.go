@@ -3,12 +3,13 @@ package client
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 )
 
 // Hold calls work, and renews the lease three times per lease duration until work
 // returns, panics or exits its goroutine. The context passed to work is cancelled when
-// ctx is done, the lock ends (with the cause ErrLost) or the Client is closed (ErrClosed).
+// ctx is done, the lock ends or its time to stop has come (with the cause ErrLost), or the Client is closed (ErrClosed).
 // Renewal goes on after ctx is done, so work may take its time to wind down.
 //
 // If the lock has already ended, Hold does not call work. Then, and if the lock was lost
@@ -16,14 +17,18 @@ import (
 // work's own error. A lost lock does not mean that work had no effect. Otherwise Hold
 // returns work's result. If work fails after Close, that also matches ErrClosed.
 //
-// Hold does not release the lock: call Release, or let the lease expire. A Release that
+// Hold does not release the lock: call Release, or let a fixed lease expire. A Release that
 // ends a valid lock while work runs is not a loss, but it cancels work's context.
 // Client.Do acquires, holds and releases in one call.
 //
-// A lock with AutoRenew is still renewed after Hold has returned. For a lock with WithStopBefore,
-// see there; Hold returns ErrArgument if that time is more than half the lease.
+// A lock that renews itself goes on doing so after Hold has returned. See WithStopBefore for the time
+// to stop; Hold returns ErrArgument if that is more than half the lease.
 func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
-	if l.stop != nil {
+	defer runtime.KeepAlive(l) // a Lock that is in use must not look dropped
+	switch {
+	case l.stopsByDefault && !l.autoRenew && l.left() < l.lease/2:
+		_ = l.Keep(ctx) // or the time to stop could come before the first renewal; hold finds out if this has failed
+	case !l.stopsByDefault && l.stop != nil:
 		if err := checkStopBefore(l.stop.before, l.lease, true); err != nil {
 			return err
 		}
@@ -31,15 +36,68 @@ func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error
 	return joinLoss(l.hold(ctx, work))
 }
 
-// holder is a running call of hold.
-type holder struct{ cancel context.CancelCauseFunc }
+// holder is a running call of hold, and the context of its work.
+type holder struct {
+	context.Context
+	cancel context.CancelCauseFunc
+	parent context.Context
+	lock   *grant
+}
+
+type innermostHolder struct{}
+
+func (h *holder) Value(key any) any {
+	if key == (innermostHolder{}) {
+		return h
+	}
+	return h.Context.Value(key)
+}
+
+// holderOf returns the call of hold with whose work ctx ends, or nil. Values alone do not show that: a
+// goroutine may keep them through context.WithoutCancel, and rightly wait for the work to end.
+func holderOf(ctx context.Context) *holder {
+	if h, ok := ctx.Value(innermostHolder{}).(*holder); ok && h.Done() == ctx.Done() {
+		return h
+	}
+	return nil
+}
+
+// checkNesting refuses the acquire r if it cannot be granted before ctx ends, because it is the
+// context of the work whose locks are in the way.
+func (p *pool) checkNesting(ctx context.Context, r *request) error {
+	var own []*grant
+	for h := holderOf(ctx); h != nil && ctx.Err() == nil; h = holderOf(h.parent) {
+		if l := h.lock; l.pool == p && !l.letGo.Load() && !slices.Contains(own, l) {
+			own = append(own, l)
+		}
+	}
+	if own == nil {
+		return nil
+	}
+	spare := len(r.keys) - r.keysToTake()
+	for _, key := range r.keys {
+		holders, limit := 0, holdersAllowed(r.limit)
+		for _, l := range own {
+			if slices.Contains(l.keys, key) {
+				holders, limit = holders+1, min(limit, holdersAllowed(l.limit))
+			}
+		}
+		if holders >= limit {
+			if spare--; spare < 0 {
+				return invalid("lock %q is already held by the work that this call is in, so it would wait for ever: "+
+					"locks are not re-entrant. Pass the held lock down instead", key)
+			}
+		}
+	}
+	return nil
+}
 
 // hold keeps the loss of this lock apart from work's result, which may be the loss of
 // another one.
-func (l *grant) hold(ctx context.Context, work func(context.Context) error) (loss, result error) {
-	ctx, cancel := context.WithCancelCause(ctx)
+func (l *grant) hold(parent context.Context, work func(context.Context) error) (loss, result error) {
+	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	h := &holder{cancel}
+	h := &holder{ctx, cancel, parent, l}
 	defer l.removeHolder(h)
 	if tooLate := l.addHolder(h); tooLate != nil {
 		return tooLate, nil
@@ -47,7 +105,7 @@ func (l *grant) hold(ctx context.Context, work func(context.Context) error) (los
 	if context.Cause(ctx) == ErrClosed {
 		return nil, ErrClosed
 	}
-	result = work(ctx)
+	result = work(h)
 	if result != nil && context.Cause(ctx) == ErrClosed && !errors.Is(result, ErrClosed) {
 		result = errors.Join(ErrClosed, result)
 	}
@@ -64,13 +122,10 @@ func (l *grant) addHolder(h *holder) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holders, l.watched = append(l.holders, h), true
-	switch {
-	case l.advance() == 0:
+	if l.advance() == 0 {
 		return l.whyEndedLocked()
-	case l.stop != nil:
-		return l.stop.cause
 	}
-	return nil
+	return l.stopCause()
 }
 
 // removeHolder stops the renewals, unless another call of hold or AutoRenew still wants them.

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync"
 	"time"
+	"weak"
 )
 
 // ending is how a lock has ended.
@@ -32,7 +33,12 @@ type leaseState struct {
 	unread  bool   // there was a renewal before renewed was made
 	warned  bool   // a call of the same Client has waited behind it, and said so
 
-	autoRenew     bool // it is renewed until it ends
+	autoRenew bool // it is renewed outside Hold too; see isRenewed
+	// These two never change.
+	stopsByDefault bool // its caller has chosen no time to stop
+	isDroppable    bool // nothing is sent for it once the application has dropped its Lock
+
+	isDropped     bool // see advanceDrop
 	renewalQueued bool // it is with the renewer. In backgroundRenewal, this flag would take eight bytes
 
 	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
@@ -41,17 +47,18 @@ type leaseState struct {
 	alarm   alarm
 	holders []*holder     // while there are any, the lease is renewed
 	room    [1]*holder    // spares the first holder an allocation
-	lost    chan struct{} // made on demand; closed exactly when ending leaves notEnded
+	lost    chan struct{} // made on demand; closed exactly when ending leaves notEnded, or passesForLost comes first
 	renewed chan struct{} // made on demand
 
 	renewal      backgroundRenewal
 	confirmation *confirmation // nil unless a wait has shortened a fixed lease
 
-	// Each of these is nil without its option, and implies watched. The first three never change.
-	stop        *earlyStop
-	observation *observation
-	droppable   *droppable
-	cleanup     *runtime.Cleanup // see renewingHandle
+	// Each of these is nil unless it is needed, and implies watched.
+	stop        *earlyStop         // never changes, unless stopsByDefault
+	observation *observation       // never changes
+	newHandle   *Lock              // see advanceDrop
+	handedOut   weak.Pointer[Lock] // see handOut
+	cleanup     *runtime.Cleanup   // likewise
 }
 
 // wholeLease is the acquire or renewal that was sent last, of those that a server has confirmed, other than checks and
@@ -125,7 +132,7 @@ func (l *grant) advance() (left time.Duration) {
 	if left = l.leftAt(now); left == 0 || !l.watched {
 		return left
 	}
-	next := l.advanceStop(now) // first, so that its cause names no renewal that begins only now
+	next := min(l.advanceDrop(now), l.advanceStop(now)) // first, so that the stop's cause names no renewal that begins only now
 	c.alarms.set(&l.alarm, min(next, l.advanceRenewal(now)), now)
 	// Close and a broken connection ring the alarms that are set. Looking only now, we miss neither.
 	if c.closing.Load() {
@@ -182,7 +189,7 @@ func (l *grant) endLocked(how ending) {
 			l.cleanup.Stop() // it would keep the Client from being collected
 		}
 	}
-	if l.lost != nil {
+	if l.lost != nil && !l.passesForLost() {
 		close(l.lost)
 	}
 	l.interruptHolders(ErrLost)

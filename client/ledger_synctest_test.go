@@ -2,8 +2,10 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +62,64 @@ func TestANestedCallWarnsOnceInTheDefaultLog(t *testing.T) {
 			}, TryOnce()))
 		}
 	})
+}
+
+func TestANestedCallIsRefusedOnlyIfItCouldNeverBeGranted(t *testing.T) {
+	type options = []AcquireOption
+	type block struct {
+		keys    string
+		options options
+	}
+	type valueKey struct{}
+	a, reader, place := block{keys: "a"}, block{"a", options{Shared()}}, block{"a", options{WithLimit(2)}}
+	for name, tc := range map[string]struct {
+		blocks  []block // the last is the call
+		derive  func(context.Context) context.Context
+		refused bool
+	}{
+		"the same key":          {blocks: []block{a, a}, refused: true},
+		"through another block": {blocks: []block{a, {keys: "b"}, a}, refused: true},
+		"sets that overlap":     {blocks: []block{{keys: "a b"}, {keys: "b c"}}, refused: true},
+		"a writer in a reader":  {blocks: []block{reader, a}, refused: true},
+		"a reader in a writer":  {blocks: []block{a, reader}, refused: true},
+		"a full semaphore":      {blocks: []block{place, place, place}, refused: true},
+		"too much of a pool":    {blocks: []block{a, {"a b", options{WithTake(2)}}}, refused: true},
+		"with a value":          {[]block{a, a}, func(ctx context.Context) context.Context { return context.WithValue(ctx, valueKey{}, 1) }, true},
+		"another key":           {blocks: []block{a, {keys: "b"}}},
+		"a reader in a reader":  {blocks: []block{reader, reader}},
+		"a second place":        {blocks: []block{place, place}},
+		"the rest of a pool":    {blocks: []block{a, {"a b", options{WithTake(1)}}}},
+		"a try":                 {blocks: []block{a, {"a", options{TryOnce()}}}},
+		"a limited wait":        {blocks: []block{a, {"a", options{WithWait(time.Second)}}}},
+		"outliving the block":   {blocks: []block{a, a}, derive: context.WithoutCancel},
+	} {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", func(s *session) {
+				for range tc.blocks[1:] {
+					s.send(granted(s.want(opX), 5))
+				}
+				for r, ok := s.next(); ok; r, ok = s.next() {
+					if r.Op == proto.OpRelease {
+						s.send(released(r))
+					} else {
+						s.send(busy(r))
+					}
+				}
+			})
+			var enter func(context.Context, []block) error
+			enter = func(ctx context.Context, blocks []block) error {
+				if len(blocks) == 1 && tc.derive != nil {
+					ctx = tc.derive(ctx)
+				}
+				work := func(ctx context.Context, _ *Set) error { return enter(ctx, blocks[1:]) }
+				return env.client.DoSet(ctx, strings.Fields(blocks[0].keys), work, blocks[0].options...)
+			}
+			want := map[bool]error{true: ErrArgument, false: ErrBusy}[tc.refused] // busy: it has asked the server
+			if err := enter(t.Context(), tc.blocks); !errors.Is(err, want) || errors.Is(err, ErrLost) {
+				t.Errorf("%s: got %v, want %v", name, err, want)
+			}
+		})
+	}
 }
 
 func TestOnlyALockThatIsInTheWayIsWarnedAbout(t *testing.T) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -13,9 +14,9 @@ import (
 //
 // Without this option such errors are not logged. Some warnings go to slog.Default then, because
 // they would otherwise go unnoticed: that a call has found no server for five seconds or may be waiting
-// for itself, that a waiting period has refused a call, that the server's limit has shortened
-// DefaultLease, that a pool or a holder ID looks mistyped, and those of Client.AcquireAs,
-// WithAtLeast, AutoRenew, WithObserver and Client.Elect.
+// for itself, that the server's limit has shortened DefaultLease, that a Lock was dropped, that a pool
+// or a holder ID looks mistyped, and those of Client.AcquireAs, WithAtLeast, WithObserver and
+// Client.Elect. Each of these is logged at most twenty times in ten seconds.
 func WithLogger(logger *slog.Logger) Option {
 	return func(c *Client) { c.log.logger = logger }
 }
@@ -28,6 +29,7 @@ type logQueue struct {
 	lines   []logLine
 	drained chan struct{}          // closed when the goroutine in drain ends; nil if none runs
 	latest  map[troubleKey]trouble // one for each address and file, so it stays small
+	alerts  map[string]alertCount  // by message
 }
 
 type logLine struct {
@@ -40,6 +42,14 @@ type troubleKey struct{ message, where string }
 type trouble struct {
 	text     string
 	loggedAt time.Time
+}
+
+// alertsMax is how many alerts with one message are logged in logRepeatEvery. A client may hold a million locks.
+const alertsMax = 20
+
+type alertCount struct {
+	since           time.Time
+	logged, skipped int
 }
 
 // trouble logs an error that the Client retries, unless it has just logged the same one.
@@ -69,11 +79,34 @@ func (q *logQueue) add(level slog.Level, message string, args ...any) {
 
 // alert logs an error that the application would otherwise never learn of.
 func (q *logQueue) alert(message string, args ...any) {
-	logger := q.logger
-	if logger == nil {
-		logger = slog.Default()
+	skipped, admitted := q.admit(message)
+	if !admitted {
+		return
 	}
-	q.enqueue(logger, slog.LevelWarn, message, args)
+	if skipped > 0 {
+		args = append(args, "skipped_before", skipped)
+	}
+	q.enqueue(cmp.Or(q.logger, slog.Default()), slog.LevelWarn, message, args)
+}
+
+// admit reports whether to log an alert, and if so, how many like it have been skipped since the last.
+func (q *logQueue) admit(message string) (skipped int, admitted bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	count := q.alerts[message]
+	if time.Since(count.since) >= logRepeatEvery {
+		skipped, count = count.skipped, alertCount{since: time.Now()}
+	}
+	if admitted = count.logged < alertsMax; admitted {
+		count.logged++
+	} else {
+		count.skipped++
+	}
+	if q.alerts == nil {
+		q.alerts = map[string]alertCount{}
+	}
+	q.alerts[message] = count
+	return skipped, admitted
 }
 
 // warn is alert, but gives the line a moment to be written, since the program may be about to exit.

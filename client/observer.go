@@ -118,7 +118,7 @@ func (l *grant) recordEnd() {
 	if o == nil {
 		return
 	}
-	o.held, o.wasRenewed = max(min(l.pool.client.now(), l.until)-l.arrivedAt, 0), l.isRenewed()
+	o.held, o.wasRenewed = max(min(l.pool.client.now(), l.until)-l.arrivedAt, 0), l.isRenewed() || l.passesForLost()
 	if o.ctx != nil && (l.ending == expired || l.ending == forgotten) {
 		go l.reportEnd(nil)
 	}

@@ -83,7 +83,7 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 	}
 	handle := func(use func(*Lock), options ...AcquireOption) func(*testEnv) {
 		return func(env *testEnv) {
-			lock := env.mustAcquireWith(append(options, TryOnce())...) // so that the slow grant is not confirmed
+			lock := env.mustAcquireFixed(append(options, TryOnce())...) // so that the slow grant is not confirmed
 			pass(2 * time.Second)
 			use(lock)
 		}
@@ -106,7 +106,9 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 		"gone at the release":  {notHeld, handle(release), "lost 1s 2s", ErrNotHeld},
 		"gone at Do's release": {notHeld, do(workFor(2 * time.Second)), "lost 1s 2s", ErrNotHeld},
 		"gone at a renewal":    {notHeld, handle(func(l *Lock) { <-l.Lost() }, AutoRenew()), "lost 1s 9s", ErrNotHeld},
-		"renewals unanswered":  {nil, do(untilCancelled), fmt.Sprint("lost 1s ", lease30-time.Second), ErrUnavailable},
+		"renewals unanswered":  {nil, do(workFor(time.Minute)), fmt.Sprint("lost 1s ", lease30-time.Second), ErrUnavailable},
+		"stopped in time":      {nil, do(untilCancelled), fmt.Sprint("released 1s ", stopAt30-time.Second), ErrUnavailable},
+		"told and left":        {nil, handle(func(l *Lock) { <-l.Lost() }, AutoRenew()), fmt.Sprint("lost 1s ", lease30-time.Second), ErrUnavailable},
 		"left to expire":       {released, handle(func(*Lock) {}), fmt.Sprint("expired 1s ", lease30-time.Second), nil},
 		"released too late":    {notHeld, handle(func(l *Lock) { pass(time.Minute); release(l) }), fmt.Sprint("expired 1s ", lease30-time.Second), nil},
 		"detached":             {released, handle(func(l *Lock) { _, _ = l.Detach(); release(l) }, AutoRenew()), "detached 1s 2s", nil},
@@ -157,7 +159,10 @@ func TestNothingStartsLateAfterASlowObserver(t *testing.T) {
 		OutcomeLost: func(c *Client) error {
 			return c.Do(context.Background(), "k", func(context.Context, *Lock) error { panic("work has started") })
 		},
-		OutcomeExpired: func(c *Client) error { _, err := c.Acquire(context.Background(), "k"); return err },
+		OutcomeExpired: func(c *Client) error {
+			_, err := c.Acquire(context.Background(), "k", WithLease(DefaultLease))
+			return err
+		},
 	} {
 		var book eventBook
 		withServer(t, func(t *testing.T, env *testEnv) {

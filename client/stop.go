@@ -6,11 +6,15 @@ import (
 	"time"
 )
 
-// earlyStop is the state of WithStopBefore.
+// Unless its caller has given WithStopBefore, a lock that is renewed has a sixth of its lease to stop in, and at most this.
+const defaultStopBeforeMax = 10 * time.Second
+
+// earlyStop is the state of WithStopBefore. Under the default, a lock gets one only when its user is told to stop.
+// The lock's mu guards it.
 type earlyStop struct {
 	before   time.Duration
-	stopping chan struct{} // closed when cause is set or the lock ends
-	cause    error         // nil until the work is told to stop; the lock's mu guards it
+	stopping chan struct{} // closed when cause is set or the lock ends; nil under the default, which closes lost instead
+	cause    error         // nil until the work is told to stop
 }
 
 // checkStopBefore applies the limits of `ticket run --stop-before`. A renewal is due after a third of
@@ -31,34 +35,76 @@ func checkStopBefore(before, lease time.Duration, renewed bool) error {
 // lock has ended. In the first case Err is still nil, and RenewalErr says why no renewal was
 // confirmed. Without that option, it is the channel of Lost.
 func (l *Lock) Stopping() <-chan struct{} {
-	if l.stop == nil {
+	if l.stopsByDefault || l.stop == nil {
 		return l.Lost()
 	}
 	return l.stop.stopping
 }
 
-// stopAt is when the work has to stop unless the lease is renewed. The caller holds mu.
-func (l *grant) stopAt() time.Duration {
-	if l.stop == nil || l.stop.cause != nil {
-		return l.until
+// stopBefore is how long before its deadline the work has yet to be told to stop. The caller holds mu.
+func (l *grant) stopBefore() time.Duration {
+	switch {
+	case l.stopCause() != nil:
+		return 0
+	case l.stop != nil:
+		return l.stop.before
+	case l.stopsByDefault && (l.autoRenew || len(l.holders) > 0):
+		return min(l.latest.lease/6, defaultStopBeforeMax)
 	}
-	return l.until - l.stop.before
+	return 0
 }
+
+// stopCause is nil until the work has been told to stop. The caller holds mu.
+func (l *grant) stopCause() error {
+	if l.stop == nil {
+		return nil
+	}
+	return l.stop.cause
+}
+
+// passesForLost reports whether Err and Lost have said stop, although the lock was still valid. Its user
+// may then never release it, so that further renewals would keep the key for nobody. The caller holds mu.
+func (l *grant) passesForLost() bool { return l.stopsByDefault && l.stop != nil }
 
 // advanceStop tells the work to stop if it is time. It returns when to call it again. The caller
 // holds mu, and has found the lock valid at now.
 func (l *grant) advanceStop(now time.Duration) (next time.Duration) {
-	if now < l.stopAt() {
-		return l.stopAt()
+	if stopAt := l.until - l.stopBefore(); now < stopAt {
+		return stopAt
 	}
-	if failure := l.renewalErr(); failure != nil {
-		l.stop.cause = fmt.Errorf("%w: the lease was about to run out while renewal failed: %w", ErrLost, failure)
-	} else {
-		l.stop.cause = fmt.Errorf("%w: the lease was about to run out before it was renewed", ErrLost)
+	// If nobody listens, a renewal may yet come before anybody asks, and the work need never know.
+	if l.stop != nil || l.lost != nil || len(l.holders) > 0 {
+		l.tellToStop()
 	}
-	close(l.stop.stopping)
-	l.interruptHolders(l.stop.cause)
 	return l.until
+}
+
+// askWhetherToStop is watch for Err and Lost, which also tell their caller of the default time to stop.
+// It reports whether they must say stop. The caller holds mu.
+func (l *grant) askWhetherToStop() bool {
+	left := l.watch()
+	if left > 0 && l.stopsByDefault && left <= l.stopBefore() {
+		l.tellToStop()
+	}
+	return left == 0 || l.passesForLost()
+}
+
+// tellToStop is called with mu held, at most once.
+func (l *grant) tellToStop() {
+	cause := fmt.Errorf("%w: the lease was about to run out before it was renewed", ErrLost)
+	if failure := l.renewalErr(); failure != nil {
+		cause = fmt.Errorf("%w: the lease was about to run out while renewal failed: %w", ErrLost, failure)
+	}
+	if l.stopsByDefault {
+		l.stop = &earlyStop{cause: cause}
+		if l.lost != nil {
+			close(l.lost)
+		}
+	} else {
+		l.stop.cause = cause
+		close(l.stop.stopping)
+	}
+	l.interruptHolders(cause)
 }
 
 // endStop is called with mu held, when the lock ends.
@@ -68,12 +114,20 @@ func (l *grant) endStop() {
 	}
 }
 
-// hasStopped reports whether it was this lock's early stop that ended ctx, the context of its work.
-func (l *grant) hasStopped(ctx context.Context) bool {
-	if l.stop == nil {
-		return false
-	}
+// outageAfterStop returns why renewals fail, if they still do since the default time to stop.
+func (l *grant) outageAfterStop() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.stop.cause != nil && l.stop.cause == context.Cause(ctx)
+	if !l.passesForLost() || l.ending != givenUp {
+		return nil
+	}
+	return l.explainFailure()
+}
+
+// hasStopped reports whether it was this lock's early stop that ended ctx, the context of its work.
+func (l *grant) hasStopped(ctx context.Context) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	cause := l.stopCause()
+	return cause != nil && cause == context.Cause(ctx)
 }

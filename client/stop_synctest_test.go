@@ -3,14 +3,19 @@ package client
 import (
 	"context"
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
 const stopBefore = 8 * time.Second
+
+// stopAt30 is the default time to stop of a default lease that is never renewed.
+var stopAt30 = lease30 - 5*time.Second
 
 func TestWorkIsToldToStopWhileItsLockIsValid(t *testing.T) {
 	failed := errors.New("work failed")
@@ -90,12 +95,18 @@ func TestRenewalGoesOnAfterTheStopButDoesNotTakeItBack(t *testing.T) {
 
 // At the pace for the whole lease, the pause before the next try would often reach past the stop.
 func TestRenewalsHurryBeforeTheStop(t *testing.T) {
-	for range 20 {
+	for i := range 40 {
+		stopAt, options := stopAt30, []AcquireOption(nil)
+		if i%2 == 0 {
+			stopAt, options = lease30-stopBefore, []AcquireOption{WithStopBefore(stopBefore)}
+		}
 		withServer(t, func(t *testing.T, env *testEnv) {
 			env.serveInTurn("a:1", grantAndLeave)
-			time.AfterFunc(lease30-stopBefore-50*time.Millisecond, func() { env.serve("a:1", grantAll) })
-			lock := env.mustAcquireWith(AutoRenew(), WithStopBefore(stopBefore))
-			if pass(time.Minute); isClosed(lock.Stopping()) {
+			time.AfterFunc(stopAt-50*time.Millisecond, func() { env.serve("a:1", grantAll) })
+			lock := env.mustAcquireWith(options...)
+			defer runtime.KeepAlive(lock)
+			stopping := lock.Stopping()
+			if pass(time.Minute); isClosed(stopping) {
 				t.Error("it was told to stop, although the server was back in time")
 			}
 		})
@@ -105,7 +116,7 @@ func TestRenewalsHurryBeforeTheStop(t *testing.T) {
 func TestAFixedLeaseHasATimeToStop(t *testing.T) {
 	withServer(t, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", answerAfter(0))
-		lock := env.mustAcquireWith(WithStopBefore(25 * time.Second))
+		lock := env.mustAcquireFixed(WithStopBefore(25 * time.Second))
 		pass(2 * time.Second)
 		wantErrors(t, lock.Keep(t.Context()))
 		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { panic("work has started") }), ErrArgument)
@@ -158,6 +169,112 @@ func TestALeaderThatWasToldToStopCampaignsAgain(t *testing.T) {
 		if terms != 2 {
 			t.Errorf("%d terms", terms)
 		}
+	})
+}
+
+func TestTheDefaultIsASixthOfARenewedLease(t *testing.T) {
+	noticeOfTicket := caller.Option[AcquireOption](caller.Options{Notice: func(time.Duration) time.Duration { return time.Second }})
+	for name, tc := range map[string]struct {
+		options            []AcquireOption
+		limit, lease, want time.Duration
+	}{
+		"the default lease": {lease: DefaultLease, want: 5 * time.Second},
+		"a shortened lease": {limit: 6 * time.Second, lease: 6 * time.Second, want: time.Second},
+		"a long lease":      {options: []AcquireOption{WithLease(time.Hour), AutoRenew()}, lease: time.Hour, want: 10 * time.Second},
+		"a fixed lease":     {options: []AcquireOption{WithLease(time.Minute)}, lease: time.Minute},
+		"an explicit 0":     {options: []AcquireOption{WithStopBefore(0)}, lease: DefaultLease},
+		"ticket run":        {options: []AcquireOption{noticeOfTicket}, lease: DefaultLease},
+	} {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			env.greet = func(s *session, _ string) bool { s.maxLease = tc.limit; return s.handshake() }
+			env.serveInTurn("a:1", grantAndLeave)
+			lock := env.mustAcquireWith(tc.options...)
+			<-lock.Lost()
+			wantAt(t, name+": told to stop", env.elapsed(), guaranteedPart(tc.lease)-tc.want)
+			wantAt(t, name+": the end comes", lock.Remaining(), tc.want)
+			wantErrors(t, lock.Err(), ErrLost)
+		})
+	}
+}
+
+func TestAHandleIsRenewedUnlessItsUserHasBeenToldToStop(t *testing.T) {
+	nothing := func(*Lock) {}
+	for name, tc := range map[string]struct {
+		before, whenDue func(*Lock)
+		isTold          bool
+	}{
+		"nobody listens":    {nothing, nothing, false},
+		"it asks too early": {func(l *Lock) { _ = l.Err() }, nothing, false},
+		"it reads the time": {nothing, func(l *Lock) { l.Remaining() }, false},
+		"it asks":           {nothing, func(l *Lock) { wantLoss(t, l.Err(), "about to run out") }, true},
+		"it listens":        {func(l *Lock) { l.Lost() }, nothing, true},
+		"it listens late":   {nothing, func(l *Lock) { <-l.Stopping() }, true},
+	} {
+		for _, options := range [][]AcquireOption{nil, {AutoRenew()}} {
+			withServer(t, func(t *testing.T, env *testEnv) {
+				env.serveInTurn("a:1", grantAndLeave)
+				lock := env.mustAcquireWith(options...)
+				tc.before(lock)
+				pass(stopAt30 + time.Second)
+				tc.whenDue(lock)
+				if dials := len(env.dialled("a:1")); dials > 150 {
+					t.Errorf("%s: %d dials", name, dials)
+				}
+				env.serve("a:1", grantAll)
+				pass(lock.Remaining())
+				if ended := lock.Remaining() == 0; ended != tc.isTold || isLost(lock) != tc.isTold {
+					t.Errorf("%s: at its first deadline, the lock has %v left, and the error %v", name, lock.Remaining(), lock.Err())
+				}
+			})
+		}
+	}
+}
+
+func TestWorkThatWasToldToStopByDefaultIsRenewedUntilItReturns(t *testing.T) {
+	for name, hold := range map[string]func(*testEnv, func(context.Context, *Lock) error) error{
+		"Do": func(env *testEnv, work func(context.Context, *Lock) error) error {
+			return env.client.Do(env.t.Context(), "k", work)
+		},
+		"Hold": func(env *testEnv, work func(context.Context, *Lock) error) error {
+			lock := env.mustAcquireWith()
+			err := lock.Hold(env.t.Context(), func(ctx context.Context) error { return work(ctx, lock) })
+			if pass(DefaultLease); lock.Remaining() > 0 {
+				t.Error("it is still renewed after Hold")
+			}
+			return err
+		},
+	} {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", grantAndLeave)
+			wantErrors(t, hold(env, func(ctx context.Context, lock *Lock) error {
+				<-ctx.Done()
+				wantAt(t, name+": told to stop", env.elapsed(), stopAt30)
+				env.serve("a:1", grantAll)
+				pass(time.Hour)
+				wantErrors(t, lock.Err(), ErrLost, ErrUnavailable)
+				return nil
+			}))
+		})
+	}
+}
+
+func TestAHandleThatWasToldToStopCanBeReleased(t *testing.T) {
+	withServer(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		lock := env.mustAcquireWith()
+		<-lock.Lost()
+		env.serve("a:1", grantAll)
+		wantErrors(t, lock.Release(t.Context()))
+		wantLoss(t, lock.Err(), "released")
+	})
+}
+
+func TestHoldCanBeginAtTheVeryEndOfAFixedLease(t *testing.T) {
+	withServer(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(100*time.Millisecond))
+		lock := env.mustAcquireFixed()
+		pass(DefaultLease - time.Second)
+		wantErrors(t, lock.Hold(t.Context(), func(ctx context.Context) error { pass(time.Minute); return ctx.Err() }))
 	})
 }
 

@@ -27,7 +27,7 @@ type command struct {
 	Limit        int      `json:"limit,omitempty"`
 	Shared       bool     `json:"shared,omitempty"`
 	AtLeastMS    int64    `json:"at_least_ms,omitempty"`
-	StopBeforeMS int64    `json:"stop_before_ms,omitempty"`
+	StopBeforeMS *int64   `json:"stop_before_ms,omitempty"`
 	Fixed        bool     `json:"fixed,omitempty"`
 	Take         *int     `json:"take,omitempty"`
 	HolderID     *string  `json:"holder_id,omitempty"`
@@ -40,20 +40,21 @@ type command struct {
 
 // event is a line from an adapter.
 type event struct {
-	Event      string            `json:"event"`
-	Version    int               `json:"version"`
-	Cannot     map[string]string `json:"cannot"`
-	StopsEarly float64           `json:"stops_early"`
-	Call       int               `json:"call"`
-	Token      uint64            `json:"token,string"`
-	Place      *int              `json:"place"`
-	Keys       []string          `json:"keys"`
-	Names      []string          `json:"names"`
-	Valid      bool              `json:"valid"`
-	Errors     []string          `json:"errors"`
-	Message    string            `json:"message"`
-	Cause      string            `json:"cause"`
-	Holder     *struct {
+	Event       string            `json:"event"`
+	Version     int               `json:"version"`
+	Cannot      map[string]string `json:"cannot"`
+	StopsEarly  float64           `json:"stops_early"`
+	Call        int               `json:"call"`
+	Token       uint64            `json:"token,string"`
+	Place       *int              `json:"place"`
+	Keys        []string          `json:"keys"`
+	Names       []string          `json:"names"`
+	Valid       bool              `json:"valid"`
+	RemainingMS float64           `json:"remaining_ms"`
+	Errors      []string          `json:"errors"`
+	Message     string            `json:"message"`
+	Cause       string            `json:"cause"`
+	Holder      *struct {
 		Note   string  `json:"note"`
 		HeldMS float64 `json:"held_ms"`
 	} `json:"holder"`

@@ -22,6 +22,7 @@ type ask struct {
 	shared       bool
 	atLeast      time.Duration
 	stopBefore   time.Duration
+	stopAtLoss   bool // a stop before of 0
 	fixed        bool // only for a handle
 	take         *int
 	holderID     *string // see acquireAs
@@ -89,10 +90,13 @@ func (a *adapter) newCall(do string, asked ask) (*call, command) {
 	line := command{
 		Do: do, Call: a.calls, Keys: asked.keys, LeaseMS: asked.lease.Milliseconds(),
 		Limit: asked.limit, Shared: asked.shared, AtLeastMS: asked.atLeast.Milliseconds(),
-		StopBeforeMS: asked.stopBefore.Milliseconds(), Fixed: asked.fixed, Take: asked.take, HolderID: asked.holderID,
+		Fixed: asked.fixed, Take: asked.take, HolderID: asked.holderID,
 	}
 	if asked.note != "" || asked.emptyNote {
 		line.Note = &asked.note
+	}
+	if asked.stopAtLoss || asked.stopBefore > 0 {
+		line.StopBeforeMS = new(asked.stopBefore.Milliseconds())
 	}
 	if asked.once || asked.wait > 0 {
 		line.WaitMS = new(asked.wait.Milliseconds())
@@ -152,12 +156,14 @@ func (c *call) awaitWorkOrEnd() bool {
 }
 
 // valid asks the work whether it has the lock. A work that its client has ended has not.
-func (c *call) valid() bool {
+func (c *call) valid() bool { return c.check().Valid }
+
+// check returns the work's answer to a check, or the zero event if its client has ended it.
+func (c *call) check() event {
 	before := len(c.events("checked"))
 	c.tell(command{Do: "check"})
 	c.awaitUntil("the answer to a check", func() bool { return len(c.events("checked")) > before || c.has("ended") })
-	checks := c.events("checked")
-	return len(checks) > before && checks[before].Valid
+	return append(c.events("checked"), event{})[before]
 }
 
 // finish lets the work return, and waits for the end of the call.

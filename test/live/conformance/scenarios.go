@@ -13,7 +13,7 @@ var rules = []group{
 	{"One deadline", oneDeadline},
 	{"Nothing left behind", nothingLeftBehind},
 	{"Check after a break", checkAfterABreak},
-	{"Finds the cluster", findsTheCluster},
+	{"Finds the cluster", slices.Concat(findsTheCluster, separateServers)},
 	{"Follows rotation", followsRotation},
 	{"Names the holder", namesTheHolder},
 	{"Cheap to hold", cheapToHold},
@@ -108,6 +108,9 @@ const (
 	canExit            ability = "exit"
 	canThrottle        ability = "throttle"
 	hasDefaultLog      ability = "default_log"
+	knowsBlock         ability = "know_block"
+	knowsNesting       ability = "know_nesting"
+	canWindDown        ability = "wind_down"
 	knowsCaller        ability = "know_caller"
 	canReportBoth      ability = "both_errors"
 	livesLong          ability = "long_life"

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,11 +10,6 @@ import (
 )
 
 // The rules by which a user learns the real reason for what has happened to a call.
-
-const (
-	// refusedKeysMax is how many keys a client logs in ten seconds as refused in a waiting period.
-	refusedKeysMax = 20
-)
 
 var namesFullServer = regexp.MustCompile(`too_many_connections|--max-conns`)
 
@@ -39,6 +33,23 @@ var namingTheCause = []scenario{
 		s.playFollowers(server, server, proxy.Redirect)
 		s.proxy.CloseFront(leaderFront)
 		expectCause(s.start(), refusedConnection)
+	}},
+	{name: "a waiting period is unavailable, and never held", needs: needs(lockProtocol, hasLimit, hasKeySets), only: standalone, play: func(s *scene) {
+		const wait = 100 * time.Millisecond
+		s.ownServer("--grant-after", longLease.String())
+		a := s.start()
+		for _, c := range []*call{
+			a.call(ask{once: true}),
+			a.call(ask{wait: wait}),
+			a.begin("acquire", ask{once: true}),
+			a.begin("acquire", ask{wait: wait, fixed: true}),
+			a.call(ask{once: true, limit: 2}),
+			a.call(ask{once: true, keys: numberedKeys(s, 2)}),
+		} {
+			end := c.expectRefusal()
+			s.expect(end, "unavailable")
+			s.require(namesWaitingPeriod.MatchString(end.Message), "the error does not say why: %s", end.Message)
+		}
 	}},
 	{name: "the HTTP port is suggested if no address has greeted", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.giveAddresses(s.useServers().http...)
@@ -119,47 +130,46 @@ var changingNothingInSilence = []scenario{
 		a.awaitUntil("a warning that names --max-lease", func() bool { return len(a.said("--max-lease")) > 0 })
 		c.succeed()
 	}},
-	{name: "each call that a waiting period refuses is logged once", needs: needs(lockProtocol, hasDefaultLog, hasLimit, hasKeySets), only: standalone,
-		play: func(s *scene) {
-			const wait = 100 * time.Millisecond
-			s.ownServer("--grant-after", longLease.String())
-			a := s.startWithDefaultLog()
-			keys := func(name string) []string { return []string{s.key + "-" + name} }
-			calls := []*call{
-				a.call(ask{keys: keys("block-once"), once: true}),
-				a.call(ask{keys: keys("block-waits"), wait: wait}),
-				a.begin("acquire", ask{keys: keys("handle-once"), once: true}),
-				a.begin("acquire", ask{keys: keys("handle-waits"), wait: wait, fixed: true}),
-				a.call(ask{keys: keys("semaphore"), once: true, limit: 2}),
-				a.call(ask{keys: slices.Concat(keys("set-first"), keys("set-second")), once: true}),
+}
+
+// refusesSeparateServers is the name of the scenario that needs a standalone server to greet with its store's ID.
+const refusesSeparateServers = "separate servers are refused"
+
+var separateServers = []scenario{
+	{name: refusesSeparateServers, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		first := s.targets()[0]
+		s.ownServer()
+		second := s.targets()[0]
+		for _, addrs := range [][]string{{first, second}, {second, first}} {
+			s.giveAddresses(addrs...)
+			a := s.start()
+			var c *call
+			// On a busy machine, the other server can take longer to greet than a client's first call waits for it.
+			s.poll("a refusal", func() bool {
+				if c = a.call(ask{}); c.awaitWorkOrEnd() {
+					s.expect(c.finish())
+				}
+				return !c.has("working")
+			})
+			end := c.expectRefusal()
+			s.expect(end, "unavailable")
+			for _, part := range []string{first, second, "standalone server", "--cluster"} {
+				s.require(strings.Contains(end.Message, part), "the error does not name %q: %s", part, end.Message)
 			}
-			inspected := keys("inspected")[0]
-			a.answer(inspect(inspected))
-			refused := []string{inspected}
-			for _, c := range calls {
-				s.expect(c.expectRefusal(), "held")
-				refused = append(refused, c.key)
-			}
-			a.quit()
-			for _, key := range refused {
-				lines := a.said(key)
-				s.forbid(len(lines) != 1, "the client has logged %d lines about %s, want 1", len(lines), key)
-				s.forbid(!strings.Contains(lines[0].Message, "in a waiting period"), "the warning does not say why: %s", lines[0].Message)
-			}
-		}},
-	{name: "a waiting period does not flood the log", needs: needs(lockProtocol, hasDefaultLog), only: standalone, play: func(s *scene) {
-		s.ownServer("--grant-after", longLease.String())
-		a := s.startWithDefaultLog()
-		var calls []*call
-		for i := range refusedKeysMax + 5 {
-			calls = append(calls, a.call(ask{keys: []string{fmt.Sprint(s.key, i)}, once: true}))
 		}
-		for _, c := range calls {
-			c.expectRefusal()
-		}
-		a.quit()
-		logged := len(a.said("in a waiting period"))
-		s.require(logged == refusedKeysMax, "the client has logged %d keys, want %d", logged, refusedKeysMax)
+	}},
+	{name: "one server under two addresses is not refused, beside a dead one", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		s.startProxy(proxy.Config{MappedPorts: true}, slices.Repeat(s.targets(), 3))
+		s.proxy.CloseFront(1)
+		a := s.start()
+		a.hold(ask{}).succeed()
+		s.await("the client to greet both addresses", func() bool {
+			greeted := func(front int) bool {
+				return slices.ContainsFunc(s.frames(proxy.Digest), func(f frame) bool { return f.Front == front })
+			}
+			return greeted(0) && greeted(2)
+		})
+		a.hold(ask{}).succeed()
 	}},
 }
 

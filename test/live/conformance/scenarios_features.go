@@ -142,6 +142,26 @@ var environment = []scenario{
 		s.writeSecret(clientSecret + "\r\n# the one before\r\nan-older-secret-that-is-refused\r\n")
 		s.start().hold(ask{lease: longLease}).succeed()
 	}},
+	{name: "a secret is sent in one spelling, from a file as Notepad saves it", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+		s.writeSecret("\ufeff# the one before\r\n\r\n  \"" + clientSecret + "\" \r\n")
+		s.start().hold(ask{lease: longLease}).succeed()
+		s.forbid(len(s.frames(proxy.Digest)) > 1, "the client has tried %d spellings", len(s.frames(proxy.Digest)))
+	}},
+	{name: "a CA file may have a byte order mark, CRLF and comments", needs: needs(lockProtocol, hasTLS), only: standalone, play: func(s *scene) {
+		issuer := certtest.NewAuthority()
+		s.presentCertificate(issuer, s.frontIP(0).String())
+		s.trust("\ufeff" + strings.ReplaceAll(string(issuer.PEM)+"# Zürich, retired\n"+commentOut(certtest.NewAuthority()), "\n", "\r\n"))
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
+	{name: "a file that cannot be read as it is, is refused by its name", needs: needs(lockProtocol, hasTLS), only: standalone, play: func(s *scene) {
+		s.useProxy()
+		s.writeSecret("\xff\xfea\x00")
+		expectBadSettings(s, s.env["TICKET_AUTH_TOKEN_FILE"], "UTF-16")
+		s.writeSecret(clientSecret)
+		whole := string(certtest.NewAuthority().PEM)
+		s.trust(whole + whole[:len(whole)/2])
+		expectBadSettings(s, s.env["TICKET_TLS_CA"], "cannot be read")
+	}},
 	{name: "a wrong secret ends even a wait without limit", play: func(s *scene) {
 		s.writeSecret("not-the-secret-of-any-server\n")
 		s.expectAmong(s.start().call(ask{}).expectRefusal(), "secret")

@@ -62,13 +62,19 @@ func (s *scene) moveSettingsToFolder() {
 	s.env = map[string]string{"TICKET_SECRETS_DIR": s.dir}
 }
 
-// expectUnusableFolder accepts the error when the client is made, which ends the adapter, or at its first call.
 func expectUnusableFolder(s *scene, dir, complaint string) {
 	s.env["TICKET_SECRETS_DIR"] = dir
+	expectBadSettings(s, complaint)
+}
+
+// expectBadSettings accepts the error when the client is made, which ends the adapter, or at its first call.
+func expectBadSettings(s *scene, complaints ...string) {
 	a := s.launch()
 	a.call(ask{once: true})
 	a.awaitUntil("an error", func() bool { return len(a.events(exited))+len(a.events("ended"))+len(a.events("working")) > 0 })
-	s.forbid(len(s.frames(proxy.Connect)) > 0, "the client connected without its folder")
+	s.forbid(len(s.frames(proxy.Connect)) > 0, "the client connected in spite of its settings")
 	said := slices.Concat(a.events("ended"), a.events(complained))
-	s.forbid(!slices.ContainsFunc(said, func(e event) bool { return strings.Contains(e.Message, complaint) }), "no error says %q", complaint)
+	for _, complaint := range complaints {
+		s.forbid(!slices.ContainsFunc(said, func(e event) bool { return strings.Contains(e.Message, complaint) }), "no error says %q", complaint)
+	}
 }

@@ -308,6 +308,17 @@ var neverSilent = []scenario{
 		s.setRule(proxy.Outage)
 		expectComplaint(s, func(message string) bool { return strings.TrimSpace(message) != "" })
 	}},
+	{name: "an outage does not log a line for each lock", needs: needs(canHoldMany), only: standalone, play: func(s *scene) {
+		const locks = 300
+		a := s.start()
+		c := a.begin("hold_many", ask{keys: numberedKeys(s, locks), lease: 2 * s.lease})
+		c.awaitWorking()
+		s.resetEverything()
+		s.letPass(c.lease + s.lease/3)
+		s.expectAmong(c.finish(), "lost")
+		a.quit()
+		s.forbid(len(a.said("")) > locks/6, "the client has logged %d lines", len(a.said("")))
+	}},
 }
 
 // expectComplaint checks that a call without a time limit says in time why it gets nowhere.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"ticketing/test/live/conformance/internal/proxy"
@@ -40,6 +41,41 @@ var notBehindItself = []scenario{
 		s.forbid(len(a.said(foreign)) > 0, "the client has warned of a call that waits for another client")
 		outer.succeed()
 	}},
+	{name: "a nested call that could never be granted is refused", needs: needs(knowsNesting), play: func(s *scene) {
+		a := s.start()
+		for _, nesting := range []struct{ outer, inner ask }{
+			{},
+			{outer: ask{shared: true}},
+			{inner: ask{shared: true}},
+			{inner: ask{keys: []string{s.key + "-other", s.key}}},
+		} {
+			outer := a.hold(nesting.outer)
+			asked := len(s.frames(proxy.Acquire))
+			end := outer.nest(nesting.inner).expectRefusal()
+			s.expect(end, "other")
+			s.require(strings.Contains(end.Message, s.key) && strings.Contains(end.Message, "not re-entrant"), "the error does not say why: %s", end.Message)
+			s.forbid(len(s.frames(proxy.Acquire)) > asked, "the client has asked a server")
+			outer.succeed()
+		}
+	}},
+	{name: "nested calls that can end are not refused", play: func(s *scene) {
+		a, other := s.start(), s.key+"-other"
+		for _, nesting := range []struct{ outer, inner ask }{
+			{inner: ask{keys: []string{other}}},
+			{outer: ask{shared: true}, inner: ask{shared: true}},
+			{outer: ask{limit: 2}, inner: ask{limit: 2}},
+			{inner: ask{keys: []string{s.key, other}, take: new(1)}},
+		} {
+			outer := a.hold(nesting.outer)
+			inner := outer.nest(nesting.inner)
+			inner.awaitWorking()
+			inner.succeed()
+			outer.succeed()
+		}
+		outer := a.hold(ask{})
+		s.expect(outer.nest(ask{once: true}).expectRefusal(), "held")
+		outer.succeed()
+	}},
 	{name: "stays quiet behind another thread or task", needs: needs(knowsCaller), play: func(s *scene) {
 		a := s.start()
 		holder := a.hold(ask{lease: longLease})
@@ -57,31 +93,99 @@ var timeToStop = []scenario{
 		c.tell(command{Do: "finish", Fail: true})
 		s.expectLoss(c.await("ended"), "no_answer")
 	}},
-	{name: "the lock stays valid, and is renewed", needs: needs(canInterrupt), play: func(s *scene) {
-		c := holdUntilToldToStop(s.start(), func(*call) {})
-		s.require(c.valid(), "the client says that the lock is not valid")
-		r := s.queueRival(s.key)
+	{name: "the lock stays valid, and is renewed", needs: needs(canInterrupt, canWindDown), play: func(s *scene) {
+		holdUntilToldToStop(s.start(), func(*call) {}).windDownSlowly()
+	}},
+	{name: "with 0, work is told only at the loss", needs: needs(canInterrupt, canWindDown), play: func(s *scene) {
+		c := s.start().hold(ask{lease: 4 * s.lease, stopAtLoss: true})
+		c.expectToldToStop(c.failRenewals(), 0)
+		s.expectLoss(c.finish(), "no_answer")
+	}},
+	{name: "by default, work is told with a sixth of a shortened lease left, and has succeeded if it returns",
+		needs: needs(lockProtocol, canInterrupt, canWindDown), play: func(s *scene) {
+			const lease = 18 * time.Second
+			s.announceLimit(lease)
+			c := s.start().hold(ask{defaultLease: true})
+			c.lease = lease
+			c.expectToldToStop(c.failRenewals(), lease/6)
+			c.expectCheckToSayStop()
+			s.expect(c.finish())
+			s.awaitFrame(proxy.Released)
+		}},
+	{name: "by default, a block that was told is renewed until it returns", needs: needs(canInterrupt, canWindDown, knowsBlock), play: func(s *scene) {
+		c := s.start().hold(ask{lease: 6 * s.lease})
+		c.expectToldToStop(c.failRenewals(), c.lease/6)
+		c.windDownSlowly()
+	}},
+	{name: "by default, a handle is renewed unless its user has been told", needs: needs(canWindDown), play: func(s *scene) {
+		a, keys := s.start(), numberedKeys(s, 3)
+		hold := func(key string) *call { return a.holdHandle(ask{keys: []string{key}, lease: 8 * s.lease}) }
+		listens, asks, deaf := hold(keys[0]), hold(keys[1]), hold(keys[2])
+		listens.tell(command{Do: "listen"})
+		listens.await("listening")
+		s.require(deaf.valid(), "the client says that the lock is not valid") // asking in good times counts for nothing
+
+		listens.expectToldToStop(listens.failRenewals(asks, deaf), listens.lease/6)
+		s.letPass(s.lease / 6) // the others were renewed a little later
+		asks.expectCheckToSayStop()
+		s.letPass(s.lease / 6) // for a renewal that had just been sent
 		s.setRule(nil)
-		c.outliveLease()
-		c.handOver(r)
+		over := time.Now()
+		for _, told := range []*call{listens, asks} {
+			s.take(told.key) // although nobody has released it
+			renewals := s.framesFor(told.key, proxy.Renew)
+			s.forbid(renewals[len(renewals)-1].At.After(over), "the client has renewed %s after it had told its user to stop", told.key)
+			s.expectAmong(told.finish(), "lost")
+		}
+		deaf.succeed()
 	}},
 }
 
 // holdUntilToldToStop runs whileHealthy, and then begins an outage. It returns once the work has been told to stop.
 func holdUntilToldToStop(a *adapter, whileHealthy func(*call)) *call {
 	s := a.scene
-	lease, stopBefore := 5*s.lease, 2*s.lease // more than any client's default
-	c := a.hold(ask{lease: lease, stopBefore: stopBefore})
+	stopBefore := 2 * s.lease // more than any client's default
+	c := a.hold(ask{lease: 5 * s.lease, stopBefore: stopBefore})
 	whileHealthy(c)
 	s.require(!c.has("interrupted"), "the work was told to stop, although every renewal was answered")
-
-	// The break makes the client renew at once, so the driver knows when the lease ends.
-	c.surviveCut()
-	confirmed := s.frames(proxy.Renewed)
-	s.setRule(proxy.Every(proxy.Renew, cut))
-	left := confirmed[len(confirmed)-1].At.Add(lease).Sub(c.await("interrupted").at)
-	s.require((left-stopBefore).Abs() < s.lease/2, "the work was told to stop %v before the end of its lease, want %v", left, stopBefore)
+	c.expectToldToStop(c.failRenewals(), stopBefore)
 	return c
+}
+
+// failRenewals lets no renewal through from now on, and returns when the lease of c ends. It begins with
+// a break, which makes the client renew c and the others at once.
+func (c *call) failRenewals(others ...*call) (leaseEnds time.Time) {
+	s := c.scene
+	last := s.cutAll()
+	for _, each := range append(others, c) {
+		each.awaitRenewal("a renewal on a new connection", func(f frame) bool { return f.Conn > last })
+	}
+	s.setRule(proxy.Every(proxy.Renew, cut))
+	confirmed := s.framesFor(c.key, proxy.Renewed)
+	return confirmed[len(confirmed)-1].At.Add(c.lease)
+}
+
+func (c *call) expectToldToStop(leaseEnds time.Time, want time.Duration) {
+	left := leaseEnds.Sub(c.await("interrupted").at)
+	c.scene.require((left-want).Abs() < c.scene.lease/2, "the work was told to stop %v before the end of its lease, want %v", left, want)
+}
+
+func (c *call) expectCheckToSayStop() {
+	answer := c.check()
+	c.scene.forbid(answer.Valid, "a check lets the work go on after its time to stop")
+	c.scene.require(answer.RemainingMS > 0, "the client says that nothing is left of the lease")
+}
+
+// windDownSlowly ends the outage that has stopped the work, which then takes more than a lease to return.
+func (c *call) windDownSlowly() {
+	s := c.scene
+	s.setRule(nil)
+	r := s.queueRival(s.key)
+	c.outliveLease()
+	s.forbid(r.answered(), "the rival got the key while the work was running")
+	s.require(c.check().RemainingMS > 0, "the client says that nothing is left of the lease")
+	s.expect(c.finish())
+	r.awaitGrant()
 }
 
 var namedByDefault = []scenario{

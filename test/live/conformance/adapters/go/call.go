@@ -185,8 +185,9 @@ func (c *call) options() (options []client.AcquireOption) {
 	add(c.Limit > 0, client.WithLimit(c.Limit))
 	add(c.Shared, client.Shared())
 	add(c.AtLeastMS > 0, client.WithAtLeast(milliseconds(c.AtLeastMS)))
-	add(c.StopBeforeMS > 0, client.WithStopBefore(milliseconds(c.StopBeforeMS)))
-	add(c.Do == "acquire" && !c.Fixed, client.AutoRenew())
+	add(c.StopBeforeMS >= 0, client.WithStopBefore(milliseconds(c.StopBeforeMS)))
+	add(c.Do == "acquire" && !c.Fixed && c.LeaseMS > 0, client.AutoRenew())
+	add(c.Fixed && c.LeaseMS == 0, client.WithLease(client.DefaultLease))
 	return options
 }
 
@@ -196,11 +197,15 @@ func (c *call) work(ctx context.Context, lock held) error {
 	for {
 		switch order := <-c.orders; order.Do {
 		case "check":
-			c.emit("checked", adapter.Fields{"valid": lock.Err() == nil})
+			c.check(lock)
+		case "listen":
+			lost := lock.Lost()
+			c.emit("listening", adapter.Fields{})
+			go func() { <-lost; c.emit("interrupted", adapter.Fields{}) }()
 		case "check_after_pause":
 			c.emit("spinning", adapter.Fields{})
 			spinUntilPaused(milliseconds(order.MS))
-			c.emit("checked", adapter.Fields{"valid": lock.Err() == nil})
+			c.check(lock)
 		case "block":
 			adapter.Block(order)
 			c.emit("unblocked", adapter.Fields{})
@@ -231,6 +236,10 @@ func (c *call) work(ctx context.Context, lock held) error {
 			log.Fatalf("unknown command %q", order.Do)
 		}
 	}
+}
+
+func (c *call) check(lock held) {
+	c.emit("checked", adapter.Fields{"valid": lock.Err() == nil, "remaining_ms": lock.Remaining().Seconds() * 1000})
 }
 
 func spinUntilPaused(gap time.Duration) {

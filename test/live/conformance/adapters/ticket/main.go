@@ -18,14 +18,13 @@ var cannot = map[string]string{
 	"long_life":         "each call is a new process",
 	"release_later":     "a command cannot end its lock before it exits; scripts have ticket release --after",
 	"throttle":          otherCommands,
+	"wind_down":         "a command that got SIGTERM has lost its lock",
 	"By token":          otherCommands,
 	"Who holds it":      otherCommands,
 	"Not behind itself": "each call is a new process, which knows no other grant",
 	"Fails fast":        "ticket run has no leader timeout, and ticket status is the health check",
-	"No silent change":  "cron would mail these warnings, and a waiting period has its own message and exit code",
+	"No silent change":  "cron would mail this warning",
 	"Observable":        "a script has the exit code instead of a callback",
-
-	"Time to stop/the lock stays valid, and is renewed": "a command that got SIGTERM has lost its lock",
 
 	"A handle/renews itself until it is released, and a try answers no":    otherCommands,
 	"A handle/a fixed lease is renewed only on request, and then runs out": otherCommands,

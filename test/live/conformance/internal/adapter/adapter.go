@@ -46,6 +46,7 @@ var (
 
 // NextCommand reports false at the end of the input. Only one goroutine may call it.
 func NextCommand() (line Command, ok bool) {
+	line.StopBeforeMS = -1 // if it is absent
 	err := input.Decode(&line)
 	if err != io.EOF {
 		Must(err)

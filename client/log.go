@@ -3,7 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 )
@@ -58,6 +60,9 @@ func (q *logQueue) trouble(message, where string, err error) {
 		return
 	}
 	key, text := troubleKey{message, where}, err.Error()
+	if failed, ok := errors.AsType[*net.OpError](err); ok {
+		text = failed.Err.Error() // the rest has the local port, which differs at each try
+	}
 	q.mu.Lock()
 	last := q.latest[key]
 	repeated := last.text == text && time.Since(last.loggedAt) < logRepeatEvery

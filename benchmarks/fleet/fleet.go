@@ -73,6 +73,7 @@ type Fleet struct {
 
 	dials       atomic.Int64              // since the start
 	lost        atomic.Int64              // since the end of the last disturbance
+	stopped     atomic.Int64              // likewise
 	began       atomic.Pointer[time.Time] // of the disturbance; nil in calm
 	dialsBefore atomic.Int64              // dials at that time
 	lastEvent   atomic.Pointer[time.Time] // the latest dial, or the beginning of the disturbance
@@ -155,9 +156,10 @@ func (f *Fleet) newHolder(ctx context.Context, key string, lease time.Duration) 
 	return h, nil
 }
 
-// acquireOptions send no note, so that listings tell the holders apart by their addresses.
+// acquireOptions send no note, so that listings tell the holders apart by their addresses. The time to stop is that
+// of the default, but chosen, so that a holder can tell it from a loss.
 func acquireOptions(lease time.Duration) []client.AcquireOption {
-	return []client.AcquireOption{client.WithLease(lease), client.WithNote("")}
+	return []client.AcquireOption{client.WithLease(lease), client.WithNote(""), client.WithStopBefore(min(lease/6, 10*time.Second))}
 }
 
 func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -193,8 +195,15 @@ func (f *Fleet) disturb() {
 // hold renews a lock until ctx ends. It takes a lost lock again, so that the next disturbance meets the whole fleet.
 func (f *Fleet) hold(ctx context.Context, h *holder) {
 	for {
-		err := h.lock.Load().Hold(ctx, func(ctx context.Context) error {
-			<-ctx.Done()
+		lock := h.lock.Load()
+		err := lock.Hold(ctx, func(held context.Context) error {
+			if <-held.Done(); errors.Is(context.Cause(held), client.ErrLost) {
+				f.stopped.Add(1)
+			}
+			select { // renewal goes on, to show whether the lock is lost too
+			case <-lock.Lost():
+			case <-ctx.Done():
+			}
 			return nil
 		})
 		if errors.Is(err, client.ErrLost) {
@@ -232,7 +241,7 @@ func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 	d.Seconds = time.Since(began).Seconds()
 	f.awaitCalm(ctx, calmTime)
 	f.began.Store(nil)
-	d.Lost, d.Dials = f.lost.Swap(0), f.dials.Load()-f.dialsBefore.Load()
+	d.Lost, d.Stopped, d.Dials = f.lost.Swap(0), f.stopped.Swap(0), f.dials.Load()-f.dialsBefore.Load()
 	return d, true
 }
 

@@ -42,7 +42,7 @@ func TestAChangeOfLeaderCostsDialsAndNoLock(t *testing.T) {
 	servers := servertest.Cluster(t, 3)
 	f := start(t, servers, Config{Clients: size})
 	servers.StopLeader(t)
-	if d, _ := f.Next(t.Context()); d.Clients != size || d.Lost != 0 || d.Dials == 0 || !d.AllRenewed {
+	if d, _ := f.Next(t.Context()); d.Clients != size || d.Lost != 0 || d.Stopped != 0 || d.Dials == 0 || !d.AllRenewed {
 		t.Errorf("%+v", d)
 	}
 }
@@ -57,7 +57,7 @@ func TestALostLockIsCountedOnceAndTakenAgain(t *testing.T) {
 	if err := victim.lock.Load().Keep(t.Context()); !errors.Is(err, client.ErrLost) {
 		t.Fatal(err)
 	}
-	if d, _ := f.Next(t.Context()); d.Lost != 1 || !d.AllRenewed || victim.lock.Load().Err() != nil {
+	if d, _ := f.Next(t.Context()); d.Lost != 1 || d.Stopped != 1 || !d.AllRenewed || victim.lock.Load().Err() != nil {
 		t.Errorf("%+v", d)
 	}
 	for least, want := range map[time.Duration]int{0: 0, time.Hour: size - 1} {

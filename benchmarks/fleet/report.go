@@ -22,7 +22,9 @@ type Disturbance struct {
 	Began   time.Time `json:"began"`
 	Clients int       `json:"clients"`
 	Lost    int64     `json:"lost"`
-	Dials   int64     `json:"dials"`
+	// Stopped counts the locks whose work was told to stop, each once. Those that were then lost are among them.
+	Stopped int64 `json:"stopped"`
+	Dials   int64 `json:"dials"`
 	// Seconds passed until every client had renewed its lock, or had got a lost one back. Without
 	// AllRenewed, the run ended before that.
 	Seconds    float64 `json:"seconds"`
@@ -34,5 +36,5 @@ func (d Disturbance) String() string {
 	if !d.AllRenewed {
 		renewed = "some had still not renewed"
 	}
-	return fmt.Sprintf("%s: %d of %d locks lost, %d dials, %s after %.2f s", d.Began.Format(time.TimeOnly), d.Lost, d.Clients, d.Dials, renewed, d.Seconds)
+	return fmt.Sprintf("%s: %d of %d locks lost, %d told to stop, %d dials, %s after %.2f s", d.Began.Format(time.TimeOnly), d.Lost, d.Clients, d.Stopped, d.Dials, renewed, d.Seconds)
 }

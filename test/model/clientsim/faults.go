@@ -34,7 +34,7 @@ type strike struct {
 var (
 	cuts      = []faultKind{cutRequests, cutAnswers, cutBoth, flap}
 	allFaults = slices.Concat(cuts, cuts, []faultKind{
-		clogRequests, clogAnswers, blackOut, blockConnections, resetConnections, ambushRetry, killClient,
+		clogRequests, clogAnswers, blackOut, blackOutUntilStop, blockConnections, resetConnections, ambushRetry, killClient,
 		freezeMember, killMember, vanishMember, restartMember, handOver, isolateMember, cutMembers,
 	})
 )
@@ -122,6 +122,17 @@ func clogAnswers(w *world, f *strike) func() {
 func blackOut(w *world, f *strike) func() {
 	w.noteFault("%v is cut from all members", f.client)
 	return w.separate(f.client, 0, 1, 2)
+}
+
+// blackOutUntilStop ends early when a user is told to stop, so that its lock could still be renewed.
+func blackOutUntilStop(w *world, f *strike) func() {
+	heal := sync.OnceFunc(blackOut(w, f))
+	w.hosts[f.client-memberCount].onStop = sync.OnceFunc(func() {
+		w.noteFault("the fault of %.2f ends early, if it still lasts", f.at.Seconds())
+		heal()
+		w.judge.surveyWays()
+	})
+	return heal
 }
 
 func blockConnections(w *world, f *strike) func() {

@@ -10,7 +10,8 @@ type Property string
 
 const (
 	oneHolder     Property = "one-holder"       // two users never hold a key at once, and tokens only rise
-	lockIsKept    Property = "lock-is-kept"     // no lock is lost while a way is open
+	stopsInTime   Property = "stops-in-time"    // work that needs the default time to stop is over before its grant is
+	lockIsKept    Property = "lock-is-kept"     // no lock is lost, and no work told to stop, while a way is open
 	nothingStays  Property = "nothing-stays"    // no key is taken for nobody
 	goneGetsNoKey Property = "gone-gets-no-key" // no key is granted to a call whose disconnect has been applied
 	inOrder       Property = "in-order"         // no waiter is passed by one that reached the leader later

@@ -16,6 +16,7 @@ type host struct {
 	process *process
 	running sync.WaitGroup         // the processes, also those that were killed
 	ambush  func(follower machine) // see ambushRetry
+	onStop  func()                 // see blackOutUntilStop
 }
 
 // process is an application with one real client. Go cannot kill goroutines, so those of a killed process run to their

@@ -26,10 +26,11 @@ type call struct {
 	wait, lease time.Duration
 	holderID    string // a job that is killed has the same ID when it starts again
 
-	beganAt time.Duration
-	token   uint64        // 0 unless it has got its lock
-	isValid func() bool   // what the user is told about that lock
-	overAt  time.Duration // when it failed, let go of its lock or was killed; 0 until then
+	beganAt     time.Duration
+	token       uint64        // 0 unless it has got its lock
+	isValid     func() bool   // what the user is told about that lock
+	overAt      time.Duration // when it failed, let go of its lock or was killed; 0 until then
+	isAbandoned bool          // it was told to stop, and does not release its lock
 
 	// freeSince is since when nobody else has been in its way. It is 0 while somebody is.
 	freeSince time.Duration
@@ -39,6 +40,8 @@ type call struct {
 }
 
 func (c *call) String() string { return c.name }
+
+func (c *call) renewsItself() bool { return c.user.role != laggard && c.user.role != job }
 
 func (c *call) sharesKeyWith(other *call) bool {
 	return slices.ContainsFunc(c.keys, func(key string) bool { return slices.Contains(other.keys, key) })
@@ -63,6 +66,8 @@ type judge struct {
 	replay      replay
 	table       view
 	findings    []Finding
+
+	lastAbandonedEnds time.Duration // a lease after the last lock was abandoned
 }
 
 func newJudge(w *world) *judge {
@@ -147,16 +152,23 @@ func (j *judge) fails(c *call, err error) {
 	}
 }
 
-// letsGo is called before c releases its lock. lost is why the lock has ended already, or nil.
-func (j *judge) letsGo(c *call, lost error) {
+// loses is called when c is told that its lock is lost, or soon will be.
+func (j *judge) loses(c *call, why error) {
+	if errors.Is(why, client.ErrNotHeld) {
+		j.violate(lockIsKept, c, "%v: %v", c, why)
+	} else {
+		j.find(lockIsKept, j.excuseByWays(c.user.client, j.w.plan.renewalBound(c.lease)), c, "%v: %v", c, why)
+	}
+}
+
+// letsGo is called when the work of c is over, before it releases its lock.
+func (j *judge) letsGo(c *call) {
 	j.end(c)
-	switch {
-	case lost == nil:
+	if c.isAbandoned {
+		j.note(c, "has stopped, and leaves its lock alone")
+		j.lastAbandonedEnds = max(j.lastAbandonedEnds, j.w.now()+c.lease)
+	} else {
 		j.note(c, "releases its lock")
-	case errors.Is(lost, client.ErrNotHeld):
-		j.violate(lockIsKept, c, "%v: %v", c, lost)
-	default:
-		j.find(lockIsKept, j.excuseByWays(c.user.client, j.w.plan.renewalBound(c.lease)), c, "%v: %v", c, lost)
 	}
 }
 

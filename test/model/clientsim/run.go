@@ -34,7 +34,9 @@ func Play(t *testing.T, p *Plan) *Run {
 		for _, h := range w.hosts {
 			h.running.Wait()
 		}
-		time.Sleep(p.releaseBound() + second)
+		var leaseLeft time.Duration
+		w.locked(func() { leaseLeft = max(w.judge.lastAbandonedEnds-w.now(), 0) })
+		time.Sleep(leaseLeft + p.releaseBound() + second)
 		w.locked(func() {
 			run.Findings = slices.Clone(w.judge.findings)
 			run.Simulated = w.now()

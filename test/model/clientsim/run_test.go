@@ -72,6 +72,13 @@ func TestALossIsShrunkToItsCauseAndTold(t *testing.T) {
 	}
 }
 
+func TestAKeyBecomesFreeIfAnOutageEndsJustAfterTheTimeToStop(t *testing.T) {
+	run := Play(t, planOf([]fault{{kind: blackOutUntilStop, at: 10 * second, lasts: 40 * second, client: clientMachine(0)}}, holder))
+	if kinds := kindsOf(run); !slices.Equal(kinds, []string{"lock-is-kept/no-way"}) || !strings.Contains(run.Trace(), "leaves its lock alone") {
+		t.Errorf("found %v:\n%s", kinds, run.Trace())
+	}
+}
+
 func TestThePlansHaveEveryRoleAndEveryFault(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(300) {

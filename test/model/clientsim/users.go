@@ -51,6 +51,9 @@ type user struct {
 
 func (u user) name() string { return fmt.Sprint(u.role, u.number) }
 
+// abandons reports whether the user takes a lock for gone once it has been told to stop, and does not release it.
+func (u user) abandons() bool { return u.seed%2 == 0 }
+
 // work makes calls until the users' time is over, or the process is killed.
 func (u user) work(p *process) {
 	w := p.host.w
@@ -121,7 +124,7 @@ func (c *call) run(work time.Duration) {
 	p := c.process
 	ctx, cancel, options := c.begin()
 	options = append(options, client.WithLease(c.lease))
-	if c.user.role != laggard {
+	if c.renewsItself() {
 		options = append(options, client.AutoRenew())
 	}
 	lock, err := p.client.AcquireSet(ctx, c.keys, options...)
@@ -130,15 +133,28 @@ func (c *call) run(work time.Duration) {
 		return
 	}
 	c.hold(lock.Token(), func() bool { return lock.Err() == nil })
-	var lost error
 	if c.user.role == laggard {
 		p.sleep(work, nil)
-	} else {
-		p.sleep(work, lock.Lost())
-		lost = lock.Err()
+	} else if p.sleep(work, lock.Lost()); lock.Err() != nil {
+		c.stop(lock.Err())
 	}
-	p.report(func(j *judge) { j.letsGo(c, lost) })
-	_ = lock.Release(context.Background()) // after a failure, the client goes on by itself
+	p.report(func(j *judge) { j.letsGo(c) })
+	if !c.isAbandoned {
+		_ = lock.Release(context.Background()) // after a failure, the client goes on by itself
+	}
+}
+
+// stop winds the work down, for which it needs all of the default time to stop.
+func (c *call) stop(why error) {
+	p := c.process
+	p.report(func(j *judge) {
+		j.loses(c, why)
+		c.isAbandoned = c.user.abandons()
+		if p.host.onStop != nil {
+			p.host.onStop()
+		}
+	})
+	p.sleep(c.lease/6, nil)
 }
 
 // runJob is run with a holder ID, whose lock the client neither renews nor releases by itself.
@@ -157,10 +173,10 @@ func (c *call) runJob(work time.Duration) {
 	c.hold(receipt.Token, func() bool { return w.now() < until })
 	p.sleep(min(work, receipt.Remaining/2), nil)
 	_, lost := p.client.KeepAs(p.ctx, c.holderID, c.keys, c.lease)
-	if !errors.Is(lost, client.ErrNotHeld) || w.now() >= until {
-		lost = nil
+	if errors.Is(lost, client.ErrNotHeld) && w.now() < until {
+		p.report(func(j *judge) { j.loses(c, lost) })
 	}
-	p.report(func(j *judge) { j.letsGo(c, lost) })
+	p.report(func(j *judge) { j.letsGo(c) })
 	c.releaseJob()
 }
 

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"ticketing/internal/safejson"
 )
@@ -85,17 +86,19 @@ func (o *Streams) WarnJSON(v map[string]any) {
 // HasAudience reports whether a person reads standard error, and wants more than errors.
 func (o *Streams) HasAudience() bool { return !o.Quiet && !o.JSON && IsWatched(o.Stderr) }
 
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
 // IsWatched reports whether w is a terminal on which ticket is not a background
 // job, which writing might stop.
 func IsWatched(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok {
+	if !IsTerminal(w) {
 		return false
 	}
-	if _, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err != nil {
-		return false
-	}
-	foreground, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
+	foreground, err := unix.IoctlGetInt(int(w.(*os.File).Fd()), unix.TIOCGPGRP)
 	return err != nil || foreground == syscall.Getpgrp()
 }
 
@@ -126,15 +129,8 @@ type Painter bool
 
 // painterFor enables colours on a capable terminal, unless NO_COLOR is set.
 func painterFor(w io.Writer) Painter {
-	f, ok := w.(*os.File)
-	if !ok || os.Getenv("NO_COLOR") != "" {
-		return false
-	}
-	if term := os.Getenv("TERM"); term == "" || term == "dumb" {
-		return false
-	}
-	info, err := f.Stat()
-	return Painter(err == nil && info.Mode()&os.ModeCharDevice != 0)
+	kind := os.Getenv("TERM")
+	return Painter(os.Getenv("NO_COLOR") == "" && kind != "" && kind != "dumb" && IsTerminal(w))
 }
 
 // As returns text in a style, or unchanged if p is false.

@@ -1,9 +1,7 @@
 package pool
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,13 +9,13 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	textunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"ticketing/proto"
 )
-
-const byteOrderMark = '\ufeff'
 
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
@@ -25,11 +23,15 @@ var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 var crBeforeLF = regexp.MustCompile(`\r(([ \t][^\r\n]*)?\n)`)
 
 func parse(content []byte) (Devices, error) {
+	content, _, err := transform.Bytes(textunicode.BOMOverride(transform.Nop), content)
+	if err != nil {
+		return nil, err
+	}
 	var devices Devices
-	text := strings.ReplaceAll(crBeforeLF.ReplaceAllString(decode(content), "$1"), "\r", "\n")
+	text := strings.ReplaceAll(crBeforeLF.ReplaceAllString(string(content), "$1"), "\r", "\n")
 	for i, line := range strings.Split(text, "\n") {
 		// Files that were joined with cat have a mark in the middle.
-		if err := devices.addLine(i+1, strings.TrimLeft(line, string(byteOrderMark))); err != nil {
+		if err := devices.addLine(i+1, strings.TrimPrefix(line, "\ufeff")); err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
@@ -37,18 +39,6 @@ func parse(content []byte) (Devices, error) {
 		return nil, errors.New("the file has no device: write one key on each line")
 	}
 	return devices, nil
-}
-
-// decode converts UTF-16, which Windows PowerShell writes by default.
-func decode(content []byte) string {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(content) >= 2 && len(content)%2 == 0 && order.Uint16(content) == byteOrderMark {
-			units := make([]uint16, len(content)/2)
-			_ = binary.Read(bytes.NewReader(content), order, units) // the sizes match
-			return string(utf16.Decode(units))
-		}
-	}
-	return string(content)
 }
 
 func (ds *Devices) addLine(number int, line string) error {

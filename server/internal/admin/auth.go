@@ -11,10 +11,13 @@ import (
 )
 
 // authMiddleware requires an admin secret or, with a rights file, a client secret. If there
-// are neither, it requires a known Host instead, which defeats DNS rebinding.
+// are neither, it requires a known Host instead, which defeats DNS rebinding. A change then still needs the client
+// secret, if there is one, or anybody on the machine could end the locks that it protects.
 type authMiddleware struct {
 	secrets func() [][]byte
 	clients *credentials.Clients // nil without a rights file
+	// unnamed stands in for the admin secrets if there are none. It is nil without client secrets.
+	unnamed *credentials.Reloadable[[][]byte]
 	refused func(*http.Request)
 	hosts   []string
 	// delayed is a semaphore for refusals that are being delayed to slow down guessing.
@@ -26,22 +29,31 @@ func newAuthMiddleware(cfg *Config) *authMiddleware {
 	if cfg.Clients != nil && cfg.Clients.Rights != nil {
 		a.clients = cfg.Clients
 	}
+	if cfg.Clients != nil && a.clients == nil {
+		a.unnamed = cfg.Clients.Unnamed
+	}
 	if a.secrets == nil {
 		a.secrets = func() [][]byte { return nil }
 	}
 	return a
 }
 
-// needsBearer is false for a server without admin secrets and rights.
-func (a *authMiddleware) needsBearer() bool { return a.clients != nil || len(a.secrets()) > 0 }
+// operatorSecrets returns those that allow everything, and whether they are the clients'.
+func (a *authMiddleware) operatorSecrets(r *http.Request) (secrets [][]byte, ofClients bool) {
+	if secrets = a.secrets(); len(secrets) > 0 || a.unnamed == nil || r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return secrets, false
+	}
+	return a.unnamed.Get(), true
+}
 
 // authenticate goes by the current credentials. Streams call it again while they run.
 func (a *authMiddleware) authenticate(r *http.Request) (who caller, ok bool) {
-	if !a.needsBearer() {
+	secrets, _ := a.operatorSecrets(r)
+	if a.clients == nil && len(secrets) == 0 {
 		return caller{}, isOwnHost(r.Host, a.hosts)
 	}
 	secret, sent := bearer(r)
-	ok = sent && credentials.IsOneOf([]byte(secret), a.secrets())
+	ok = sent && credentials.IsOneOf([]byte(secret), secrets)
 	if sent && !ok && a.clients != nil {
 		who.session, ok = a.clients.Authenticate([]byte(secret), r.RemoteAddr)
 	}
@@ -59,7 +71,8 @@ func (a *authMiddleware) wrap(next http.Handler) http.Handler {
 }
 
 func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
-	if !a.needsBearer() {
+	secrets, ofClients := a.operatorSecrets(r)
+	if a.clients == nil && len(secrets) == 0 {
 		http.Error(w, unknownHost(r.Host), http.StatusForbidden)
 		return
 	}
@@ -67,12 +80,15 @@ func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
 		a.refused(r)
 		a.delay(r)
 	}
-	challenge, wanted := "Bearer", "the admin secret"
-	if a.clients != nil {
-		challenge, wanted = api.SecretsChallenge, "the client secret or admin secret"
+	challenge, problem := api.SecretsChallenge, "the client secret or admin secret is missing or wrong"
+	switch {
+	case ofClients:
+		problem = `a change needs the client secret, which is missing or wrong (upgrade step "Send a secret with each change" in CHANGELOG.md)`
+	case a.clients == nil:
+		challenge, problem = "Bearer", "the admin secret is missing or wrong"
 	}
 	w.Header().Set("WWW-Authenticate", challenge)
-	http.Error(w, wanted+" is missing or wrong", http.StatusUnauthorized)
+	http.Error(w, problem, http.StatusUnauthorized)
 }
 
 // delay waits for refusalDelay, unless too many requests already do.

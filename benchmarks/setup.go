@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/clientenv"
 )
 
 // Setup says what a run has measured, so that its result can be judged later.
@@ -99,9 +100,6 @@ func (c *Config) describeTicketd(ctx context.Context, leader Endpoint, access St
 		if port != usualLockPort {
 			return Server{}, errors.New("give the address of its HTTP API with --http")
 		}
-		if c.TLS == nil && (access.AdminSecret != nil || c.Secret != nil) {
-			return Server{}, errors.New("without TLS, a secret goes to its HTTP API in clear, so that takes an explicit --http")
-		}
 		addr = net.JoinHostPort(host, usualHTTPPort)
 	}
 	scheme := "http://"
@@ -114,6 +112,9 @@ func (c *Config) describeTicketd(ctx context.Context, leader Endpoint, access St
 	transport := &http.Transport{TLSClientConfig: c.TLS.Clone(), DisableKeepAlives: true}
 	var status api.Status
 	ask := func(secret []byte) error {
+		if host, _, _ := net.SplitHostPort(addr); secret != nil && scheme == "http://" && !clientenv.IsLocal(host) {
+			return clientenv.ErrInClear
+		}
 		return api.HTTPClient{Do: transport.RoundTrip, Secret: string(secret)}.GetJSON(ctx, scheme+addr+"/status", &status)
 	}
 	// The client secret goes only to a server that says it takes those. Any other would log it as a wrong secret.

@@ -1,6 +1,8 @@
 package benchmarks
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -8,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/clientenv"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
@@ -67,5 +70,17 @@ func TestTheClientSecretGoesOnlyToAnHTTPAPIThatTakesIt(t *testing.T) {
 	got, log = describe("--rights-file", file("[team]\nsecrets = [\""+secret+"\"]\nwrite = [\"\"]\n"))
 	if got.Version == "" || strings.Contains(log, "request rejected") {
 		t.Errorf("with a rights file, got %#v and the log:\n%s", got, log)
+	}
+}
+
+// The context has ended, so nothing is dialled.
+func TestASecretGoesToAnotherMachineInClearOnlyWithHTTPWritten(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for addr, isWithheld := range map[string]bool{"": true, "192.0.2.1:5280": true, "http://192.0.2.1:5280": false, "localhost:5280": false} {
+		_, err := new(Config).describeTicketd(ctx, Endpoint{addr: "192.0.2.1:5225"}, StatusAccess{Addr: addr, AdminSecret: []byte("root")})
+		if errors.Is(err, clientenv.ErrInClear) != isWithheld {
+			t.Errorf("%q: %v", addr, err)
+		}
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"log/slog"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"ticketing/internal/credentials"
@@ -16,7 +14,7 @@ import (
 // WithSecret sets the client secret. Without it or WithSecretFile, the Client can only use
 // servers that require none.
 func WithSecret(secret []byte) Option {
-	return func(c *Client) { c.keyring.secretFile, c.keyring.spellings = "", [][]byte{slices.Clone(secret)} }
+	return func(c *Client) { c.keyring.secretFile, c.keyring.value = "", append([]byte{}, secret...) }
 }
 
 // WithSecretFile takes the client secret from the first line of a file that is not a #
@@ -26,7 +24,7 @@ func WithSecret(secret []byte) Option {
 // program runs. While it is unreadable or empty, its last good contents are used. New fails
 // if there are none. A pipe is read only once.
 func WithSecretFile(path string) Option {
-	return func(c *Client) { c.keyring.secretFile, c.keyring.spellings = absolute(path), nil }
+	return func(c *Client) { c.keyring.secretFile, c.keyring.value = absolute(path), nil }
 }
 
 // WithTLS makes the Client connect over TLS; its addresses must be those of TLS
@@ -64,11 +62,8 @@ type keyring struct {
 	secretFile, caFile string      // empty: there is none
 	tls                *tls.Config // nil: plain TCP
 
-	mu sync.Mutex // guards the rest; it is never held while a file is read
-	// spellings are what the secret may be. There are several if its line has quotes or spaces
-	// around it. Servers have refused the first refused of them.
-	spellings   [][]byte
-	refused     int
+	mu          sync.Mutex             // guards the rest; it is never held while a file is read
+	value       []byte                 // the secret; nil until an option or the file has given one
 	authorities *x509.CertPool         // from caFile
 	sessions    tls.ClientSessionCache // of servers that authorities vouch for; nil before the first
 }
@@ -82,8 +77,8 @@ func (k *keyring) trust(caFile string) {
 }
 
 // load reads the files for the first time.
-func (k *keyring) load(log *logQueue) error {
-	if err := k.readSecret(func(warning string) { log.add(slog.LevelInfo, warning) }); err != nil {
+func (k *keyring) load() error {
+	if err := k.readSecret(); err != nil {
 		return fmt.Errorf("%w: secret file: %w", ErrArgument, err)
 	}
 	if err := k.readAuthorities(); err != nil {
@@ -95,7 +90,7 @@ func (k *keyring) load(log *logQueue) error {
 // reload reads the files again. One that is being replaced may be missing or empty for a
 // moment, so a failure is only logged.
 func (k *keyring) reload(log *logQueue) {
-	if err := k.readSecret(func(string) {}); err != nil {
+	if err := k.readSecret(); err != nil {
 		log.trouble("cannot read the secret file; using its last contents", k.secretFile, err)
 	}
 	if err := k.readAuthorities(); err != nil {
@@ -103,15 +98,15 @@ func (k *keyring) reload(log *logQueue) {
 	}
 }
 
-func (k *keyring) readSecret(warn func(string)) error {
+func (k *keyring) readSecret() error {
 	if k.secretFile == "" {
 		return nil
 	}
-	spellings, err := credentials.ClientSecret(k.secretFile, warn)
+	secret, err := credentials.ClientSecret(k.secretFile)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err == nil && !slices.EqualFunc(spellings, k.spellings, bytes.Equal) {
-		k.spellings, k.refused = spellings, 0
+	if err == nil {
+		k.value = secret
 	}
 	return err
 }
@@ -126,24 +121,17 @@ func (k *keyring) readAuthorities() error {
 	return err
 }
 
-// secret returns the spelling to try next, or nil if there is no secret.
+// secret is empty if there is none.
 func (k *keyring) secret() []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.spellings) == 0 {
-		return nil
-	}
-	return k.spellings[k.refused%len(k.spellings)]
+	return k.value
 }
 
-// refuse records that a server has refused secret, and reports whether there is another to
-// try: a further spelling, or the new contents of the file.
+// refuse is called when a server has refused secret, and reports whether the file has another by now.
 func (k *keyring) refuse(secret []byte) (another bool) {
-	_ = k.readSecret(func(string) {}) // the next connection logs the error
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refused = 1 + slices.IndexFunc(k.spellings, func(s []byte) bool { return bytes.Equal(s, secret) })
-	return k.refused < len(k.spellings)
+	_ = k.readSecret() // the next connection logs the error
+	return !bytes.Equal(k.secret(), secret)
 }
 
 // tlsConfig returns a copy that the caller may change, or nil for plain TCP.

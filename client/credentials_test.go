@@ -23,7 +23,7 @@ func TestFromEnvironment(t *testing.T) {
 		{"ADDR=,", "TICKET_ADDR is empty"},
 		{"TLS=on", `TICKET_TLS "on"`},
 		{"AUTH_TOKEN_FILE=/missing", "secret file: open /missing"},
-		{"TLS=1|TLS_CA=" + secretFile, "contains no PEM certificate"},
+		{"TLS=1|TLS_CA=" + secretFile, "contains no certificate"},
 	} {
 		for _, variable := range slices.Concat([]string{"ADDR", "TLS", "TLS_CA", "AUTH_TOKEN_FILE", "SECRETS_DIR"}, strings.Split(tc.variables, "|")) {
 			name, value, _ := strings.Cut(variable, "=")
@@ -40,7 +40,7 @@ func TestFromEnvironment(t *testing.T) {
 	}
 }
 
-func TestEverySpellingOfASecretIsTriedAndThenItsSuccessor(t *testing.T) {
+func TestARefusedSecretIsFollowedOnlyByItsSuccessor(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	writeFile(t, path, `"old"`)
 	c, err := New([]string{"a:1"}, WithSecretFile(path))
@@ -53,10 +53,9 @@ func TestEverySpellingOfASecretIsTriedAndThenItsSuccessor(t *testing.T) {
 			t.Errorf("tried %q, want %q and another: %v", got, secret, another)
 		}
 	}
-	wantRefusal(`"old"`, true)
 	wantRefusal("old", false)
 	writeFile(t, path, "") // it is being replaced
-	wantRefusal(`"old"`, true)
+	wantRefusal("old", false)
 	writeFile(t, path, "new")
 	wantRefusal("old", true)
 	wantRefusal("new", false)

@@ -3,6 +3,8 @@ package client
 import (
 	"cmp"
 	"fmt"
+	"net/url"
+	"strings"
 
 	"ticketing/internal/clientenv"
 )
@@ -46,7 +48,7 @@ func WithSecretsDir(dir string) Option {
 // fallback supplies the settings that the options have left open.
 type fallback struct {
 	source, dir string // the secrets folder, and what has named it
-	hasCA       bool   // set by fill
+	https       bool   // set by fill
 
 	// These come from the environment.
 	noTLS  bool     // the folder must not turn TLS on
@@ -60,12 +62,13 @@ func (f *fallback) fill(k *keyring, addrs []string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrArgument, err)
 	}
-	if k.secretFile == "" && k.spellings == nil {
+	if k.secretFile == "" && k.value == nil {
 		k.secretFile = absolute(folder.SecretFile)
 	}
-	f.hasCA = folder.CAFile != ""
+	hasCA := folder.CAFile != ""
+	f.https = hasCA || k.tls != nil
 	hasAuthorities := k.caFile != "" || k.tls != nil && k.tls.RootCAs != nil
-	if f.hasCA && !hasAuthorities && (k.tls != nil || !f.noTLS) {
+	if hasCA && !hasAuthorities && (k.tls != nil || !f.noTLS) {
 		k.trust(cmp.Or(f.caFile, folder.CAFile))
 	}
 	switch {
@@ -77,10 +80,23 @@ func (f *fallback) fill(k *keyring, addrs []string) ([]string, error) {
 	return f.addrs, nil
 }
 
-// httpScheme is for an HTTP address that names none. Servers with a secrets folder speak only
-// HTTPS, and a request in clear would give its secret away before it is refused.
+// httpURL completes an HTTP address that names no scheme. With TLS or a secrets folder that means HTTPS, because
+// a request in clear would give its secret away before it is refused.
+func (f *fallback) httpURL(addr string, hasSecret bool) (string, error) {
+	plain, err := url.Parse("http://" + addr)
+	switch {
+	case strings.Contains(addr, "://"):
+		return addr, nil
+	case f.https:
+		return "https://" + addr, nil
+	case hasSecret && err == nil && !clientenv.IsLocal(plain.Hostname()):
+		return "", invalid("WithHTTP %s: %v", addr, clientenv.ErrInClear)
+	}
+	return "http://" + addr, nil
+}
+
 func (f *fallback) httpScheme() string {
-	if f.hasCA {
+	if f.https {
 		return "https"
 	}
 	return "http"

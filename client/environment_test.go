@@ -72,3 +72,29 @@ func TestWithASecretsFolderLeaderAsksOverHTTPS(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestASecretGoesToAnotherMachineInClearOnlyWithHTTPWritten(t *testing.T) {
+	for _, tc := range []struct {
+		addr, want     string
+		tls, hasSecret bool
+	}{
+		{"a:1", "only if you write http://", false, true},
+		{"a:1", "http://a:1", false, false},
+		{"a:1", "https://a:1", true, true},
+		{"http://a:1", "http://a:1", true, true},
+		{"[::1]:1/prefix", "http://[::1]:1/prefix", false, true},
+	} {
+		var options []Option
+		if tc.tls {
+			options = append(options, WithTLS(nil))
+		}
+		c, err := New([]string{"a:2"}, options...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(c.fallback.httpURL(tc.addr, tc.hasSecret)); !strings.Contains(got, tc.want) {
+			t.Errorf("%+v: %s", tc, got)
+		}
+		c.Close()
+	}
+}

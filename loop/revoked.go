@@ -2,7 +2,7 @@ package loop
 
 import "ticketing/node/edge"
 
-// With a rights file, a removed secret stops working at once, also on open connections. Clients read their secret
+// A removed secret stops working at once, also on open connections. Clients read their secret
 // only when they dial, so the server closes those connections. A client that has the new secret then comes back
 // and keeps its locks. The server cannot wait for a request to do so, because waiters and spare connections send none.
 //

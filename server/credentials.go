@@ -87,13 +87,14 @@ func (k *Credentials) watcher(set *metrics.Set, log *slog.Logger) *credentials.W
 			return 0
 		})
 	}
+	w.Clients(k.Clients)
+	w.Secrets(k.AdminSecrets)
+	w.Secrets(k.ClusterSecrets)
 	for flag, secrets := range k.secretFiles() {
-		w.Secrets(secrets)
 		staleGauge(flag, secrets)
 	}
 	k.Clients.OnDenied(logDenied(set, log))
 	if rights := k.Clients.Rights; rights != nil {
-		w.Rights(rights)
 		staleGauge(rightsFlag, rights)
 	}
 	for flag, c := range k.certificateFiles() {
@@ -124,7 +125,7 @@ func (s *Server) closeRevokedAtReloads(ctx context.Context, w *credentials.Watch
 	}
 }
 
-// loopAuth gives connections rights only if there is a file of them.
+// loopAuth gives connections rights if they need a secret, which they lose when that is removed.
 func loopAuth(clients *credentials.Clients) loop.Auth {
 	auth := loop.Auth{Secrets: clients.Secrets, Loads: clients.Loads}
 	auth.Account = func(secret []byte) loop.Account {
@@ -132,7 +133,7 @@ func loopAuth(clients *credentials.Clients) loop.Auth {
 		id := session.Identity()
 		return loop.Account{Name: id.Name, Revoked: !ok, MaxConns: id.Connections}
 	}
-	if clients.Rights != nil {
+	if clients.Required() {
 		auth.Rights = func(secret []byte, address string) edge.Rights {
 			session, _ := clients.Authenticate(secret, address) // if it was just removed, it has no rights
 			return session

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strconv"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"ticketing/benchmarks"
+	"ticketing/internal/clientenv"
+	"ticketing/internal/credentials"
 )
 
 // loadCommand is ticketbench without a command name.
@@ -92,11 +95,14 @@ func (f *loadFlags) measurement(stderr io.Writer) (*measurement, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := f.checkPassword(access); err != nil {
+		return nil, err
+	}
 	if err := f.addCertificate(access.tls); err != nil {
 		return nil, err
 	}
 	m := &measurement{label: f.Label, stderr: stderr, status: benchmarks.StatusAccess{Addr: f.HTTP}}
-	m.status.AdminSecret, err = readSecret(cmp.Or(f.AdminTokenFile, access.adminSecretFile))
+	m.status.AdminSecret, err = credentials.ClientSecret(cmp.Or(f.AdminTokenFile, access.adminSecretFile))
 	if err != nil && f.AdminTokenFile != "" { // the load itself does not need the one in a directory
 		return nil, fmt.Errorf("--admin-token-file: %w", err)
 	}
@@ -114,6 +120,20 @@ func (f *loadFlags) measurement(stderr io.Writer) (*measurement, error) {
 		m.cfg.Keys = int(n)
 	}
 	return m, nil
+}
+
+// checkPassword keeps the password of Redis, which its protocol sends as it is, off the network unless the user has chosen that.
+func (f *loadFlags) checkPassword(a access) error {
+	if f.Target != "redis" || a.secret == nil || f.Security.TLS != nil {
+		return nil
+	}
+	for _, addr := range a.addrs {
+		if host, _, _ := net.SplitHostPort(addr); !clientenv.IsLocal(host) {
+			return fmt.Errorf(`the password would go to %s in clear: pass --tls, or --tls=false to allow that `+
+				`(upgrade step "Write http:// to send a secret in clear" in CHANGELOG.md)`, addr)
+		}
+	}
+	return nil
 }
 
 func (f *loadFlags) addCertificate(config *tls.Config) error {

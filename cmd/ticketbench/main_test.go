@@ -108,3 +108,16 @@ func TestHelp(t *testing.T) {
 		t.Errorf("ended with %d:\n%s", code, stdout)
 	}
 }
+
+func TestThePasswordOfRedisTravelsInClearOnlyByChoice(t *testing.T) {
+	for _, c := range []struct {
+		addr      string
+		tls       *bool
+		isRefused bool
+	}{{"192.0.2.1:6379", nil, true}, {"192.0.2.1:6379", new(false), false}, {"192.0.2.1:6379", new(true), false}, {"[::1]:6379", nil, false}} {
+		f := loadFlags{Target: "redis", Security: security{TLS: c.tls}}
+		if err := f.checkPassword(access{addrs: []string{c.addr}, secret: []byte("word")}); (err != nil) != c.isRefused {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 
 	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
@@ -41,7 +40,7 @@ func (s security) access(addrs []string) (a access, err error) {
 		a.addrs = []string{clientenv.DefaultAddr}
 	}
 	a.adminSecretFile = dir.AdminSecretFile
-	if a.secret, err = readSecret(cmp.Or(s.AuthTokenFile, dir.SecretFile)); err != nil {
+	if a.secret, err = credentials.ClientSecret(cmp.Or(s.AuthTokenFile, dir.SecretFile)); err != nil {
 		return a, fmt.Errorf("--auth-token-file: %w", err)
 	}
 	if *cmp.Or(s.TLS, new(dir.CAFile != "")) {
@@ -53,14 +52,4 @@ func (s security) access(addrs []string) (a access, err error) {
 		return a, errors.New("--tls-ca requires --tls")
 	}
 	return a, nil
-}
-
-// readSecret returns nil without a file.
-func readSecret(file string) ([]byte, error) {
-	warn := func(warning string) { fmt.Fprintln(os.Stderr, "ticketbench:", warning) }
-	spellings, err := credentials.ClientSecret(file, warn)
-	if err != nil {
-		return nil, err
-	}
-	return spellings[0], nil
 }

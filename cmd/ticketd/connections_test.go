@@ -47,7 +47,7 @@ func TestTheQuotaOfConnectionsRefusesOnlyNewLocks(t *testing.T) {
 	mustHold(t, s.clientWith("alpha"), "new")
 }
 
-func TestARevokedSecretMakesRoomWithoutARightsFile(t *testing.T) {
+func TestARemovedSecretMakesRoomButFreesNoBoundLock(t *testing.T) {
 	t.Parallel()
 	write := fileMaker(t, t.TempDir())
 	s := serve(t, "--memory", "--max-conns=2", "--release-on-disconnect", "--auth-token-file", write("secret", "old\nnew"))
@@ -60,8 +60,8 @@ func TestARevokedSecretMakesRoomWithoutARightsFile(t *testing.T) {
 	if _, err := s.clientWith("new").Acquire(t.Context(), "expires", goclient.WithWait(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitLog("revoked=true")
-	if got := must(t)(bound.Ask(release(held.Token, "bound"))); got.Op != 'R' {
-		t.Errorf("the bound lock: %v", got)
+	if got := must(t)(bound.Ask(release(held.Token, "bound"))); got.Op != 'N' {
+		t.Errorf("a release with the removed secret: %v", got)
 	}
+	s.wantAs("", "GET /locks?key=bound", http.StatusOK, "token")
 }

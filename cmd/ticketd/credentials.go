@@ -100,19 +100,13 @@ func (f *serveFlags) readRights() (*credentials.Reloadable[*credentials.Rights],
 	case f.Cluster != "" && f.ClusterSecretFile == "":
 		return nil, usage("--rights-file requires --cluster-secret-file in a cluster, even on loopback")
 	}
-	rights, err := credentials.LoadRights("--rights-file", f.RightsFile, tomltext.Decode)
+	var mustList []string
+	if f.AuthTokenFile != "" {
+		mustList = append(mustList, f.AuthTokenFile)
+	}
+	rights, err := credentials.LoadRights("--rights-file", f.RightsFile, tomltext.Decode, mustList...)
 	if err != nil {
 		return nil, usageError{err}
 	}
 	return rights, nil
-}
-
-// hasUnnamedSecret reports whether the rights file leaves out a secret of --auth-token-file.
-func hasUnnamedSecret(clients *credentials.Clients) bool {
-	for _, secret := range clients.Unnamed.Get() {
-		if session, _ := clients.Authenticate(secret, ""); session.Identity().Name == "" {
-			return true
-		}
-	}
-	return false
 }

@@ -89,11 +89,11 @@ func TestCertificatesThatMembersWouldReject(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	initStore(t, dir, "blue", "1")
 	for want, args := range map[string][]string{
-		"unknown authority":           memberArgs(t, a, other.PEM, certtest.Options{}),
-		"expired on ":                 memberArgs(t, a, a.PEM, certtest.Options{Begins: -2 * hour, Ends: -hour}),
-		"not 127.0.0.1":               memberArgs(t, a, a.PEM, certtest.Options{Hosts: []string{"192.0.2.1"}}),
-		"clientAuth":                  memberArgs(t, a, a.PEM, certtest.Options{ServerOnly: true}),
-		"contains no PEM certificate": memberArgs(t, a, []byte("x"), certtest.Options{}),
+		"unknown authority":       memberArgs(t, a, other.PEM, certtest.Options{}),
+		"expired on ":             memberArgs(t, a, a.PEM, certtest.Options{Begins: -2 * hour, Ends: -hour}),
+		"not 127.0.0.1":           memberArgs(t, a, a.PEM, certtest.Options{Hosts: []string{"192.0.2.1"}}),
+		"clientAuth":              memberArgs(t, a, a.PEM, certtest.Options{ServerOnly: true}),
+		"contains no certificate": memberArgs(t, a, []byte("x"), certtest.Options{}),
 	} {
 		code, _, stderr := outcome(t, command(append([]string{"serve", "--cluster=blue", "--data-dir", dir}, args...)...))
 		if code != exitUsage || !strings.Contains(stderr, want) || !strings.Contains(stderr, "--peer-tls-cert") {

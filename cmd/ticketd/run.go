@@ -159,8 +159,6 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 		log.Warn("running with --insecure and no --auth-token-file: anyone who can reach this server can acquire and release any lock")
 	case f.Insecure && (m != nil || f.isMemberInMemory()) && f.ClusterSecretFile == "":
 		log.Warn("running with --insecure and no --cluster-secret-file: anyone who can reach the peer port can pose as a member")
-	case f.RightsFile != "" && hasUnnamedSecret(cfg.Credentials.Clients):
-		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too", "file", f.AuthTokenFile)
 	}
 	if f.AllowPlainHTTP {
 		log.Warn("running with --allow-plain-http: whoever can read the traffic of --http sees the secrets and tokens of lock calls")

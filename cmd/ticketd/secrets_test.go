@@ -94,7 +94,9 @@ func TestASecretIsRotated(t *testing.T) {
 	works(at("old"), "3")
 	write(t, file, "new\n") // and no signal
 	s.until("the old secret is forgotten", func() bool { return !acceptsSecret(t, s.Addr, "old") })
-	works(before, "4")
+	if got, err := before.Ask(acquire(0, 60, 1, "4")); err == nil {
+		t.Errorf("an open connection with the removed secret gets %+v", got)
+	}
 	works(between, "5")
 	works(at("new"), "6")
 	write(t, file, "")

@@ -98,7 +98,7 @@ func TestWrongCredentials(t *testing.T) {
 		{"serve --admin-token-file " + dir, "is not a regular file"},
 		{"serve --auth-token-file " + filepath.Join(dir, "none"), "--auth-token-file"},
 		{"serve --auth-token-file " + empty, "is empty"},
-		{"serve --auth-token-file " + blank, "empty or blank"},
+		{"serve --auth-token-file " + blank, "contains no secret"},
 		{"serve --admin-token-file " + utf16, "UTF-16"},
 		{"serve --listen 0.0.0.0:0", "--auth-token-file"},
 		{"serve --listen 0.0.0.0:0", "--secrets-dir"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"os"
@@ -108,6 +109,7 @@ func TestAttachWithARightsFile(t *testing.T) {
 		return "--auth-token-file=" + write(t, filepath.Join(t.TempDir(), name), "the-secret-of-"+name)
 	}
 	var rights strings.Builder
+	fmt.Fprintf(&rights, "[everybody]\nsecrets = [%q]\nwrite = ['']\n", bytes.TrimSpace(require.Value(os.ReadFile(clients+"/client-secret"))))
 	for name, fields := range map[string]string{
 		"tests":   `write = ["jepsen-"]`,
 		"billing": `write = ["billing/reports/", "billing/"]` + "\nmax_connections = 30",
@@ -158,7 +160,7 @@ func TestAttachToAClusterWithoutTLS(t *testing.T) {
 func TestAttachToAPortOfItsOwnForTLS(t *testing.T) {
 	host, _ := makeSecrets(t)
 	c := startCluster(t, cluster.Options{TLS: true, Args: []string{"--tls-cert", host + "/tls.crt", "--tls-key", host + "/tls.key"}})
-	got, _, err := attachTo(t, "--attach", c.HTTP(1), "--tls", "--tls-ca", host+"/ca.crt")
+	got, _, err := attachTo(t, "--attach", "http://"+c.HTTP(1), "--tls", "--tls-ca", host+"/ca.crt")
 	if err != nil || got.cluster.Addr(2) != c.AddrsTLS()[1] {
 		t.Errorf("%+v, %v", got, err)
 	}

@@ -26,6 +26,8 @@ data:
   TICKETD_ADMIN_TOKEN_FILE: /etc/ticketd/admin
   TICKET_AUTH_TOKEN_FILE: /etc/ticketd/auth
   TICKET_ADMIN_TOKEN_FILE: /etc/ticketd/admin
+  # With http://, ticket may send the admin secret in clear, also to the other members.
+  TICKET_HTTP: http://127.0.0.1:5280
   # "true" serves HTTP lock calls without TLS. Their secrets then cross the network in clear.
   TICKETD_ALLOW_PLAIN_HTTP: "false"
 ---

@@ -6,8 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"ticketing/internal/credentials"
 )
 
 // The files of a secrets folder, as "ticketd certs" writes them. Clients use the first three.
@@ -79,14 +80,14 @@ func readFolder(dir string) (f Folder, err error) {
 	return f, err
 }
 
-// comment goes from a # to the end of the line.
-var comment = regexp.MustCompile(`#[^\r\n]*`)
-
-// ReadList returns the items of a file, which has commas or white space between them, and may have comments.
+// ReadList returns the items of a file, which has commas or white space between them. A comment goes from a # to the
+// end of its line.
 func ReadList(path string) ([]string, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
+	text, err := credentials.ReadFile(path)
+	var items []string
+	for line := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == '\r' || r == '\n' }) {
+		line, _, _ = strings.Cut(line, "#")
+		items = append(items, strings.Split(line, ",")...)
 	}
-	return SplitList(strings.Split(comment.ReplaceAllString(string(text), ""), ",")), nil
+	return SplitList(items), err
 }

@@ -23,9 +23,12 @@ type Files struct{ ClientSecret, AdminSecret, CA string }
 type Folder struct {
 	Dir   string
 	Addrs []string // for locks; nil if the folder lists none
-	HTTPS bool     // for the HTTP addresses that name no scheme
+	HTTPS bool     // for the HTTP addresses that name no scheme; --tls sets it too
 	// These say which of the files in use are the folder's, and were not named by a flag.
 	GivesAdminSecret, GivesClientSecret, GivesCA bool
+
+	// wroteHTTP lets secrets travel in clear, also to the members that a server names.
+	wroteHTTP bool
 }
 
 // ReadFolder looks into the secrets directory dir, which may be empty. It returns the files to use:
@@ -65,27 +68,48 @@ func (f *Folder) TLSConfig(caFile string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: authorities}, nil
 }
 
-// CheckAdminSecret keeps the folder's admin secret off the network in clear. An http:// that is left over
-// in a script would give it away, although the server refuses the request.
+// CheckAdminSecret says why the admin secret must not go to a server, or returns nil. That of a folder never travels in
+// clear: an http:// that is left over in a script would give it away, although the server refuses the request.
 func (f *Folder) CheckAdminSecret(server url.URL) error {
-	if f.GivesAdminSecret && TravelsInClear(server) {
-		return fmt.Errorf("the admin secret of --secrets-dir is not sent in clear to %s: "+
-			"use https://, or name the file with --admin-token-file", server.Host)
+	return f.checkSecret(server, f.GivesAdminSecret, "admin", "--admin-token-file")
+}
+
+// CheckClientSecret is CheckAdminSecret for the client secret. A folder that is not for TLS may send that in clear.
+func (f *Folder) CheckClientSecret(server url.URL) error {
+	return f.checkSecret(server, f.GivesClientSecret && f.HTTPS, "client", "--auth-token-file")
+}
+
+func (f *Folder) checkSecret(server url.URL, neverInClear bool, whose, flag string) error {
+	switch {
+	case !TravelsInClear(server):
+		return nil
+	case neverInClear:
+		return WithheldError{fmt.Errorf("the %s secret of --secrets-dir is not sent in clear to %s: use https://, or name the file with %s",
+			whose, server.Host, flag)}
+	case !f.wroteHTTP:
+		return WithheldError{fmt.Errorf("the %s secret was not sent to %s: %w", whose, server.Host, clientenv.ErrInClear)}
 	}
 	return nil
 }
 
-// MaySendClientSecret reports whether the client secret may go to a server that the user has named. That of
-// a folder for TLS never travels in clear, since such an address is more likely left over than meant.
-func (f *Folder) MaySendClientSecret(server url.URL) bool {
-	return !TravelsInClear(server) || !(f.HTTPS && f.GivesClientSecret)
+// WithheldError says why a secret was not sent, and what to do.
+type WithheldError struct{ error }
+
+// CheckRedirect is the policy for an http.Client. It follows no redirect out of HTTPS, which on the same
+// host would take the secret along.
+func CheckRedirect(next *http.Request, via []*http.Request) error {
+	if len(via) >= redirectsMax || via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
+		return http.ErrUseLastResponse
+	}
+	return nil
 }
 
-// CheckRedirect returns the policy for an http.Client. With HTTPS it follows none, because a
-// redirect to http:// on the same host would take the secret along.
-func (f *Folder) CheckRedirect() func(*http.Request, []*http.Request) error {
-	if !f.HTTPS {
-		return nil
+const redirectsMax = 10 // as in net/http
+
+// Proxy is http.ProxyFromEnvironment, except that it keeps every request for this machine on it.
+func Proxy(r *http.Request) (*url.URL, error) {
+	if IsLocal(*r.URL) {
+		return nil, nil
 	}
-	return func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return http.ProxyFromEnvironment(r)
 }

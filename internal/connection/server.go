@@ -2,7 +2,6 @@ package connection
 
 import (
 	"errors"
-	"net"
 	"net/url"
 	"strings"
 
@@ -18,6 +17,12 @@ func (f *Folder) Scheme() string {
 		return "https"
 	}
 	return "http"
+}
+
+// Server is ParseServer for an address that the user has given. It notes whether that allows secrets in clear.
+func (f *Folder) Server(text string) (url.URL, error) {
+	f.wroteHTTP = f.wroteHTTP || strings.HasPrefix(strings.ToLower(text), "http://")
+	return ParseServer(f.Scheme(), text)
 }
 
 // ParseServer reads HOST:PORT, which gets the given scheme, or a URL, whose path is the prefix of all routes.
@@ -47,11 +52,7 @@ func withScheme(scheme, address string) string {
 }
 
 // IsLocal reports whether a server is on this machine.
-func IsLocal(server url.URL) bool {
-	host := server.Hostname()
-	ip := net.ParseIP(host)
-	return host == "" || strings.EqualFold(host, "localhost") || ip.IsLoopback() || ip.IsUnspecified()
-}
+func IsLocal(server url.URL) bool { return clientenv.IsLocal(server.Hostname()) }
 
 // TravelsInClear reports whether a request to a server crosses a network without TLS.
 func TravelsInClear(server url.URL) bool { return server.Scheme != "https" && !IsLocal(server) }

@@ -35,7 +35,7 @@ func (p *Pair) files() []file { return []file{{p.Cert, false}, {p.Key, true}} }
 // redirects, if there is one; a certificate for another host causes a warning.
 func ForClients(p Pair, host string) (*Reloadable[*Certificate], error) {
 	return newReloadable([]string{p.CertFlag, p.KeyFlag}, p.files(), func(texts [][]byte, warn func(string)) (*Certificate, error) {
-		pair, err := p.load(texts, warn)
+		pair, err := p.load(texts)
 		if err != nil {
 			return nil, err
 		}
@@ -52,16 +52,16 @@ func ForClients(p Pair, host string) (*Reloadable[*Certificate], error) {
 // by an authority in the file ca and be valid for address, this member's host:port.
 func ForMembers(p Pair, caFlag, ca, address string) (*Reloadable[*Certificate], error) {
 	files := append(p.files(), file{ca, false})
-	return newReloadable([]string{p.CertFlag, p.KeyFlag, caFlag}, files, func(texts [][]byte, warn func(string)) (*Certificate, error) {
-		pair, err := p.load(texts, warn)
+	return newReloadable([]string{p.CertFlag, p.KeyFlag, caFlag}, files, func(texts [][]byte, _ func(string)) (*Certificate, error) {
+		pair, err := p.load(texts)
 		if err != nil {
 			return nil, err
 		}
-		roots, err := parseAuthorities(ca, texts[2])
+		authorities, err := ParseCertificates(ca, texts[2])
 		if err != nil {
 			return nil, err
 		}
-		reportDamage(ca, texts[2], warn)
+		roots := poolOf(authorities)
 		c := &Certificate{membersConfig(pair, roots), pair.Leaf, chainOf(pair), hostname(address)}
 		if err := c.verify(roots); err != nil {
 			return nil, fmt.Errorf("other members would reject %s when verifying it against %s: %w", p.Cert, ca, err)
@@ -70,12 +70,12 @@ func ForMembers(p Pair, caFlag, ca, address string) (*Reloadable[*Certificate], 
 	})
 }
 
-func parseAuthorities(path string, text []byte) (*x509.CertPool, error) {
+func poolOf(certs []*x509.Certificate) *x509.CertPool {
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(cleanPEM(text)) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", path)
+	for _, cert := range certs {
+		pool.AddCert(cert)
 	}
-	return pool, nil
+	return pool
 }
 
 // membersConfig serves both ends of a connection. Sessions are not resumed, so none
@@ -92,8 +92,10 @@ func membersConfig(pair tls.Certificate, roots *x509.CertPool) *tls.Config {
 }
 
 // load parses the pair and checks that it is currently valid.
-func (p *Pair) load(texts [][]byte, warn func(string)) (tls.Certificate, error) {
-	reportDamage(p.Cert, texts[0], warn)
+func (p *Pair) load(texts [][]byte) (tls.Certificate, error) {
+	if _, err := ParseCertificates(p.Cert, texts[0]); err != nil {
+		return tls.Certificate{}, err
+	}
 	pair, err := ParsePair(texts[0], texts[1])
 	if err != nil {
 		return pair, fmt.Errorf("%s and %s are not a matching certificate and key: %s (PEM, unencrypted key; "+
@@ -113,7 +115,7 @@ func (p *Pair) load(texts [][]byte, warn func(string)) (tls.Certificate, error) 
 // chainOf returns the certificates that follow the first in its file.
 func chainOf(pair tls.Certificate) (issuers []*x509.Certificate) {
 	for _, der := range pair.Certificate[1:] {
-		if cert, err := x509.ParseCertificate(der); err == nil { // else the others can't use it either
+		if cert, err := x509.ParseCertificate(der); err == nil { // load has checked that
 			issuers = append(issuers, cert)
 		}
 	}
@@ -131,10 +133,7 @@ func longestLasting(chains [][]*x509.Certificate) []*x509.Certificate {
 
 // verify checks the certificate as the other members will, and sets Issuers to what they rely on.
 func (c *Certificate) verify(roots *x509.CertPool) error {
-	intermediates := x509.NewCertPool()
-	for _, cert := range c.Issuers {
-		intermediates.AddCert(cert)
-	}
+	intermediates := poolOf(c.Issuers)
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		chains, err := c.Leaf.Verify(x509.VerifyOptions{
 			Roots: roots, Intermediates: intermediates, DNSName: c.host, KeyUsages: []x509.ExtKeyUsage{usage},

@@ -1,52 +1,36 @@
 package credentials
 
 import (
-	"bytes"
 	"crypto/x509"
-	"fmt"
 	"io/fs"
 	"os"
 	"sync"
 )
 
-// ClientSecret returns the spellings of a file's first secret, in the order in which
-// a client should try them. It skips comments. Without a path, the only spelling is nil.
-func ClientSecret(path string, warn func(string)) ([][]byte, error) {
+// ClientSecret returns the first secret in a file, and nil without a path.
+func ClientSecret(path string) ([]byte, error) {
 	if path == "" {
-		return [][]byte{nil}, nil
+		return nil, nil
 	}
-	text, err := readClientFile(path)
+	text, err := ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	lines, err := parseLines(path, text)
+	secrets, err := parseSecrets(path, text)
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range lines {
-		s.report(path, warn)
-		switch {
-		case s.isComment():
-		case bytes.Equal(s.bare(), trimMark(s.written)): // servers ignore a byte order mark
-			return [][]byte{s.written}, nil
-		default:
-			return s.spellings(), nil
-		}
-	}
-	return nil, fmt.Errorf("%s contains only comments: put a secret that starts with # in quotes", path)
+	return secrets[0].bare(), nil
 }
 
 // Authorities reads a PEM file of CA certificates. Without a path it returns nil,
 // which stands for the system's.
 func Authorities(path string) (*x509.CertPool, error) {
-	if path == "" {
-		return nil, nil
-	}
-	text, err := readClientFile(path)
-	if err != nil {
+	certs, err := AuthorityCertificates(path)
+	if certs == nil {
 		return nil, err
 	}
-	return parseAuthorities(path, text)
+	return poolOf(certs), nil
 }
 
 // AuthorityCertificates returns the certificates that Authorities puts into its pool.
@@ -54,14 +38,11 @@ func AuthorityCertificates(path string) ([]*x509.Certificate, error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := readClientFile(path)
-	return ParseCertificates(text), err
-}
-
-// ReadPEM returns the text of a PEM file in the form that every TLS library reads.
-func ReadPEM(path string) ([]byte, error) {
-	text, err := readClientFile(path)
-	return cleanPEM(text), err
+	text, err := ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCertificates(path, text)
 }
 
 // pipes holds the contents of the files that are not regular, such as the result of <(…) in a
@@ -77,8 +58,8 @@ type pipe struct {
 	text []byte
 }
 
-// readClientFile returns the current contents of a regular file, or the first of a pipe.
-func readClientFile(path string) ([]byte, error) {
+// ReadFile returns the current contents of a regular file, or the first of a pipe. It refuses UTF-16.
+func ReadFile(path string) ([]byte, error) {
 	var text []byte
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {

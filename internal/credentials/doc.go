@@ -1,5 +1,5 @@
 // Package credentials reads and validates files of secrets, rights, certificates and
-// keys, tolerating what editors and shells add to them.
+// keys.
 //
 // A server holds each value in a Reloadable and calls Get for every use. A Watcher
 // polls the files and replaces the value once they are valid as a whole: a

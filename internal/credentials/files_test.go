@@ -37,8 +37,8 @@ func TestInvalidSecretFiles(t *testing.T) {
 		f.dir:                        "is not a regular file",
 		f.path("pipe"):               "is not a regular file",
 		f.write("empty", ""):         "is empty: fill it in",
-		f.write("blank", "\n"):       "empty or blank",
-		f.write("mark", "\ufeff \n"): "empty or blank",
+		f.write("blank", "\n"):       "contains no secret",
+		f.write("mark", "\ufeff \n"): "contains no secret",
 		f.write("large", strings.Repeat("x", fileMaxBytes)): "262144 bytes",
 		f.write("many", strings.Repeat("x\n", 17)):          "17 secrets",
 		mode("0604", 0o604):                                 "mode 0604, so others can read or change it: chmod 600",
@@ -88,8 +88,8 @@ func TestInvalidCertificatesForClients(t *testing.T) {
 		want      string
 	}{
 		{"empty", nil, key, "is empty"},
-		{"garbage", []byte("x"), key, "not a matching certificate and key"},
-		{"swapped", key, cert, "not a matching certificate and key"},
+		{"garbage", []byte("x"), key, "cert contains no certificate"},
+		{"swapped", key, cert, "cert contains no certificate"},
 		{"two certificates", cert, cert, "found a certificate rather than a key"},
 		{"half a key", cert, key[:len(key)/2], "not a matching certificate and key"},
 		{"one renewed", otherCert, key, "replace both when renewing"},
@@ -128,7 +128,7 @@ func TestInvalidCertificatesForMembers(t *testing.T) {
 		{"another authority", certtest.Options{}, string(other.PEM), "127.0.0.1:1", "unknown authority"},
 		{"another address", certtest.Options{Hosts: []string{"192.0.2.1"}}, string(a.PEM), "127.0.0.1:1", "not 127.0.0.1"},
 		{"only for servers", certtest.Options{ServerOnly: true}, string(a.PEM), "127.0.0.1:1", "clientAuth"},
-		{"no authority", certtest.Options{}, "x", "127.0.0.1:1", "no PEM certificate"},
+		{"no authority", certtest.Options{}, "x", "127.0.0.1:1", "contains no certificate"},
 		{"expired", certtest.Options{Begins: -2 * time.Hour, Ends: -time.Hour}, string(a.PEM), "127.0.0.1:1", "expired"},
 	} {
 		_, err := ForMembers(f.pair(a, tc.options), "--ca", f.write("ca", tc.ca), tc.address)

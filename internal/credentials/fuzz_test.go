@@ -2,7 +2,6 @@ package credentials
 
 import (
 	"bytes"
-	"encoding/pem"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,14 +37,8 @@ func FuzzSecretFile(f *testing.F) {
 		}
 		for _, theirs := range [][]byte{text, bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))} {
 			write(theirs)
-			sent, err := ClientSecret(path, func(string) {})
-			if err != nil && checkEncoding(path, theirs) == nil {
-				t.Errorf("a server takes %q, but a client refuses %q: %v", text, theirs, err)
-			}
-			for _, s := range sent {
-				if !slices.ContainsFunc(accepted, func(a []byte) bool { return bytes.Equal(a, s) }) {
-					t.Errorf("with %q a client sends %q, and a server accepts only %q", theirs, s, accepted)
-				}
+			if sent, err := ClientSecret(path); err != nil || !bytes.Equal(sent, accepted[0]) {
+				t.Errorf("with %q a client sends %q, and a server accepts %q; error: %v", theirs, sent, accepted, err)
 			}
 		}
 	})
@@ -59,7 +52,7 @@ func FuzzRights(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		rights, err := parseRights(text, tomltext.Decode)
-		if err != nil || repeatedFields(text, tomltext.Decode) != nil {
+		if err != nil {
 			return
 		}
 		var tables map[string]map[string]any
@@ -94,23 +87,4 @@ func stringsOf(table map[string]any, field string) (texts []string, ok bool) {
 		return texts, ok
 	}
 	return nil, true
-}
-
-// FuzzCleanPEM: no line end, indentation or byte order mark costs a block, or changes it.
-func FuzzCleanPEM(f *testing.F) {
-	f.Add(bytes.Repeat([]byte("0\x82\x01\n"), 40), []byte{0, 1, 2, 3, 4, 5})
-	f.Fuzz(func(t *testing.T, contents, manglings []byte) {
-		var text []byte
-		for line := range bytes.Lines(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: contents})) {
-			forms := [][2]string{{"", "\n"}, {"", "\r\n"}, {"", "\r"}, {byteOrderMark, "\n"}, {"\t  ", " \n"}, {"\n\n", "\r\r\n"}}
-			form := forms[0]
-			if len(manglings) > 0 {
-				form, manglings = forms[int(manglings[0])%len(forms)], manglings[1:]
-			}
-			text = slices.Concat(text, []byte(form[0]), bytes.TrimSpace(line), []byte(form[1]))
-		}
-		if block, rest := pem.Decode(cleanPEM(text)); block == nil || !bytes.Equal(block.Bytes, contents) || len(rest) > 0 {
-			t.Errorf("%q is read as %+v and %q", text, block, rest)
-		}
-	})
 }

@@ -7,12 +7,15 @@ const (
 	// few KiB.
 	fileMaxBytes = 256 << 10
 
-	// secretsMax bounds the secrets in a file: each spelling costs a hash per handshake,
+	// secretsMax bounds the secrets in a file: each costs a few hashes per handshake,
 	// and a rotation needs only two secrets.
 	secretsMax = 16
 
 	// namedSecretsMax bounds the secrets in a rights file, for the same cost.
 	namedSecretsMax = 256
+
+	// nameMaxCharacters take at most 240 bytes, which the log stores whole.
+	nameMaxCharacters = 60
 
 	// pollInterval is how often the files are read. Two polls must agree on a change, so
 	// that a half-written file is not loaded.

@@ -60,8 +60,7 @@ func (r *Rights) Quotas() map[string]quota.Quota {
 
 type secretHash [sha256.Size]byte
 
-// hashSecret is the same for all spellings of a secret. Otherwise one that is also in
-// the file of client secrets could escape its restrictions by another spelling.
+// hashSecret is the same for a secret and for a line that stands for it.
 func hashSecret(spelling []byte) secretHash { return sha256.Sum256(secret{written: spelling}.bare()) }
 
 // DeniedError is a request that was refused for lack of a right.

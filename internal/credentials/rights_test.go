@@ -24,10 +24,11 @@ func (f folder) clients(rights, unnamed string) *Clients {
 	f.t.Helper()
 	c := new(Clients)
 	var err error
-	if c.Rights, err = LoadRights("--rights", f.write("rights", rights), tomltext.Decode); err != nil {
+	path := f.write("secrets", unnamed)
+	if c.Unnamed, err = Secrets("--secrets", path); err != nil {
 		f.t.Fatal(err)
 	}
-	if c.Unnamed, err = Secrets("--secrets", f.write("secrets", unnamed)); err != nil {
+	if c.Rights, err = LoadRights("--rights", f.write("rights", rights), tomltext.Decode, path); err != nil {
 		f.t.Fatal(err)
 	}
 	return c
@@ -50,9 +51,9 @@ func access(s *Session) (letters string) {
 
 func TestSecretsHaveTheirRights(t *testing.T) {
 	for _, text := range []string{teams, byteOrderMark + strings.ReplaceAll(teams, "\n", " \r\n\r\n")} {
-		c := newFolder(t).clients(text, "old\n")
+		c := newFolder(t).clients(text, "alpha\n")
 		for secret, want := range map[string]string{
-			"alpha": "team-a:w--r", "alpha2": "team-a:w--r", "scrape": "metrics:----", "old": ":wwww", "alph": ":----", "": ":----",
+			"alpha": "team-a:w--r", "alpha2": "team-a:w--r", "scrape": "metrics:----", "alph": ":----", "": ":----",
 		} {
 			if s, ok := c.Authenticate([]byte(secret), ""); access(s) != want || ok != (want != ":----") {
 				t.Errorf("%q: %s, %v; want %s", secret, access(s), ok, want)
@@ -61,30 +62,45 @@ func TestSecretsHaveTheirRights(t *testing.T) {
 	}
 }
 
-func TestNoSpellingOfASecretInBothFilesIsUnrestricted(t *testing.T) {
-	c := newFolder(t).clients(teams, byteOrderMark+"'alpha' \r\n")
-	for _, spelling := range c.Secrets() {
-		if s, _ := c.Authenticate(spelling, ""); s.Name() == "" {
-			t.Errorf("%q has no name", spelling)
+func TestTheRightsMustListEachClientSecret(t *testing.T) {
+	f := newFolder(t)
+	for text, want := range map[string]string{
+		byteOrderMark + "'alpha' \r\nscrape\n#old": "<nil>",
+		"alpha\n\nhunter2":                         "does not list the secret in line 3 of " + f.path("secrets"),
+		"#alpha":                                   "contains no secret",
+	} {
+		_, err := LoadRights("--rights", f.write("rights", teams), tomltext.Decode, f.write("secrets", text))
+		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%q: %s", text, got)
 		}
 	}
 }
 
-func TestASessionFollowsReloads(t *testing.T) {
-	f, log := newFolder(t), slog.New(slog.DiscardHandler)
+func TestASessionFollowsReloadsThatListEachClientSecret(t *testing.T) {
+	f := newFolder(t)
 	c := f.clients(teams, "alpha\n")
-	s, _ := c.Authenticate([]byte("alpha"), "")
-	for _, step := range []struct{ file, text, want string }{
-		{"rights", "[broken", "team-a:w--r"},
-		{"rights", "[new]\nsecrets = ['alpha']\nread = ['']", "new:rrrr"},
-		{"rights", "[new]\nsecrets = ['beta']", ":wwww"},
-		{"secrets", "gamma", ":----"},
+	w := NewWatcher(slog.New(slog.DiscardHandler))
+	w.Clients(c)
+	alpha, _ := c.Authenticate([]byte("alpha"), "")
+	beta, _ := c.Authenticate([]byte("beta"), "")
+	const onlyAlpha, onlyBeta = "[a]\nsecrets = ['alpha']\nread = ['']", "[b]\nsecrets = ['beta']\nwrite = ['a/']"
+	for _, step := range []struct {
+		rights, secrets, want string
+		isRejected            bool
+	}{
+		{"[broken", "alpha", "team-a:w--r :----", true},
+		{onlyAlpha, "alpha", "a:rrrr :----", false},
+		{onlyBeta, "alpha", "a:rrrr :----", true},
+		{onlyBeta, "beta", ":---- b:w---", false}, // the rejected rights are tried again
+		{onlyBeta, "beta\nalpha", ":---- b:w---", true},
+		{onlyAlpha, "alpha", "a:rrrr :----", false}, // both at once
 	} {
-		f.write(step.file, step.text)
-		c.Rights.reload(true, log)
-		c.Unnamed.reload(true, log)
-		if got := access(s); got != step.want {
-			t.Errorf("after %q: %s, want %s", step.text, got, step.want)
+		f.write("rights", step.rights)
+		f.write("secrets", step.secrets)
+		w.reload(false)
+		isReloaded := w.reload(false)
+		if got := access(alpha) + " " + access(beta); got != step.want || c.Rights.Stale() != step.isRejected || isReloaded == step.isRejected {
+			t.Errorf("%+v: %s, reloaded: %v", step, got, isReloaded)
 		}
 	}
 }
@@ -92,7 +108,7 @@ func TestASessionFollowsReloads(t *testing.T) {
 func TestQuotasFollowReloads(t *testing.T) {
 	const a = "[a]\nsecrets = ['alpha']\n"
 	f := newFolder(t)
-	c := f.clients(a, "old")
+	c := f.clients(a, "alpha")
 	s, _ := c.Authenticate([]byte("alpha"), "")
 	for _, step := range []struct {
 		fields string
@@ -113,7 +129,7 @@ func TestQuotasFollowReloads(t *testing.T) {
 }
 
 func TestAPermittedKeyCostsNoAllocation(t *testing.T) {
-	s, _ := newFolder(t).clients(teams, "old").Authenticate([]byte("alpha"), "")
+	s, _ := newFolder(t).clients(teams, "alpha").Authenticate([]byte("alpha"), "")
 	key := []byte("a/" + strings.Repeat("k", 100))
 	if n := testing.AllocsPerRun(100, func() { s.MayWrite(key) }); n != 0 {
 		t.Errorf("%v allocations", n)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"ticketing/internal/quota"
 )
@@ -17,19 +18,37 @@ import (
 // applications that import this package through the Go client link no TOML parser.
 type TOMLDecoder func(text []byte, v any) (line int, err error)
 
-// LoadRights loads a rights file: TOML with one table per name. flag names the file in
-// messages.
-func LoadRights(flag, path string, decode TOMLDecoder) (*Reloadable[*Rights], error) {
-	return newReloadable([]string{flag}, []file{{path, true}}, func(texts [][]byte, warn func(string)) (*Rights, error) {
+// LoadRights loads a rights file: TOML with one table per name. flag names the file in messages.
+//
+// It must list each secret of the secret files at mustList. Those are reloaded with it, so the files may change in any order.
+func LoadRights(flag, path string, decode TOMLDecoder, mustList ...string) (*Reloadable[*Rights], error) {
+	files := []file{{path, true}}
+	for _, other := range mustList {
+		files = append(files, file{other, true})
+	}
+	return newReloadable([]string{flag}, files, func(texts [][]byte, _ func(string)) (*Rights, error) {
 		rights, err := parseRights(texts[0], decode)
+		for i := 1; i < len(files) && err == nil; i++ {
+			err = rights.checkListed(files[i].path, texts[i])
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		for _, repeated := range repeatedFields(texts[0], decode) {
-			warn(fmt.Sprintf("%s: %s are the same field, and only the last of them in the file counts", path, repeated))
-		}
 		return rights, nil
 	})
+}
+
+// checkListed requires a name for each secret in text, the file at path. Clients are handed that file, and a
+// secret without a name would lock them out.
+func (r *Rights) checkListed(path string, text []byte) error {
+	secrets, err := parseSecrets(path, text)
+	for _, s := range secrets {
+		if r.identities[hashSecret(s.written)] == nil {
+			return fmt.Errorf(`it does not list the secret in line %d of %s: add a table such as [everybody], with secrets = ["THAT SECRET"] `+
+				`and, for all rights, write = [""] (upgrade step "List the client secret in the rights file" in CHANGELOG.md)`, s.line, path)
+		}
+	}
+	return err
 }
 
 const rightsLayout = `expected [NAME], followed by secrets, write and read, each a list like ["a", "b"], ` +
@@ -67,6 +86,9 @@ func parseRights(text []byte, decode TOMLDecoder) (*Rights, error) {
 	if line, err := decode(trimMark(text), &tables); err != nil {
 		return nil, explainTOML(err, line, trimMark(text))
 	}
+	if err := checkFieldsDiffer(text, decode); err != nil {
+		return nil, err
+	}
 	r := &Rights{identities: map[secretHash]*Identity{}, quotas: map[string]quota.Quota{}}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		if err := r.add(name, tables[name]); err != nil {
@@ -79,28 +101,22 @@ func parseRights(text []byte, decode TOMLDecoder) (*Rights, error) {
 	return r, nil
 }
 
-// repeatedFields finds the fields that a table of a valid file has in several spellings, such
-// as write and Write. TOML tells them apart, but the decoder ignores case and keeps the last.
-func repeatedFields(text []byte, decode TOMLDecoder) (repeated []string) {
+// checkFieldsDiffer refuses a table that has a field in two spellings, such as write and Write. TOML tells
+// them apart, but the decoder ignores case and keeps the last.
+func checkFieldsDiffer(text []byte, decode TOMLDecoder) error {
 	var tables map[string]map[string]any
-	_, _ = decode(trimMark(text), &tables) // parseRights has accepted it
-	for name, table := range tables {
-		spellings := map[string][]string{}
-		for _, field := range slices.Sorted(maps.Keys(table)) {
-			spellings[strings.ToLower(field)] = append(spellings[strings.ToLower(field)], field)
-		}
-		for _, same := range spellings {
-			if len(same) > 1 {
-				repeated = append(repeated, fmt.Sprintf("[%s]: %s", name, strings.Join(same, " and ")))
+	_, _ = decode(trimMark(text), &tables) // the stricter decoding has accepted it
+	for _, name := range slices.Sorted(maps.Keys(tables)) {
+		seen := map[string]string{}
+		for _, field := range slices.Sorted(maps.Keys(tables[name])) {
+			if other, ok := seen[strings.ToLower(field)]; ok {
+				return fmt.Errorf("[%s]: %s and %s are the same field: keep one %s", name, other, field, filesStep)
 			}
+			seen[strings.ToLower(field)] = field
 		}
 	}
-	slices.Sort(repeated)
-	return repeated
+	return nil
 }
-
-// unquotedName matches the header of a table whose name TOML allows only in quotes.
-var unquotedName = regexp.MustCompile(`^\s*\[\s*([\w-]*[^\w\s"'\]-][^\s"'\]]*)\s*\]`)
 
 // explainTOML gives the line but, unless it is a name, not its text, which may be a secret.
 func explainTOML(err error, line int, text []byte) error {
@@ -108,19 +124,23 @@ func explainTOML(err error, line int, text []byte) error {
 		return err
 	}
 	if lines := bytes.Split(text, []byte("\n")); line <= len(lines) {
-		if header := unquotedName.FindSubmatch(lines[line-1]); header != nil && validName.Match(header[1]) {
+		// This matches the header of a table whose name TOML allows only in quotes. It is compiled here, so that the
+		// programs which import the Go client do not pay for it at their start.
+		unquotedName := regexp.MustCompile(`^\s*\[\s*([\w-]*[^\w\s"'\]-][^\s"'\]]*)\s*\]`)
+		if header := unquotedName.FindSubmatch(lines[line-1]); header != nil && CheckName(string(header[1])) == nil {
 			return fmt.Errorf("line %d: this name must be put in quotes: [%q]", line, header[1])
 		}
 	}
 	return fmt.Errorf("line %d: %w (%s)", line, err, rightsLayout)
 }
 
-var validName = regexp.MustCompile(`^[\pL\pN._@-]{1,60}$`) // at most 240 bytes, which the log stores whole
-
 // CheckName says why a rights file cannot have that name, or returns nil.
 func CheckName(name string) error {
-	if !validName.MatchString(name) {
-		return errors.New("a name has 1 to 60 letters, digits or any of ._@-")
+	forbidden := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !strings.ContainsRune("._@-", r)
+	}
+	if name == "" || utf8.RuneCountInString(name) > nameMaxCharacters || strings.ContainsFunc(name, forbidden) {
+		return fmt.Errorf("a name has 1 to %d letters, digits or any of ._@-", nameMaxCharacters)
 	}
 	return nil
 }
@@ -149,9 +169,9 @@ func (r *Rights) add(name string, t rightsTable) error {
 		}
 		r.identities[hash] = id
 		r.secrets = append(r.secrets, s.accepted()...)
-		if startsComment(s.written) { // a client's file has it in quotes, which some clients send along
+		if startsComment(s.written) { // a client's file has it in quotes, which some send along
 			for _, quote := range []string{`"`, `'`} {
-				r.secrets = append(r.secrets, secret{written: []byte(quote + value.text + quote)}.accepted()...)
+				r.secrets = append(r.secrets, []byte(quote+value.text+quote))
 			}
 		}
 	}

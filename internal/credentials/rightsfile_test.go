@@ -8,20 +8,24 @@ import (
 	"ticketing/internal/tomltext"
 )
 
-func TestAFieldInTwoSpellingsKeepsTheLastAndIsWarnedAbout(t *testing.T) {
-	for fields, want := range map[string]struct {
-		access   string
-		warnings int
-	}{
-		"write = ['a/']\nWrite = ['b/']":                         {"a:---w", 1},
-		"WRITE = ['b/']\nwrite = ['a/']\nRead = []\nread = ['']": {"a:wrrr", 2},
-		"Write = ['a/']": {"a:w---", 0},
+func TestAFieldInTwoSpellingsIsRefused(t *testing.T) {
+	for fields, want := range map[string]string{
+		"write = ['a/']\nWrite = ['b/']": "[a]: Write and write are the same field",
+		"Write = ['a/']":                 "<nil>",
 	} {
-		c := newFolder(t).clients(byteOrderMark+"[a]\nsecrets = ['x']\n"+fields, "other")
-		var log logged
-		NewWatcher(log.logger()).Rights(c.Rights)
-		if s, _ := c.Authenticate([]byte("x"), ""); access(s) != want.access || log.count("only the last") != want.warnings {
-			t.Errorf("%q: %s, logged %q", fields, access(s), &log.text)
+		if _, err := parseRights([]byte(byteOrderMark+"[a]\nsecrets = ['x']\n"+fields), tomltext.Decode); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: %v", fields, err)
+		}
+	}
+}
+
+func TestNames(t *testing.T) {
+	for name, isValid := range map[string]bool{
+		"a.b_c@d-1": true, "équipe٣": true, strings.Repeat("語", 60): true,
+		"": false, "a b": false, "a/b": false, "a\n": false, "a\xff": false, strings.Repeat("a", 61): false,
+	} {
+		if err := CheckName(name); (err == nil) != isValid {
+			t.Errorf("%q: %v", name, err)
 		}
 	}
 }

@@ -1,16 +1,16 @@
 package credentials
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
-	"slices"
 	"sync/atomic"
 )
 
 // Clients decides who may use a server, and for which keys. It is safe for concurrent
 // use. The zero value lets everybody do everything.
 type Clients struct {
-	// Unnamed secrets have every right, unless Rights lists them too. Either may be nil.
+	// Unnamed secrets have every right, but count only without Rights. Either may be nil.
 	Unnamed *Reloadable[[][]byte]
 	Rights  *Reloadable[*Rights]
 
@@ -29,7 +29,7 @@ func (c *Clients) Secrets() [][]byte {
 	if c.Rights == nil {
 		return c.Unnamed.Get()
 	}
-	return slices.Concat(c.Rights.Get().secrets, c.Unnamed.Get())
+	return c.Rights.Get().secrets
 }
 
 // Authenticate starts a session for the client at address. If the secret is wrong, ok
@@ -47,9 +47,7 @@ var unauthenticated = &Identity{}
 
 func (c *Clients) identify(secret []byte) *Identity {
 	if rights := c.Rights.Get(); rights != nil {
-		if id := rights.identities[hashSecret(secret)]; id != nil {
-			return id
-		}
+		return cmp.Or(rights.identities[hashSecret(secret)], unauthenticated)
 	}
 	if !c.Required() || IsOneOf(secret, c.Unnamed.Get()) {
 		return Unrestricted()

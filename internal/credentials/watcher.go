@@ -20,6 +20,8 @@ type watched struct {
 		reload(forced bool, log *slog.Logger) (changed bool)
 		name() string
 	}
+	// isHeldBack may be nil.
+	isHeldBack func() bool
 	// certificate is nil for other kinds of value.
 	certificate func() *Certificate
 	// warnedOf is the certificate of the last expiry warning, which was logged at warnedAt.
@@ -40,14 +42,19 @@ func (w *Watcher) Reloaded() <-chan struct{} { return w.reloaded }
 func (w *Watcher) Secrets(r *Reloadable[[][]byte]) {
 	if r != nil {
 		w.values = append(w.values, &watched{value: r})
-		r.logWarnings(w.log)
 	}
 }
 
-// Rights watches r.
-func (w *Watcher) Rights(r *Reloadable[*Rights]) {
-	w.values = append(w.values, &watched{value: r})
-	r.logWarnings(w.log)
+// Clients watches the files of c.
+func (w *Watcher) Clients(c *Clients) {
+	if c.Rights == nil {
+		w.Secrets(c.Unnamed)
+		return
+	}
+	w.values = append(w.values, &watched{value: c.Rights})
+	if c.Unnamed != nil { // the log must not call it reloaded if the rights have rejected it
+		w.values = append(w.values, &watched{value: c.Unnamed, isHeldBack: c.Rights.Stale})
+	}
 }
 
 // Certificate watches r and its expiry, unless it is nil.
@@ -80,7 +87,9 @@ func (w *Watcher) Run(stop <-chan struct{}, forced <-chan os.Signal) {
 
 func (w *Watcher) reload(forced bool) (changed bool) {
 	for _, v := range w.values {
-		changed = v.value.reload(forced, w.log) || changed
+		if v.isHeldBack == nil || !v.isHeldBack() {
+			changed = v.value.reload(forced, w.log) || changed
+		}
 	}
 	if changed {
 		select {

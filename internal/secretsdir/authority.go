@@ -30,7 +30,10 @@ const (
 type keyPair struct{ cert, key []byte }
 
 // end returns when the certificate expires. It must be well-formed.
-func (p keyPair) end() time.Time { return credentials.ParseCertificates(p.cert)[0].NotAfter }
+func (p keyPair) end() time.Time {
+	certs, _ := credentials.ParseCertificates("", p.cert)
+	return certs[0].NotAfter
+}
 
 // authority signs certificates.
 type authority struct {
@@ -49,9 +52,9 @@ func newAuthority(now time.Time) (keyPair, error) {
 }
 
 // parseAuthority picks the certificate that belongs to the key. While the CA is being changed, there are two.
-func parseAuthority(p keyPair) (*authority, error) {
-	for _, cert := range credentials.ParseCertificates(p.cert) {
-		if pair, err := credentials.ParsePair(encodeCertificate(cert.Raw), p.key); err == nil && cert.IsCA {
+func parseAuthority(certs []*x509.Certificate, key []byte) (*authority, error) {
+	for _, cert := range certs {
+		if pair, err := credentials.ParsePair(encodeCertificate(cert.Raw), key); err == nil && cert.IsCA {
 			return &authority{cert, pair.PrivateKey}, nil
 		}
 	}
@@ -94,8 +97,9 @@ func (a *authority) dueForRenewal(end, now time.Time, days int) bool {
 
 // vouchesFor reports whether p is a usable certificate of this CA for exactly these names.
 func (a *authority) vouchesFor(p keyPair, names []string, now time.Time) bool {
+	_, damage := credentials.ParseCertificates("", p.cert)
 	pair, err := credentials.ParsePair(p.cert, p.key)
-	if err != nil || pair.Leaf.CheckSignatureFrom(a.cert) != nil || now.After(pair.Leaf.NotAfter) {
+	if damage != nil || err != nil || pair.Leaf.CheckSignatureFrom(a.cert) != nil || now.After(pair.Leaf.NotAfter) {
 		return false
 	}
 	has := slices.Clone(pair.Leaf.DNSNames)
@@ -108,7 +112,8 @@ func (a *authority) vouchesFor(p keyPair, names []string, now time.Time) bool {
 
 // isAmong reports whether the PEM text has the CA's certificate.
 func (a *authority) isAmong(text []byte) bool {
-	return slices.ContainsFunc(credentials.ParseCertificates(text), a.cert.Equal)
+	certs, _ := credentials.ParseCertificates("", text) // a damaged text has none
+	return slices.ContainsFunc(certs, a.cert.Equal)
 }
 
 // sign makes a key, and a certificate for it. If by is nil, that signs itself. Every client can verify P-256.

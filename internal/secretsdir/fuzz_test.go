@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"ticketing/internal/clientenv"
+	"ticketing/internal/credentials"
+	"ticketing/test/kit/require"
 )
 
 // A host that is accepted stays inside the directory, gets a certificate, and has an address that clients can read.
@@ -18,7 +20,7 @@ func FuzzParseHost(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	ca, err := parseAuthority(pair)
+	ca, err := parseAuthority(require.Value(credentials.ParseCertificates("", pair.cert)), pair.key)
 	if err != nil {
 		f.Fatal(err)
 	}

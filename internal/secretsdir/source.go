@@ -81,7 +81,7 @@ func readSource(dir string, now time.Time) (s *source, err error) {
 	s = &source{files: map[string][]byte{}}
 	at := func(name string) string { return filepath.Join(dir, name) }
 	for _, name := range append([]string{authorityKeyFile, rosterFile}, hostCopies...) {
-		if s.files[name], err = os.ReadFile(at(name)); errors.Is(err, fs.ErrNotExist) {
+		if s.files[name], err = credentials.ReadFile(at(name)); errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("%s is missing: restore it, since a new one would not fit the directories that are in use", at(name))
 		} else if err != nil {
 			return nil, err
@@ -92,12 +92,15 @@ func readSource(dir string, now time.Time) (s *source, err error) {
 			return nil, err
 		}
 	}
-	for _, name := range []string{clientenv.CAFile, authorityKeyFile} { // curl and others are less forgiving than our clients
-		if s.files[name], err = credentials.ReadPEM(at(name)); err != nil {
-			return nil, err
-		}
+	certs, err := credentials.AuthorityCertificates(at(clientenv.CAFile))
+	if err != nil {
+		return nil, err
 	}
-	if s.authority, err = parseAuthority(keyPair{s.files[clientenv.CAFile], s.files[authorityKeyFile]}); err != nil {
+	s.files[clientenv.CAFile] = nil // the copies get no byte order mark, which curl and others do not skip
+	for _, cert := range certs {
+		s.files[clientenv.CAFile] = append(s.files[clientenv.CAFile], encodeCertificate(cert.Raw)...)
+	}
+	if s.authority, err = parseAuthority(certs, s.files[authorityKeyFile]); err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", at(clientenv.CAFile), at(authorityKeyFile), err)
 	}
 	if end := s.authority.cert.NotAfter; now.After(end) {

@@ -107,11 +107,15 @@ func (f folders) refuses(want string, r Request, hosts ...string) {
 	}
 }
 
+func (f folders) certificate(host string) *x509.Certificate {
+	return require.Value(credentials.AuthorityCertificates(f.at(host + "/tls.crt")))[0]
+}
+
 // trusts reports whether a client with the clients' folder accepts the host's certificate for name.
 func (f folders) trusts(host, name string) bool {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(f.read("clients/ca.crt"))
-	_, err := credentials.ParseCertificates(f.read(host + "/tls.crt"))[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: name})
+	_, err := f.certificate(host).Verify(x509.VerifyOptions{Roots: roots, DNSName: name})
 	return err == nil
 }
 
@@ -288,12 +292,12 @@ func TestWhatEditorsAddChangesNoCopy(t *testing.T) {
 		f.write(name, edited(f.read(name)))
 	}
 	f.changes("ca/hosts.json", Request{Overwrite: true})
-	f.write("ca/ca.crt", slices.Concat(edited(next.read("ca/ca.crt")), f.read("ca/ca.crt")))
+	f.write("ca/ca.crt", edited(both))
 	f.changes("@operators/ca.crt a/ca.crt clients/ca.crt", Request{Overwrite: true})
 	if got := f.read("clients/ca.crt"); !bytes.Equal(got, both) {
 		t.Errorf("the clients get\n%s", got)
 	}
-	f.write("ca/ca.crt", bytes.Join(bytes.Split(both, nil), []byte{0}))
+	f.write("ca/ca.crt", []byte("\xff\xfe-\x00"))
 	f.refuses("ca.crt is encoded as UTF-16", Request{})
 }
 
@@ -349,7 +353,7 @@ func TestTheSameRunRenewsOnceWhatIsAboutToExpire(t *testing.T) {
 		r.Now = end.Add(-window - time.Minute)
 		f.changes("", r, "a")
 		r.Now = end.Add(-window + time.Minute)
-		if old := credentials.ParseCertificates(f.read("a/tls.crt"))[0]; r.Now.After(credentials.WarnFrom(old.NotBefore, end, false)) {
+		if old := f.certificate("a"); r.Now.After(credentials.WarnFrom(old.NotBefore, end, false)) {
 			t.Errorf("%d days: the alert comes before the renewal", days)
 		}
 		f.changes("a/tls.crt a/tls.key", r, "a")

@@ -19,41 +19,42 @@ type attacher struct {
 	Options
 	cluster *Cluster
 	tls     *tls.Config
-	// These are the spellings of each secret, or one nil if there is none.
-	adminSecret, clientSecret [][]byte
-	hasRightsFile             bool
+	// adminSecret is nil if there is none.
+	adminSecret   []byte
+	hasRightsFile bool
 }
 
 func newAttacher(o Options) (a *attacher, err error) {
-	a = &attacher{Options: o}
-	if a.adminSecret, err = a.readSecret(connection.SourceOf("--admin-token-file", o.Folder.GivesAdminSecret), o.Files.AdminSecret); err != nil {
+	o.Folder.HTTPS = o.Folder.HTTPS || o.TLS != nil && *o.TLS
+	a = &attacher{Options: o, cluster: new(Cluster)}
+	if a.adminSecret, err = readSecret(connection.SourceOf("--admin-token-file", o.Folder.GivesAdminSecret), o.Files.AdminSecret); err != nil {
 		return nil, err
 	}
-	if a.clientSecret, err = a.readSecret(connection.SourceOf("--auth-token-file", o.Folder.GivesClientSecret), o.Files.ClientSecret); err != nil {
+	if a.cluster.Secret, err = readSecret(connection.SourceOf("--auth-token-file", o.Folder.GivesClientSecret), o.Files.ClientSecret); err != nil {
 		return nil, err
 	}
 	if a.tls, err = o.Folder.TLSConfig(o.Files.CA); err != nil {
 		return nil, err
 	}
-	a.cluster = &Cluster{admin: api.HTTPClient{Do: directClient(a.tls.Clone(), &o.Folder).Do}}
+	a.cluster.admin.Do = directClient(a.tls.Clone()).Do
 	return a, nil
 }
 
-func (a *attacher) readSecret(flag, path string) ([][]byte, error) {
-	spellings, err := credentials.ClientSecret(path, func(warning string) { a.Note(flag + ": " + warning) })
+func readSecret(flag, path string) ([]byte, error) {
+	secret, err := credentials.ClientSecret(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
-	return spellings, nil
+	return secret, nil
 }
 
 // directClient uses no proxy, and keeps no connection that a fault could leave dead.
-func directClient(config *tls.Config, folder *connection.Folder) *http.Client {
+func directClient(config *tls.Config) *http.Client {
 	config.ClientSessionCache = tls.NewLRUClientSessionCache(0) // a run asks each node ten times a second
 	return &http.Client{
 		Timeout:       attachTimeout,
 		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: config},
-		CheckRedirect: folder.CheckRedirect(),
+		CheckRedirect: connection.CheckRedirect,
 	}
 }
 
@@ -66,29 +67,20 @@ func (a *attacher) logInOverHTTP(ctx context.Context, server url.URL) (s api.Sta
 		return s, err
 	}
 	a.hasRightsFile = response.TakesClientSecrets
-	spellings := a.adminSecret
-	if a.asksAsClient() {
-		spellings = a.clientSecret
+	a.cluster.admin.Secret = string(a.adminSecret)
+	if a.hasRightsFile && a.adminSecret == nil {
+		a.cluster.admin.Secret = string(a.cluster.Secret)
 	}
-	for _, secret := range spellings {
-		a.cluster.admin.Secret = string(secret)
-		s, err = a.status(ctx, server)
-		if response, _ := errors.AsType[api.ResponseError](err); response.Code != http.StatusUnauthorized {
-			break
-		}
-	}
-	return s, err
+	return a.status(ctx, server)
 }
-
-func (a *attacher) asksAsClient() bool { return a.hasRightsFile && a.Files.AdminSecret == "" }
 
 // status asks a server for the first time, and so checks that the secrets may be sent there.
 func (a *attacher) status(ctx context.Context, server url.URL) (s api.Status, err error) {
-	if err := a.Folder.CheckAdminSecret(server); err != nil {
+	if err := a.Folder.CheckAdminSecret(server); err != nil && a.adminSecret != nil {
 		return s, err
 	}
-	if a.hasRightsFile && !a.Folder.MaySendClientSecret(server) {
-		return s, errors.New("the client secret of --secrets-dir is not sent in clear: use https://, or name the file with --auth-token-file")
+	if err := a.Folder.CheckClientSecret(server); err != nil && a.hasRightsFile && a.cluster.Secret != nil {
+		return s, err
 	}
 	err = a.cluster.admin.GetJSON(ctx, server.String()+"/status", &s)
 	return s, err
@@ -113,8 +105,6 @@ func (a *attacher) advise(err error) error {
 		advice = "pass the server's admin secret with --admin-token-file, or the directory @operators with --secrets-dir"
 	case wantsHTTPS(response):
 		advice = "pass --secrets-dir, or https:// addresses in --attach"
-	case errors.Is(err, http.ErrSchemeMismatch):
-		advice = "this port has no TLS, so put http:// before its address, or leave out --secrets-dir and TICKET_SECRETS_DIR"
 	default:
 		return err
 	}

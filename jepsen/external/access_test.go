@@ -17,7 +17,10 @@ func TestTheSecretsOfAFolderAreNotSentInClear(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a.hasRightsFile = true
+		a.hasRightsFile, a.cluster.Secret = true, []byte("client")
+		if folder.GivesAdminSecret {
+			a.adminSecret = []byte("admin")
+		}
 		a.cluster.admin.Do = func(r *http.Request) (*http.Response, error) {
 			t.Errorf("%s was asked", r.URL)
 			return nil, http.ErrAbortHandler

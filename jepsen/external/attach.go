@@ -84,7 +84,7 @@ func (a *attacher) examine(ctx context.Context) error {
 
 func (a *attacher) givenServers() (servers []url.URL, err error) {
 	for _, m := range a.Members {
-		server, err := connection.ParseServer(a.Folder.Scheme(), m.HTTP)
+		server, err := a.Folder.Server(m.HTTP)
 		if err != nil {
 			return nil, fmt.Errorf("--attach %q: %w", m.HTTP, err)
 		}

@@ -17,7 +17,7 @@ import (
 type Cluster struct {
 	jepsen.Cluster // nil: only faults that require jepsen.NeedNodes call the other methods
 
-	Secret    []byte        // the spelling of the client secret that the members accept
+	Secret    []byte        // the client secret
 	KeyPrefix string        // below which that secret may lock, and no earlier run has
 	HasQuota  bool          // that secret has one, so "busy" is a right answer
 	MaxLease  time.Duration // the lowest --max-lease of the members, or 0 if they have none

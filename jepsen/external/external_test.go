@@ -1,6 +1,7 @@
 package external
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -147,5 +148,21 @@ func TestAttach(t *testing.T) {
 	wantError(t, err, "secret was rejected")
 	if _, err := attach(m, executable(t, `"the secret of the clients"`), executable(t, "the-token-of-the-admin ")); err != nil {
 		t.Errorf("other spellings of the secrets: %v", err)
+	}
+}
+
+// The context has ended, so nothing is dialled.
+func TestASecretGoesToAnotherMachineInClearOnlyWithHTTPWritten(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for address, isWithheld := range map[string]bool{"192.0.2.1:5280": true, "http://192.0.2.1:5280": false, "localhost:5280": false} {
+		a, err := newAttacher(Options{Members: []Member{{HTTP: address}}, Files: connection.Files{AdminSecret: executable(t, "root")}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		servers, _ := a.givenServers()
+		if _, err := a.status(ctx, servers[0]); errors.As(err, new(connection.WithheldError)) != isWithheld {
+			t.Errorf("%s: %v", address, err)
+		}
 	}
 }

@@ -25,14 +25,7 @@ func (a *attacher) probe(ctx context.Context, n int, fingerprint string) error {
 	}
 	c := a.cluster
 	addrs := c.nodes[n-1]
-	for _, secret := range a.clientSecret {
-		c.Secret = secret
-		err = c.withConn(ctx, addrs.client, func(conn net.Conn) error { return logIn(conn, secret) })
-		if !errors.Is(err, client.ErrAuth) {
-			break
-		}
-	}
-	a.clientSecret = [][]byte{c.Secret} // the other nodes must accept the same spelling
+	err = c.withConn(ctx, addrs.client, func(conn net.Conn) error { return logIn(conn, c.Secret) })
 	if err != nil || addrs.wire3 == "" {
 		return err
 	}

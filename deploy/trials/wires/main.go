@@ -103,12 +103,8 @@ func readSettings(fingerprint string) (s settings, err error) {
 	if err != nil {
 		return s, err
 	}
-	if file := cmp.Or(env.SecretFile, folder.SecretFile); file != "" {
-		spellings, err := credentials.ClientSecret(file, func(string) {})
-		if err != nil {
-			return s, err
-		}
-		s.secret = spellings[0]
+	if s.secret, err = credentials.ClientSecret(cmp.Or(env.SecretFile, folder.SecretFile)); err != nil {
+		return s, err
 	}
 	if env.TLS || folder.CAFile != "" && !env.NoTLS {
 		s.tls = new(tls.Config)

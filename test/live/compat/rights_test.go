@@ -15,7 +15,8 @@ import (
 func observeRights(t *testing.T, v version, f *facts) {
 	const team = "the-secret-of-a-team-with-rights"
 	rights := filepath.Join(t.TempDir(), "rights.toml")
-	require.NoError(t, os.WriteFile(rights, []byte("[team]\nsecrets = [\""+team+"\"]\nwrite = [\"own/\"]\nread = [\"seen/\"]\n"), 0o600))
+	require.NoError(t, os.WriteFile(rights, []byte("[team]\nsecrets = [\""+team+"\"]\nwrite = [\"own/\"]\nread = [\"seen/\"]\n"+
+		"[all]\nsecrets = [\""+secret+"\"]\nwrite = [\"\"]\n"), 0o600))
 	s := v.launchInMemory(t, "--rights-file", rights, "--auth-token-file", secretFile(t))
 	all := connect2(t, s.Addr, secret)
 	all.exchange(acquire2(0, 3600, 1, "seen/a")+acquire2(0, 3600, 2, "hidden/a"), 2)

@@ -269,7 +269,8 @@ func (s *scene) limitRights() {
 // useLimitedSecret gives the client that secret, and returns the rights file for its server.
 func (s *scene) useLimitedSecret() (rightsFile string) {
 	s.writeSecret(limitedSecret)
-	return s.file("rights.toml", fmt.Sprintf("[others]\nsecrets = [%q]\nwrite = [\"others/\"]\n", limitedSecret))
+	return s.file("rights.toml", fmt.Sprintf("[others]\nsecrets = [%q]\nwrite = ['others/']\n[all]\nsecrets = [%q, %q]\nwrite = ['']\n",
+		limitedSecret, rivalSecret, clientSecret))
 }
 
 // shortTimeout is a leader timeout that a caller can tell from the default on a busy machine too.

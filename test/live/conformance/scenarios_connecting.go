@@ -316,10 +316,9 @@ var followsRotation = []scenario{
 		c.surviveCut()
 		c.succeed()
 	}},
-	{name: "a new secret at a server with a rights file", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
-		// With any rights file, the server stops honouring a removed secret on the connections that are open.
+	{name: "a new secret while connections are open", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		const next = "the-secret-after-the-rotation"
-		s.ownServer("--rights-file", s.file("rights.toml", "[others]\nsecrets = ['another-teams-secret']\nread = ['']\n"))
+		s.ownServer()
 		holder := s.start().hold(ask{lease: 2 * s.lease})
 		taken := s.take(s.key + "-taken")
 		waiter := s.start().call(ask{keys: []string{taken.key}, lease: longLease})

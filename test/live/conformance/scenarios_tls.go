@@ -29,14 +29,6 @@ var certificates = []scenario{
 		s.trust(string(root.Intermediate(time.Hour).PEM))
 		expectDistrust(s)
 	}},
-	{name: "the CA file was joined from files without a final newline", needs: needs(hasTLS), only: standalone, play: func(s *scene) {
-		issuer := certtest.NewAuthority()
-		s.presentCertificate(issuer, s.frontIP(0).String())
-		unended := func(a *certtest.Authority) string { return strings.TrimSpace(string(a.PEM)) }
-		s.trust("\ufeff" + unended(certtest.NewAuthority()) + "\ufeff" + unended(issuer) + "# retired\r\n" +
-			commentOut(certtest.NewAuthority()) + strings.ReplaceAll(unended(certtest.NewAuthority()), "\n", "\r"))
-		s.start().hold(ask{lease: longLease}).succeed()
-	}},
 	{name: "a CA that is commented out is refused", needs: needs(hasTLS), only: standalone, play: func(s *scene) {
 		issuer := certtest.NewAuthority()
 		s.presentCertificate(issuer, s.frontIP(0).String())

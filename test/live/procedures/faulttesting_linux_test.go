@@ -122,11 +122,13 @@ func TestFaultsInMemoryWithRightsAndAShortMaxLease(t *testing.T) {
 	t.Parallel()
 	r := newFaultSite(t)
 	const secret = "the-secret-of-the-staging-team"
-	for _, host := range memberHosts {
-		r.machine(host).run(operator, `umask 077; printf '%%s\n' [staging] 'secrets = ["%s"]' 'write = ["staging/"]' 'max_keys = 1000' >rights.toml`, secret)
-	}
 	setup := rewritten(r.blocks[startHeading][0], "--grant-after 1m --data-dir data", "--memory --max-lease 5s --rights-file rights.toml")
-	r.follow(setup)
+	r.follow(setup[:len(setup)-1])
+	for _, host := range memberHosts {
+		r.machine(host).run(operator, `umask 077; printf '%%s\n' [others] "secrets = ['$(cat secrets/client-secret)']" `+
+			`[staging] 'secrets = ["%s"]' 'write = ["staging/"]' 'max_keys = 1000' >rights.toml`, secret)
+	}
+	r.follow(setup[len(setup)-1:])
 	r.await("ticket status"+asAdmin, "^(OK|DEGRADED)")
 	serve := strings.TrimPrefix(setup[len(setup)-1], "a,b,c$ ")
 	r.follow([]string{

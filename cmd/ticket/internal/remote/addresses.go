@@ -33,7 +33,7 @@ func (g *Globals) httpServers() (servers []url.URL, err error) {
 		return nil, exit.Error{Code: exit.Usage, Err: g.Folder.err}
 	}
 	for _, text := range clientenv.SplitList(g.HTTP) {
-		server, err := connection.ParseServer(g.Folder.Scheme(), text)
+		server, err := g.Folder.Server(text)
 		if err != nil {
 			return nil, exit.Error{Code: exit.Usage, Err: fmt.Errorf("--http %q: %w", text, err)}
 		}

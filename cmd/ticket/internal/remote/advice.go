@@ -11,6 +11,7 @@ import (
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/internal/api"
 	"ticketing/internal/clientenv"
+	"ticketing/internal/connection"
 	"ticketing/proto"
 )
 
@@ -29,6 +30,9 @@ func (f *SecretsFolder) Advise(err error) error {
 }
 
 func (f *SecretsFolder) adviceOn(err error) string {
+	if errors.As(err, new(connection.WithheldError)) { // it says what to do
+		return ""
+	}
 	if advice := f.AdviceOnCredentials(err); advice != "" {
 		return advice
 	}
@@ -50,6 +54,8 @@ func (f *SecretsFolder) adviceOn(err error) string {
 		return "check that the port in " + f.addressSource() + " is the server's port for locks over TLS"
 	case errors.Is(err, client.ErrProtocol):
 		return "check the port in " + f.addressSource() + ", and whether it needs --tls"
+	case errors.As(err, new(*client.WaitingPeriodError)), strings.Contains(err.Error(), "is a standalone server, and"):
+		return "" // a server has answered, and the error says what to do
 	case errors.Is(err, client.ErrUnavailable):
 		return f.adviceOnOutage(err)
 	}
@@ -85,12 +91,12 @@ func (f *SecretsFolder) adviceOnOutage(err error) string {
 func adviceOnResponse(response api.ResponseError) string {
 	switch {
 	case response.TakesClientSecrets:
-		return "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
+		return "pass --auth-token-file or --admin-token-file"
 	case response.Code == http.StatusUnauthorized:
 		return "pass the server's admin secret with --admin-token-file, or the directory @operators with --secrets-dir; " +
 			`to see who holds one key, "ticket inspect KEY" needs only the client secret`
 	case response.Code == http.StatusBadRequest && strings.Contains(response.Body, "to an HTTPS server"): // the words of net/http
-		return "pass --secrets-dir, or an https:// address in --http"
+		return "pass --secrets-dir or --tls, or an https:// address in --http"
 	}
 	return ""
 }

@@ -66,6 +66,9 @@ func TestTheFoldersSecretsAreNeverSentInClear(t *testing.T) {
 				} else if named {
 					g.AuthTokenFile = filepath.Join(dir, secretFile)
 				}
+				if named && strings.HasPrefix(server, "https:") { // no redirect is followed without a folder either
+					g.SecretsDir, g.TLSCA = "", filepath.Join(dir, clientenv.CAFile)
+				}
 				g.UseSecretsDir(new(kong.Context))
 				a, err := g.AdminClient(toServers)
 				if err == nil {

@@ -3,48 +3,95 @@ package remote
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
-	"sync/atomic"
+	"strings"
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/ticket/internal/output"
 	"ticketing/internal/api"
 	"ticketing/test/kit/require"
 	"ticketing/test/kit/tempdir"
 )
 
-func TestTheSecretIsSentOverHTTPOnlyWhereItIsWanted(t *testing.T) {
+// Each server refuses a request without a secret. The local one then names a leader on another machine.
+func TestASecretTravelsInClearOnlyIfTheUserHasWrittenHTTP(t *testing.T) {
 	for _, tc := range []struct {
-		addr, http, challenge string
-		sent                  bool
+		addr, http string
+		tls        bool
+		sentTo     string
+		advised    bool
 	}{
-		{"127.0.0.1:5225", "", api.SecretsChallenge, true},
-		{"192.0.2.1:5225", "192.0.2.1:5280", api.SecretsChallenge, true},
-		{"192.0.2.1:5225", "", api.SecretsChallenge, false},
-		{"127.0.0.1:5225", "", "Bearer", false},
+		{addr: "192.0.2.1:5225", advised: true},
+		{addr: "192.0.2.1:5225", tls: true},
+		{http: "192.0.2.1:5280", advised: true},
+		{http: "192.0.2.1:5280", tls: true},
+		{http: "http://192.0.2.1:5280", sentTo: "192.0.2.1 192.0.2.2 "},
+		{http: "http://192.0.2.1:5280", tls: true, sentTo: "192.0.2.1 192.0.2.2 "},
+		{addr: "127.0.0.1:5225", sentTo: "127.0.0.1 ", advised: true},
+		{http: "http://127.0.0.1:5280", sentTo: "127.0.0.1 192.0.2.2 "},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			var sent atomic.Bool
-			n := Network{Connect: func(context.Context, string, string) (net.Conn, error) {
-				near, far := net.Pipe()
-				go func() {
-					defer far.Close()
-					if r, err := http.ReadRequest(bufio.NewReader(far)); err == nil && r.Header.Get("Authorization") != "" {
-						sent.Store(true)
-					}
-					fmt.Fprint(far, "HTTP/1.0 401 Unauthorized\r\nWWW-Authenticate: ", tc.challenge, "\r\n\r\n")
-				}()
-				return near, nil
-			}}
-			g := Globals{Addr: []string{tc.addr}, HTTP: []string{tc.http}, AuthTokenFile: tempdir.PrivateFile(t, "alpha")}
-			a := require.Value(g.AdminClient(n))
-			_, err := a.Ask(t.Context(), a.Servers[0], http.MethodGet, "/locks", nil)
-			if response, _ := errors.AsType[api.ResponseError](err); response.Code != http.StatusUnauthorized || sent.Load() != tc.sent {
-				t.Errorf("%+v: sent %v; %v", tc, sent.Load(), err)
-			}
-		})
+		path := tempdir.PrivateFile(t, "alpha")
+		for _, g := range []Globals{{AdminTokenFile: path}, {AuthTokenFile: path}} {
+			synctest.Test(t, func(t *testing.T) {
+				var sentTo, messages strings.Builder
+				g.Addr, g.HTTP, g.TLS, g.Out = []string{tc.addr}, []string{tc.http}, tc.tls, output.New(io.Discard, &messages)
+				g.UseSecretsDir(new(kong.Context))
+				a := require.Value(g.AdminClient(guardedServers(api.SecretsChallenge, &sentTo)))
+				a.HTTP.Transport.(*http.Transport).Proxy = nil
+				if _, err := a.FindLeader(); err != nil {
+					fmt.Fprint(&messages, a.Explain(err))
+				}
+				if sentTo.String() != tc.sentTo || strings.Contains(messages.String(), "only if you write http://") != tc.advised {
+					t.Errorf("%+v, admin secret: %v: sent to %q; %s", tc, g.AdminTokenFile != "", &sentTo, &messages)
+				}
+			})
+		}
 	}
+}
+
+func TestTheClientSecretGoesOnlyToAServerThatTakesIt(t *testing.T) {
+	var sentTo strings.Builder
+	g := Globals{Addr: []string{"127.0.0.1:5225"}, AuthTokenFile: tempdir.PrivateFile(t, "alpha")}
+	_, err := require.Value(g.AdminClient(guardedServers("Bearer", &sentTo))).FindLeader()
+	if ResponseCode(err) != http.StatusUnauthorized || sentTo.Len() > 0 {
+		t.Errorf("sent to %q; %v", &sentTo, err)
+	}
+}
+
+func TestARouteThatNeedsNoSecretIsAskedWithoutOne(t *testing.T) {
+	var sentTo strings.Builder
+	g := Globals{Addr: []string{"192.0.2.1:5225"}, AdminTokenFile: tempdir.PrivateFile(t, "root")}
+	a := require.Value(g.AdminClient(guardedServers("Bearer", &sentTo)))
+	a.HTTP.Transport.(*http.Transport).Proxy = nil
+	if _, err := a.FirstReady(t.Context(), a.Servers); err != nil || sentTo.Len() > 0 {
+		t.Errorf("sent to %q; %v", &sentTo, err)
+	}
+}
+
+// guardedServers is a network of pipes, on which every host serves plain HTTP, and is noted in sentTo if it gets a secret.
+func guardedServers(challenge string, sentTo io.Writer) Network {
+	return Network{Connect: func(_ context.Context, _, addr string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go func() {
+			defer far.Close()
+			r, err := http.ReadRequest(bufio.NewReader(io.LimitReader(far, 500))) // a TLS hello need not have a line end
+			if err != nil {
+				return
+			}
+			if r.Header.Get("Authorization") != "" {
+				fmt.Fprint(sentTo, strings.TrimSuffix(addr, ":5280"), " ")
+			} else if r.URL.Path != "/readyz" {
+				fmt.Fprint(far, "HTTP/1.0 401 Unauthorized\r\nWWW-Authenticate: ", challenge, "\r\n\r\n")
+				return
+			}
+			fmt.Fprint(far, "HTTP/1.0 200 OK\r\n\r\n", `{"role": "follower", "leader_http": "192.0.2.2:5280"}`)
+		}()
+		return near, nil
+	}}
 }

@@ -30,6 +30,7 @@ func (g *Globals) UseSecretsDir(command *kong.Context) {
 	if folder.HTTPS && !isGiven(command, "tls", "TICKET_TLS") {
 		g.TLS = true
 	}
+	folder.HTTPS = folder.HTTPS || g.TLS
 	g.Folder = SecretsFolder{Folder: folder, err: err, GivesAddresses: givesAddresses}
 	g.AuthTokenFile = files.ClientSecret
 	g.AdminTokenFile = files.AdminSecret

@@ -20,8 +20,8 @@ type Settings struct {
 
 	// These two need rules 4.
 
-	// RaiseTokens puts later tokens above TokenSeed too, as TakeOverExpired does from rules 3 on. A sole
-	// voter sets it, because nobody would notice if its store were an old copy.
+	// RaiseTokens puts later tokens above TokenSeed too, as TakeOverExpired does from rules 3 on. Members
+	// on disk set it, because all their stores may be old copies.
 	RaiseTokens bool
 	// GrantAfter is the length of the waiting period. It counts only in the first entry of a log.
 	GrantAfter Time

@@ -66,13 +66,13 @@ func (n *Node) timeIsDue() bool {
 // needsLogTime reports whether a lease, a grace period or the waiting period is running. A restart goes
 // on from the time of the last entry, so without regular entries it would extend them by all the idle time.
 func (n *Node) needsLogTime() bool {
-	return n.table.Keys() > 0 || n.table.Detached() > 0 || n.table.WaitingPeriod() > 0
+	return n.table.Keys() > 0 || n.table.Detached() > 0 || n.WaitingPeriod() > 0
 }
 
 // WaitingPeriod returns for how much longer nothing is granted, or 0. It is as of the last entry that
-// this node has applied, and the leader writes one every second.
+// this node has applied, and the leader writes one every second. Only the leader knows of its own hold-back.
 func (n *Node) WaitingPeriod() consensus.MonotonicTime {
-	return consensus.MonotonicTime(n.table.WaitingPeriod())
+	return max(consensus.MonotonicTime(n.table.WaitingPeriod()), n.holdBackLeft())
 }
 
 // inFlight reports whether the log has an entry that is not applied yet. Any entry ends the
@@ -96,6 +96,9 @@ func (n *Node) wake() consensus.MonotonicTime {
 		}
 	}
 	if t := n.upgradeWake(); t != 0 {
+		earlier(t)
+	}
+	if t := n.holdBack.wake(); t != 0 {
 		earlier(t)
 	}
 	for _, t := range n.lead.former {

@@ -86,6 +86,7 @@ func (n *Node) stopProposing() {
 		n.failRequests(commands, exchange.NoEffect)
 	}
 	n.abandonQueues()
+	n.failHeld()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
 	n.deferral = deferral{}

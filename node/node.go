@@ -53,6 +53,10 @@ type Config struct {
 	OvershootKeys int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
 	Quotas func() Quotas
+	// HoldBack is for how long after New this node grants nothing, because its store may have forgotten locks.
+	HoldBack consensus.MonotonicTime
+	// HoldBackEnded is called once at its end, and must return at once. It may be nil.
+	HoldBackEnded func()
 }
 
 // Node is the sequencer of a replica. One goroutine at a time may call it.
@@ -70,6 +74,7 @@ type Node struct {
 	renewals   renewals
 	deferral   deferral
 	quotas     quotas
+	holdBack   holdBack
 
 	list         consensus.MemberList // in force, as of the last round or hello
 	others       []member
@@ -114,6 +119,9 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		expiry:  expiry{lastEntry: now, lastSweep: now, throttle: expiryThrottle{entry: cmp.Or(cfg.EntryBytes, entryBytes)}},
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},
+	}
+	if cfg.HoldBack > 0 {
+		n.holdBack = newHoldBack(now + cfg.HoldBack)
 	}
 	cfg.Consensus.Start = n.leaderStart
 	n.core = consensus.New(cfg.Consensus, rec, now)

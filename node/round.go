@@ -16,6 +16,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.watchMembers(out)
 	n.tickUpgrade()
 	n.promoteLearners()
+	n.tickHoldBack()
 	n.window.adjust(now, &n.pending, n.queues.root.ready())
 	n.propose()
 	n.snapshot.writeChunk(n.core)

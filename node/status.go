@@ -113,7 +113,7 @@ func (n *Node) Status() Status {
 		Leader:       n.view().LeaderAddress.Plain,
 		Keys:         n.table.Keys(),
 		Reserved:     n.table.Reserved(),
-		Waiters:      n.table.Waiters(),
+		Waiters:      n.table.Waiters() + n.holdBack.waiters,
 		Conns:        n.edges.conns,
 		LastToken:    n.table.LastToken(),
 		Waits:        n.table.Arrivals(),

@@ -230,10 +230,6 @@ func (a *applicant) askNeighbours(ctx context.Context) []bootstrap.Report {
 func (a *applicant) found(founders *memberlist.List) error {
 	c := a.cfg
 	c.Log.Info("founding a cluster, because none of the machines belongs to one", "cluster", founders.Cluster, "node", founders.Self)
-	if c.OwnWaitingPeriod() == 0 {
-		c.Log.Warn("founding without --grant-after or --max-lease: if all stores are ever lost, the machines found a new cluster " +
-			"that grants keys which are still held; set one of them to the longest lease in use")
-	}
 	return founders.CreateStore(c.FS, c.DataDir)
 }
 

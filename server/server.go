@@ -65,9 +65,15 @@ func Start(cfg Config) (*Server, error) {
 		return nil, errors.Join(err, s.close())
 	}
 	s.backend.Attach(&backend.Replica{Node: s.replica.node, Loop: s.loop, Store: s.replica.health})
+	if cfg.Listening != nil {
+		cfg.Listening(ctx, s.Addresses())
+	}
 	s.logReady()
+	if s.replica.holdBackEnded != nil {
+		s.jobs.Go(func() { s.endDoubt(ctx) })
+	}
 	s.jobs.Go(func() { s.closeRevokedAtReloads(ctx, watcher) })
-	s.jobs.Go(func() { warnAboutTokens(ctx, s.backend, cfg.TokenFloor, cfg.Log.Logger) })
+	s.jobs.Go(func() { warnAboutTokens(ctx, s.backend, cfg.Log.Logger) })
 	s.jobs.Go(func() { s.logSwitchOfRules(ctx) })
 	if cfg.LogHistory {
 		s.historyLog = s.backend.HistoryLog()

@@ -59,7 +59,7 @@ func (e *Error) Unwrap() []error {
 // and an old copy has forgotten held locks.
 const restoreAdvice = "no files were modified. Check the disk, then see \"Corruption\" in docs/STORAGE.md:" +
 	" in a cluster replace this member's store, and keep this one until that is done; otherwise start on a new directory," +
-	" which gives two holders unless you first stop the holders, or set --grant-after to the longest lease"
+	" and if any lease is longer than 30s, set --grant-after to the longest"
 
 // damaged reports that file is corrupt.
 func damaged(file, format string, args ...any) error {

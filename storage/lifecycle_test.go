@@ -138,8 +138,8 @@ func TestCreationRemovesOnlyWhatAnEarlierOneLeft(t *testing.T) {
 	if !reflect.DeepEqual(recovered, consensus.Recovered{}) || string(copyFiles(t, fs)["notes"]) != "mine" {
 		t.Errorf("the new store holds %+v, or the notes are gone", recovered)
 	}
-	if !strings.Contains(logged.String(), "NEW, EMPTY") {
-		t.Errorf("no warning in %q", &logged)
+	if !strings.Contains(logged.String(), "creating a new store") {
+		t.Errorf("no line about it in %q", &logged)
 	}
 }
 

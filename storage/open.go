@@ -88,8 +88,7 @@ func ensureStore(dir string, opt Options) error {
 	case what == present:
 		return nil
 	case opt.Create:
-		opt.Logger.Warn("creating a NEW, EMPTY store in which every lock is free; "+
-			"if this server has run before, that gives two holders: stop it and check --data-dir and its mount", "dir", dir)
+		opt.Logger.Info("creating a new store", "dir", dir)
 		return Create(dir, opt)
 	}
 	e := &Error{File: dir, What: "no store here", Kind: ErrMissing}
@@ -137,15 +136,24 @@ func (s *Store) start() (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.doubt, err = s.findDoubt(&v); err != nil {
+		return nil, err
+	}
 	if err := s.removeDrafts(v.names); err != nil {
 		return nil, err
 	}
 	s.progress, s.durable = c.progress(), c.state.batch
 	s.files = takeInventory(s.opt.FS, s.dir, v.names)
 	if s.files.isReal() {
+		keepPrivate(s.dir, v.names)
 		s.watch.start(s.dir)
 	}
 	s.fatal.rootCause = s.rootCause
+	if s.doubt != NoDoubt {
+		if err := s.writeOrigin(); err != nil {
+			return nil, err
+		}
+	}
 	// No log file is required to exist until the engine has created a new one.
 	if err := s.writeWatermark(watermark{batch: v.mark.batch}); err != nil {
 		return nil, err
@@ -202,6 +210,9 @@ func (s *Store) listener() *pebble.EventListener {
 		}
 		s.logFile = s.opt.FS.PathBase(info.Path)
 		if err := s.writeWatermark(watermark{log: uint64(info.FileNum), batch: s.durable}); err != nil {
+			s.fatal.raise(err)
+		}
+		if err := s.writeOrigin(); err != nil {
 			s.fatal.raise(err)
 		}
 	}

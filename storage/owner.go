@@ -4,10 +4,22 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 )
+
+// keepPrivate takes the access of other users from dir and the store's files among names, since they have keys, notes
+// and tokens. Only an owner may do that, and the directory of a volume often belongs to root. So failures are no reason to stop.
+func keepPrivate(dir string, names []string) {
+	for _, name := range append([]string{"."}, names...) {
+		path := filepath.Join(dir, name)
+		if info, err := os.Stat(path); err == nil && info.Mode()&0o077 != 0 && (name == "." || isStoreName(name)) {
+			_ = os.Chmod(path, info.Mode()&^0o077)
+		}
+	}
+}
 
 // GiveToOwner gives the files that root has made in dir to the owner of dir. An operator who works
 // as root would otherwise leave a store that the service's user can't open. It does nothing for
@@ -65,6 +77,6 @@ func madeByRoot(info fs.FileInfo) bool {
 }
 
 func isStoreName(name string) bool {
-	own := []string{identityFile, unfinishedFile, nextFile, watermarkFile, watermarkTemp, lockFile}
+	own := []string{identityFile, unfinishedFile, nextFile, watermarkFile, watermarkTemp, originFile, originTemp, lockFile}
 	return slices.Contains(own, name) || isEngineFile(name) || strings.HasPrefix(name, asidePrefix)
 }

@@ -35,6 +35,7 @@ type Store struct {
 	batch       *pebble.Batch
 	closed      bool
 	logFile     string // base name of the log file that writes go to
+	doubt       Doubt
 	watch       dirWatch
 	probedBatch uint64 // the last batch when Probe last ran
 }

@@ -191,11 +191,19 @@ func readTextFile(fsys vfs.FS, path string) ([]byte, error) {
 // writeTextFile makes a file and its contents durable, but not its name: sync
 // the directory for that.
 func writeTextFile(fsys vfs.FS, path string, text []byte) error {
+	return writeTextFileFrom(fsys, path, func() ([]byte, error) { return text, nil })
+}
+
+// writeTextFileFrom asks for the text once the file exists.
+func writeTextFileFrom(fsys vfs.FS, path string, makeText func() ([]byte, error)) error {
 	f, err := fsys.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return ioError(path, "can't be created", err)
 	}
-	_, err = f.Write(bytes.Clone(text)) // a vfs.File may change what it is given
+	text, err := makeText()
+	if err == nil {
+		_, err = f.Write(bytes.Clone(text)) // a vfs.File may change what it is given
+	}
 	if err == nil {
 		err = f.Sync()
 	}

@@ -178,7 +178,7 @@ func TestAWaitingMachineIsAliveAndGrantsNothing(t *testing.T) {
 	}
 	r.start(1, 2)
 	systemd.await("WATCHDOG=1\nSTATUS=ready")
-	r.awaitLog(p, "founding without --grant-after")
+	r.awaitLog(p, "founding a cluster")
 }
 
 func TestTheSameLineFoundsRepairsAndGrowsACluster(t *testing.T) {

@@ -46,15 +46,15 @@ type serveFlags struct {
 	Insecure       bool   `group:"security" help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
 	AllowPlainHTTP bool   `group:"security" name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
 
-	DataDir       string        `group:"store" default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
-	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but all locks are lost when the server ends, or a majority of a cluster at once. A cluster then repairs itself; it requires --members and --max-lease."`
-	RequireStore  bool          `group:"store" help:"Fail if --data-dir contains no store instead of creating one."`
-	TokenFloor    uint64        `group:"store" placeholder:"N" help:"Lowest token for a new cluster, which takes the highest that any founder has, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
-	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, or a server or cluster with --memory starts afresh, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use; if --max-lease is longer, that counts instead. It does nothing to a store that has been used, so it can stay set, except with --memory. A new cluster takes the longest that any founder has (default: no wait)."`
-	StayOnVersion bool          `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
+	DataDir       string         `group:"store" default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
+	Memory        bool           `group:"store" help:"Keep all state in memory: faster, but all locks are lost when the server ends, or a majority of a cluster at once. A cluster then repairs itself; it requires --members and --max-lease."`
+	RequireStore  bool           `group:"store" help:"Fail if --data-dir contains no store instead of creating one."`
+	TokenFloor    uint64         `group:"store" placeholder:"N" help:"Once this server leads, tokens are above N. They are also above a seed that is derived from the current time in microseconds. A new cluster takes the highest that any founder has. At most 2^64 - 2^53 (default 0)."`
+	GrantAfter    *time.Duration `group:"store" placeholder:"DURATION" help:"If the server may have forgotten locks, because its store is new or a copy or it runs with --memory, grant nothing for this long, so that their leases can end. Give the longest lease in use; if --max-lease is longer, that counts instead. 0 says that nothing is held. A restart on the same store does not wait, so it can stay set, except in a cluster with --memory. A new cluster takes the longest that any founder has (default: --max-lease, or else 30s; no wait on loopback ports that no server has used for a minute)."`
+	StayOnVersion bool           `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
 	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster. Without --members, the store must exist."`
-	Members           string        `group:"cluster" placeholder:"HOST,..." help:"All machines of the cluster, this one included. A machine without a store joins them, or takes back its place. If all three or five answer and belong to no cluster, they found one, so set --max-lease or --grant-after too; with --memory, a majority is enough. Once there is a store, its list wins. For other ports than 5225, 5226 and 5280, give entries of the form CLIENT,PEER[,http=A][,tls=A][,wire3=A] with spaces between them (default: none)."`
+	Members           string        `group:"cluster" placeholder:"HOST,..." help:"All machines of the cluster, this one included. A machine without a store joins them, or takes back its place. If all three or five answer and belong to no cluster, they found one; with --memory, a majority is enough. Once there is a store, its list wins. For other ports than 5225, 5226 and 5280, give entries of the form CLIENT,PEER[,http=A][,tls=A][,wire3=A] with spaces between them (default: none)."`
 	Address           string        `group:"cluster" placeholder:"HOST" help:"This machine's entry in --members (default: the one that resolves to an address of this machine)."`
 	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
 	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. Once the list gives N another address, that comes first. May be repeated (default: none)."`
@@ -110,7 +110,7 @@ func (*serveFlags) Help() string {
     ticketd serve --data-dir ./data
     ticketd serve --data-dir ./data --secrets-dir ./a.example
     ticketd serve --data-dir ./data --secrets-dir ./a.example --cluster prod \
-        --members a.example,b.example,c.example --grant-after 1m
+        --members a.example,b.example,c.example
     ticketd serve --secrets-dir ./a.example --cluster prod \
         --members a.example,b.example,c.example --memory --max-lease 1m
 

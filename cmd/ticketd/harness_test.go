@@ -26,6 +26,9 @@ func TestMain(m *testing.M) {
 		if trigger := os.Getenv(stallVariable); trigger != "" {
 			cfg.FS = stallingFS(trigger)
 		}
+		if dir := os.Getenv(marksVariable); dir != "" {
+			machineMarks = func() portMarks { return portMarks(dir) }
+		}
 		os.Exit(run(os.Args[1:], os.Stdout, os.Stderr, cfg))
 	}
 	os.Exit(m.Run())

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os/signal"
 	"slices"
@@ -88,7 +89,7 @@ func (f *serveFlags) awaitAddresses(cfg *server.Config, n network, log *slog.Log
 type lateError struct{ error }
 
 // checkNetwork looks at the addresses once. A missing secret is reported before a
-// missing address, because waiting would not help.
+// missing address, because waiting would not help. The addresses also decide whether the default waiting period is needed.
 func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n network) error {
 	var missing error
 	loopback := map[string]bool{}
@@ -105,6 +106,10 @@ func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n net
 			missing = lateError{fmt.Errorf("%s %s: this machine has no such address (%s); use one of its addresses, or 0.0.0.0 for all",
 				a.flag, a.value, ip.String())}
 		}
+	}
+	if cfg.GrantAfterIsDefault {
+		local := len(f.TrustedProxies) == 0 && !slices.Contains(slices.Collect(maps.Values(loopback)), false)
+		cfg.NothingHeld = local && machineMarks().showUnused(cfg.Addresses)
 	}
 	if err := cmp.Or(f.checkClear(cfg.Addresses, loopback), f.checkReach(cfg.Addresses, cfg.Credentials, loopback)); err != nil {
 		return err

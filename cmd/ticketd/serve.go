@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"syscall"
 	"time"
 
 	"ticketing/cmd/internal/build"
@@ -23,6 +24,7 @@ var upgradeDelay string
 
 // configure checks the flags, reads the files that they name, and fills in the parts of cfg that need no store.
 func (f *serveFlags) configure(cfg *server.Config) (err error) {
+	syscall.Umask(0o077) // the store has keys, notes and tokens
 	if err := f.useSecretsDir(f.Cluster != ""); err != nil {
 		return err
 	}
@@ -47,6 +49,7 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 		}
 	}
 	f.copySettings(cfg)
+	f.configureWaitingPeriod(cfg)
 	cfg.Names = dial.NewNames(cfg.Log.Logger)
 	cfg.Version, cfg.Built = version, build.Date()
 	if f.isMemberInMemory() {
@@ -78,7 +81,7 @@ func (f *serveFlags) configureAddresses(cfg *server.Config) (err error) {
 // copySettings copies the flags that go into cfg as they are.
 func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.DataDir, cfg.Memory, cfg.RequireStore, cfg.TokenFloor = f.DataDir, f.Memory, f.RequireStore, f.TokenFloor
-	cfg.GrantAfter, cfg.MaxLease, cfg.TLSOnly = f.GrantAfter, f.MaxLease, f.SecretsDir != ""
+	cfg.MaxLease, cfg.TLSOnly = f.MaxLease, f.SecretsDir != ""
 	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
 	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
 	cfg.AllowPlainHTTP = f.AllowPlainHTTP
@@ -108,7 +111,7 @@ func (f *serveFlags) check() error {
 	case f.AllowPlainHTTP && f.HTTP != nil && *f.HTTP == "":
 		return usage("--allow-plain-http requires --http")
 	}
-	if err := checkLeaseFlags(f.GrantAfter, f.MaxLease); err != nil {
+	if err := checkLeaseFlags(*cmp.Or(f.GrantAfter, new(time.Duration)), f.MaxLease); err != nil {
 		return err
 	}
 	if err := f.checkCluster(); err != nil {

@@ -8,10 +8,10 @@ import (
 
 // Tokens is what a node knows of the token counter.
 type Tokens struct {
-	// Current is set if the node has applied its log and has a leader. Until then, the other
-	// fields may be out of date.
-	Current    bool
-	Last, Left uint64
+	// Current is set if the node has applied its log and has a leader. Until then, Left
+	// may be out of date.
+	Current bool
+	Left    uint64
 }
 
 // Tokens reads the token counter.
@@ -19,6 +19,6 @@ func (b *Backend) Tokens(ctx context.Context) (Tokens, error) {
 	return onLoop(ctx, b, func(r *Replica) Tokens {
 		n := r.Node.Status()
 		follows := n.Consensus.Role == consensus.RoleFollower && n.Consensus.Leader != 0 && n.Consensus.Applied >= n.Consensus.Commit
-		return Tokens{n.Serving || follows, n.LastToken, r.Node.TokensLeft()}
+		return Tokens{n.Serving || follows, r.Node.TokensLeft()}
 	})
 }

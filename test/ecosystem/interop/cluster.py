@@ -77,7 +77,8 @@ class Cluster:
     def start(self, node: int) -> None:
         """Starts a node; it may take a moment to become ready."""
         with open(f"{self.dir}/log{node + 1}", "ab") as log:
-            command = [BINARY, "serve", "--cluster", NAME, "--data-dir", self._data(node), ELECTION, *self.flags, *self.each[node]]
+            command = [BINARY, "serve", "--grant-after=0s", "--cluster", NAME, "--data-dir", self._data(node), ELECTION]
+            command += [*self.flags, *self.each[node]]
             self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
 
     def kill(self, node: int) -> None:

@@ -41,7 +41,7 @@ class Member:
 
     def start(self) -> None:
         with open(f"{self.data}.log", "ab") as log:
-            command = [BINARY, "serve", "--cluster", NAME, "--data-dir", self.data, ELECTION]
+            command = [BINARY, "serve", "--grant-after=0s", "--cluster", NAME, "--data-dir", self.data, ELECTION]
             self.process = subprocess.Popen(command, stdout=log, stderr=log)
 
     def end(self, sig: int | None, code: int) -> None:

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -45,6 +46,7 @@ func StartOn(host Host, cmd *exec.Cmd, log *Log, isReady func(line string) bool)
 		cmd.Stdout = out
 	}
 	killWithParent(cmd)
+	skipWaitingPeriod(cmd)
 	started := make(chan error)
 	go func() {
 		// The kernel's "parent" is the thread, so no other goroutine may get to end it.
@@ -62,6 +64,21 @@ func StartOn(host Host, cmd *exec.Cmd, log *Log, isReady func(line string) bool)
 		return nil, err
 	}
 	return p, nil
+}
+
+// DefaultWaitingPeriod, in the environment of a server, leaves its waiting period to its flags and defaults.
+const DefaultWaitingPeriod = grantAfterVariable + "default"
+
+const grantAfterVariable = "TICKETD_GRANT_AFTER="
+
+// skipWaitingPeriod tells a server that nothing is held, unless it is told otherwise. It then leaves no marks on the
+// machine either. A variable yields to any flag, and releases that lack it still start.
+func skipWaitingPeriod(cmd *exec.Cmd) {
+	if env := cmd.Environ(); slices.Contains(env, DefaultWaitingPeriod) {
+		cmd.Env = slices.DeleteFunc(env, func(pair string) bool { return pair == DefaultWaitingPeriod })
+	} else if slices.Contains(cmd.Args, "serve") {
+		cmd.Env = append([]string{grantAfterVariable + "0s"}, env...)
+	}
 }
 
 // output takes what a process writes.

@@ -26,6 +26,7 @@ def main() -> None:
         [
             ticketd,
             "serve",
+            "--grant-after=0s",
             "--cluster",
             NAME,
             "--data-dir",

@@ -1,0 +1,223 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/internal/api"
+	"ticketing/internal/credentials"
+	"ticketing/proto"
+	"ticketing/server"
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/require"
+)
+
+// marksVariable gives the test binary a directory for the marks, in place of the machine's.
+const marksVariable = "TEST_MARKS"
+
+// ownMachine has its own marks, and a port on which it runs one server after another with the default settings.
+type ownMachine struct {
+	t           *testing.T
+	marks, port string
+}
+
+func newOwnMachine(t *testing.T) *ownMachine {
+	t.Parallel()
+	return &ownMachine{t, t.TempDir(), fmt.Sprint(require.Value(cluster.FreePorts(1))[0])}
+}
+
+func (m *ownMachine) serve(args ...string) *process {
+	m.t.Helper()
+	env := []string{cluster.DefaultWaitingPeriod, marksVariable + "=" + m.marks}
+	return serveEnv(m.t, env, append([]string{"--listen", "127.0.0.1:" + m.port}, args...)...)
+}
+
+// expectWait checks for how long s grants nothing, by its status, its log and a try.
+func (s *process) expectWait(want time.Duration) *process {
+	s.t.Helper()
+	got := must(s.t)(s.connect().Ask(acquire(0, 1, 1, fmt.Sprint("free-", s.PID()))))
+	_, body := s.get("/status")
+	var status api.Status
+	require.NoError(s.t, json.Unmarshal([]byte(body), &status))
+	said := strings.Contains(s.Log.String(), "grant_after="+want.String())
+	if waits := want > 0; (got.Op == 'T') != waits || (status.GrantsInS > 0) != waits || said != waits {
+		s.t.Errorf("want a wait of %v, got %c and %v s:\n%s", want, got.Op, status.GrantsInS, &s.Log)
+	}
+	return s
+}
+
+func TestOnlyANewcomerSkipsTheDefaultWaitingPeriod(t *testing.T) {
+	const period = 30 * time.Second
+	file := fileMaker(t, t.TempDir())
+	secret, adminSecret := file("secret", "0123456789abcdef"), file("admin", "fedcba9876543210")
+	for name, story := range map[string]func(m *ownMachine){
+		"a restart on disk, and then another directory": func(m *ownMachine) {
+			dir := m.t.TempDir()
+			m.serve("--data-dir", dir).expectWait(0).kill()
+			m.serve("--data-dir", dir).expectWait(0).stop()
+			m.serve("--data-dir", m.t.TempDir()).expectWait(period)
+		},
+		"a restart in memory, soon and late": func(m *ownMachine) {
+			m.serve("--memory").expectWait(0).kill()
+			m.serve("--memory").expectWait(period).kill()
+			old := time.Now().Add(-markLifetime)
+			require.NoError(m.t, os.Chtimes(m.marks+"/ticketd-port-"+m.port, old, old))
+			m.serve("--memory").expectWait(0).kill()
+			m.serve("--memory").expectWait(period)
+		},
+		"a server with its own period leaves a mark": func(m *ownMachine) {
+			m.serve("--memory", "--max-lease=1h").expectWait(time.Hour).kill()
+			m.serve("--memory").expectWait(period)
+		},
+		"one that is told that nothing is held leaves none": func(m *ownMachine) {
+			m.serve("--memory", "--grant-after=0").expectWait(0).kill()
+			m.serve("--memory").expectWait(0).kill()
+			m.serve("--memory", "--grant-after=0").expectWait(0)
+		},
+		"nowhere to keep a mark": func(m *ownMachine) {
+			m.marks += "/missing"
+			m.serve("--memory").expectWait(period)
+			m.serve("--memory", "--listen=127.0.0.1:0").expectWait(0)
+		},
+		"behind a proxy": func(m *ownMachine) {
+			s := m.serve("--memory", "--trusted-proxies=192.0.2.1", "--auth-token-file", secret, "--admin-token-file", adminSecret)
+			if s.stop(); !strings.Contains(s.Log.String(), "grant_after=30s") {
+				m.t.Errorf("no wait:\n%s", &s.Log)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) { story(newOwnMachine(t)) })
+	}
+}
+
+func TestAServerOnACopyWaitsAndKeepsItsLocks(t *testing.T) {
+	m := newOwnMachine(t)
+	dir, moved := t.TempDir(), t.TempDir()
+	s := m.serve("--data-dir", dir)
+	token := must(t)(s.connect().Ask(acquire(0, 3600, 1, "k"))).Token
+	s.stop()
+	require.NoError(t, os.CopyFS(moved, os.DirFS(dir)))
+
+	s = m.serve("--data-dir", moved).expectWait(30 * time.Second)
+	if got := must(t)(s.connect().Ask(proto.AppendKeep(nil, token, 3600, []byte("k")))); got.Op != 'K' {
+		t.Errorf("a renewal: %+v", got)
+	}
+	s.kill()
+	m.serve("--data-dir", moved, "--grant-after=49d").expectWait(49 * 24 * time.Hour).stop()
+	m.serve("--data-dir", moved, "--grant-after=0", "--max-lease=1h").expectWait(0).stop()
+	m.serve("--data-dir", moved).expectWait(0).stop()
+
+	again := t.TempDir()
+	require.NoError(t, os.CopyFS(again, os.DirFS(moved)))
+	s = m.serve("--data-dir", again, "--grant-after=100ms")
+	if got := must(t)(s.connect().Ask(acquire(60, 1, 1, "other"))); got.Op != 'A' {
+		t.Errorf("after the period: %+v", got)
+	}
+	s.stop()
+	if got := must(t)(m.serve("--data-dir", again).expectWait(0).connect().Ask(release(token, "k"))); got.Op != 'R' {
+		t.Errorf("a release: %+v", got)
+	}
+}
+
+func TestABrokenLastRecordCostsAtMostTheDefaultPeriod(t *testing.T) {
+	m, dir := newOwnMachine(t), t.TempDir()
+	s := m.serve("--data-dir", dir)
+	must(t)(s.connect().Ask(acquire(0, 3600, 1, "k")))
+	s.kill()
+	logs := require.Value(filepath.Glob(dir + "/*.log"))
+	data := require.Value(os.ReadFile(logs[len(logs)-1]))
+	data[len(strings.TrimRight(string(data), "\x00"))-1]++
+	require.NoError(t, os.WriteFile(logs[len(logs)-1], data, 0o600))
+	m.serve("--data-dir", dir, "--grant-after=49d").expectWait(30 * time.Second)
+}
+
+func TestAClusterOnOldCopiesWaitsAndRaisesItsTokens(t *testing.T) {
+	t.Parallel()
+	c := servingTrio(t)
+	c.grant("before")
+	copies := map[int]string{}
+	for n := 1; n <= 3; n++ {
+		c.must(c.Kill(n))
+	}
+	for n := 1; n <= 3; n++ {
+		copies[n] = c.copyStore(c.Dir(n))
+		c.must(c.Start(n))
+	}
+	key, token := c.grant("forgotten")
+	for _, period := range []string{"1h", "0s"} {
+		for n := 1; n <= 3; n++ {
+			c.must(c.Kill(n))
+		}
+		for n := 1; n <= 3; n++ {
+			c.must(c.Start(n, "--data-dir", copies[n], "--grant-after", period))
+		}
+		if period != "0s" {
+			c.held(key)
+		}
+	}
+	if _, next := c.grant("after"); next <= token {
+		t.Errorf("token %d follows %d", next, token)
+	}
+}
+
+func TestFollowersThatMoveOneAtATimeStopNoGrant(t *testing.T) {
+	t.Parallel()
+	c := servingTrio(t)
+	key, _ := c.grant("before")
+	first, second := c.followers()
+	for _, n := range []int{first, second} {
+		c.must(c.Stop(n))
+		c.must(c.Start(n, "--data-dir", c.copyStore(c.Dir(n)), "--grant-after=1h"))
+		c.awaitCaughtUp(n)
+		c.grant(fmt.Sprint("beside-", n, "-"))
+		c.awaitCaughtUp(n)
+	}
+	c.must(c.Lead(t.Context(), first))
+	c.grant("after")
+	c.held(key)
+}
+
+func TestOnlyItsOwnerCanReadAStore(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for range 2 { // the second time, all is open as an earlier release has left it
+		require.NoError(t, exec.Command("chmod", "-R", "go+rX", dir).Run())
+		cmd := asServer(exec.Command("sh", append([]string{"-c", `umask 022; exec "$0" "$@"`, os.Args[0]}, serveArgs("--data-dir", dir)...)...))
+		serveCommand(t, cmd).stop()
+		require.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			if mode := require.Value(entry.Info()).Mode(); mode&0o077 != 0 {
+				t.Errorf("%s has mode %v", path, mode)
+			}
+			return err
+		}))
+	}
+}
+
+func TestAnyAddressBeyondLoopbackNeedsTheDefaultWaitingPeriod(t *testing.T) {
+	n := network{
+		lookup: func(_ context.Context, host string) ([]net.IPAddr, error) {
+			return []net.IPAddr{{IP: net.ParseIP(host)}}, nil
+		},
+		has: func(net.IPAddr) bool { return true },
+	}
+	for at, want := range map[server.Addresses]bool{
+		{Listen: "127.0.0.1:0", TLS: "[::1]:0"}:       true,
+		{Listen: ":0"}:                                false,
+		{Listen: "127.0.0.1:0", Wire3: "192.0.2.1:0"}: false,
+		{Listen: "127.0.0.1:0", Peer: "192.0.2.1:0"}:  false,
+	} {
+		cfg := server.Config{Addresses: at, GrantAfterIsDefault: true, Credentials: server.Credentials{Clients: new(credentials.Clients)}}
+		if err := (&serveFlags{Insecure: true}).checkNetwork(t.Context(), &cfg, n); err != nil || cfg.NothingHeld != want {
+			t.Errorf("%+v: nothing held: %t, %v", at, cfg.NothingHeld, err)
+		}
+	}
+}

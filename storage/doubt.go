@@ -1,0 +1,139 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"syscall"
+)
+
+// An old copy of a store is valid, and only its files give it away: they have other inodes and birth times than the
+// originals. So originFile records its own, and those of the newest log file, because rsync leaves unchanged files alone.
+// The change time would not do, since Kubernetes and systemd change the owner of a volume at each start.
+//
+// Older releases ignore the file. They leave it as it is, and remove the log file that it names. So a file that
+// is gone proves nothing, and nor does the lack of originFile.
+//
+// Opening the store destroys the evidence. So the doubt is recorded first, and stays until EndDoubt.
+
+const (
+	originFile  = "ORIGIN"
+	originTemp  = "ORIGIN.new"
+	originTitle = "ticketd origin, format "
+)
+
+// Doubt is a reason why a valid store may lack writes that it has acknowledged. A higher one is graver.
+type Doubt int
+
+const (
+	NoDoubt Doubt = iota
+	// BrokenRecord: the log has ended in a broken record. A power cut during a write looks the same.
+	BrokenRecord
+	// Copied: the files are not those that the store has written. It has been moved, or restored from a backup.
+	Copied
+)
+
+// Doubt returns the gravest that any Open has found since the last EndDoubt.
+func (s *Store) Doubt() Doubt {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.doubt
+}
+
+// EndDoubt records that whatever the store may have forgotten has ended by now. Not after Close.
+func (s *Store) EndDoubt() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.doubt = NoDoubt
+	return s.writeOrigin()
+}
+
+// fileBirth tells a file from its copies. The device is no part of it, because its number may change at a boot.
+type fileBirth struct {
+	inode uint64
+	nanos int64 // 0: unknown
+}
+
+// birthOf returns the zero value for a file that does not exist, and on a file system in memory.
+func (s *Store) birthOf(name string) (fileBirth, error) {
+	path := s.opt.FS.PathJoin(s.dir, name)
+	info, err := s.opt.FS.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fileBirth{}, nil
+	} else if err != nil {
+		return fileBirth{}, ioError(path, "can't be examined", err)
+	}
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return fileBirth{stat.Ino, birthTime(path)}, nil
+	}
+	return fileBirth{}, nil
+}
+
+// replaces reports whether b is a file, and another one than recorded.
+func (b fileBirth) replaces(recorded fileBirth) bool {
+	return b.inode != 0 && (b.inode != recorded.inode || b.nanos != recorded.nanos && b.nanos != 0 && recorded.nanos != 0)
+}
+
+// findDoubt judges a store that v has verified, before anything is written.
+func (s *Store) findDoubt(v *verifier) (Doubt, error) {
+	var doubt Doubt
+	var err error
+	if slices.Contains(v.names, originFile) {
+		doubt, err = s.recordedDoubt()
+	}
+	if n := len(v.logs); n > 0 && v.logs[n-1].found.broken {
+		doubt = max(doubt, BrokenRecord)
+	}
+	return doubt, err
+}
+
+func (s *Store) recordedDoubt() (Doubt, error) {
+	file := s.opt.FS.PathJoin(s.dir, originFile)
+	text, err := readTextFile(s.opt.FS, file)
+	if err != nil {
+		return NoDoubt, err
+	}
+	var doubt Doubt
+	var own, log fileBirth
+	f, err := parseTextFile(file, text, originTitle, "store", "doubt", "this file", "log", "log file")
+	if err == nil {
+		_, err = fmt.Sscan(f["doubt"]+" "+f["this file"]+" "+f["log file"], &doubt, &own.inode, &own.nanos, &log.inode, &log.nanos)
+	}
+	switch {
+	case err != nil: // the locks are all there, so this is no reason to refuse the store
+		return Copied, nil
+	case f["store"] != s.identity.Store.String(): // a recovery has set that one aside
+		return NoDoubt, nil
+	}
+	for name, recorded := range map[string]fileBirth{originFile: own, f["log"]: log} {
+		if b, err := s.birthOf(name); err != nil || b.replaces(recorded) {
+			return Copied, err
+		}
+	}
+	return doubt, nil
+}
+
+// writeOrigin replaces originFile atomically and durably:
+//
+//	ticketd origin, format 1
+//	store: 0123456789abcdef0123456789abcdef
+//	doubt: 0
+//	this file: inode and birth time
+//	log: 000012.log, or none while an Open is under way
+//	log file: inode and birth time
+//	check: as in identityFile
+func (s *Store) writeOrigin() error {
+	logName := cmp.Or(s.logFile, "none")
+	err := writeTextFileFrom(s.files, s.opt.FS.PathJoin(s.dir, originTemp), func() ([]byte, error) {
+		own, ownErr := s.birthOf(originTemp)
+		log, logErr := s.birthOf(logName)
+		return appendCheck(fmt.Appendf(nil, "%s%d\nstore: %s\ndoubt: %d\nthis file: %d %d\nlog: %s\nlog file: %d %d\n",
+			originTitle, FormatReleased, s.identity.Store, s.doubt, own.inode, own.nanos, logName, log.inode, log.nanos)), cmp.Or(ownErr, logErr)
+	})
+	if err != nil {
+		return err
+	}
+	return rename(s.files, s.dir, originTemp, originFile)
+}

@@ -1,0 +1,128 @@
+package storage
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"ticketing/test/kit/require"
+)
+
+// rotatedStore returns the directory of a closed store, whose log has moved to a new file while it was open.
+func rotatedStore(t *testing.T) (dir, newestLog string) {
+	dir = t.TempDir()
+	w := openWatched(t, dir, nil)
+	for first := w.logFile; w.logFile == first; {
+		w.append(8 << 10)
+	}
+	w.append(100)
+	require.NoError(t, w.Close())
+	return dir, filepath.Join(dir, w.logFile)
+}
+
+// replaceFile puts a copy in the place of a file, as rsync does.
+func replaceFile(t *testing.T, path string) {
+	require.NoError(t, os.WriteFile(path+".part", require.Value(os.ReadFile(path)), 0o600))
+	require.NoError(t, os.Rename(path+".part", path))
+}
+
+func doubtAtOpen(t *testing.T, dir string) Doubt {
+	w := openWatched(t, dir, nil)
+	defer func() { require.NoError(t, w.Close()) }()
+	return w.Doubt()
+}
+
+func TestACopyIsDoubtedUntilThatIsEnded(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(t *testing.T, dir, log string)
+		want   Doubt
+	}{
+		"untouched": {func(*testing.T, string, string) {}, NoDoubt},
+		"all files copied": {func(t *testing.T, dir, _ string) {
+			for _, path := range require.Value(filepath.Glob(dir + "/*")) {
+				replaceFile(t, path)
+			}
+		}, Copied},
+		"only the newest log copied": {func(t *testing.T, _, log string) { replaceFile(t, log) }, Copied},
+		"only the record copied":     {func(t *testing.T, dir, _ string) { replaceFile(t, dir+"/"+originFile) }, Copied},
+		"the record damaged": {func(t *testing.T, dir, _ string) {
+			require.NoError(t, os.Truncate(dir+"/"+originFile, 50))
+		}, Copied},
+		"renamed away and back, with new owners and modes": {func(t *testing.T, dir, _ string) {
+			for _, path := range require.Value(filepath.Glob(dir + "/*")) {
+				require.NoError(t, os.Rename(path, path+".away"))
+				require.NoError(t, os.Chown(path+".away", os.Getuid(), os.Getgid()))
+				require.NoError(t, os.Chmod(path+".away", 0o660))
+				require.NoError(t, os.Rename(path+".away", path))
+			}
+		}, NoDoubt},
+		"from a release without the record": {func(t *testing.T, dir, _ string) {
+			require.NoError(t, os.Remove(dir+"/"+originFile))
+		}, NoDoubt},
+		"used by such a release meanwhile": {func(t *testing.T, dir, _ string) {
+			aside := t.TempDir() + "/record"
+			require.NoError(t, os.Rename(dir+"/"+originFile, aside))
+			doubtAtOpen(t, dir)
+			require.NoError(t, os.Rename(aside, dir+"/"+originFile))
+		}, NoDoubt},
+		"beside the record of another store": {func(t *testing.T, dir, _ string) {
+			other, _ := rotatedStore(t)
+			replaceFile(t, other+"/"+originFile)
+			require.NoError(t, os.Rename(other+"/"+originFile, dir+"/"+originFile))
+		}, NoDoubt},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, log := rotatedStore(t)
+			c.change(t, dir, log)
+			for start := range 2 {
+				if got := doubtAtOpen(t, dir); got != c.want {
+					t.Errorf("start %d: doubt %d, want %d", start, got, c.want)
+				}
+			}
+			w := openWatched(t, dir, nil)
+			require.NoError(t, w.EndDoubt())
+			require.NoError(t, w.Close())
+			if got := doubtAtOpen(t, dir); got != NoDoubt {
+				t.Errorf("doubt %d after its end", got)
+			}
+		})
+	}
+}
+
+func TestAFileThatGotTheOldInodeAgainIsACopy(t *testing.T) {
+	if !(fileBirth{7, 200}).replaces(fileBirth{7, 100}) || (fileBirth{7, 0}).replaces(fileBirth{7, 100}) {
+		t.Error("the birth time must count exactly where both are known")
+	}
+}
+
+func TestDamageToAnyByteOfTheLastRecordIsDoubted(t *testing.T) {
+	dir := t.TempDir()
+	w := openWatched(t, dir, nil)
+	defer func() { require.NoError(t, w.Close()) }()
+	log := filepath.Join(dir, w.logFile)
+	w.append(10)
+	before := require.Value(os.ReadFile(log))
+	w.append(10)
+	crashed := map[string][]byte{}
+	for _, path := range require.Value(filepath.Glob(dir + "/*")) {
+		crashed[filepath.Base(path)] = require.Value(os.ReadFile(path))
+	}
+	doubtWith := func(data []byte) Doubt {
+		s := openWatched(t, "/data", putFiles(t, with(crashed, w.logFile, data)))
+		defer func() { require.NoError(t, s.Close()) }()
+		return s.Doubt()
+	}
+	whole := crashed[w.logFile]
+	if got := doubtWith(whole); got != NoDoubt {
+		t.Errorf("doubt %d after a crash between two writes", got)
+	}
+	from, to := difference(before, whole)
+	for at := from; at < to; at++ {
+		damaged := bytes.Clone(whole)
+		damaged[at] ^= 0x10
+		if got := doubtWith(damaged); got != BrokenRecord {
+			t.Errorf("byte %d of the record: doubt %d", at-from, got)
+		}
+	}
+}

@@ -20,6 +20,7 @@ const (
 	healthHeading  = "Check its health"
 	lockHeading    = "Take a lock"
 	serviceHeading = "Run it as a service"
+	teamHeading    = "Add a team" // a test of cmd/ticketd follows it
 	renewHeading   = "Renew the certificates"
 	rotateHeading  = "Rotating secrets and certificates" // on securityPage
 )
@@ -28,7 +29,7 @@ var usualPorts = []uint16{5225, 5226, 5280}
 
 func TestTheSetupIsOneCommandAndTheSameLineOnEachMachine(t *testing.T) {
 	blocks := readBlocks(t, setupPage)
-	checkBlocks(t, blocks, map[string]int{startHeading: 1, healthHeading: 1, lockHeading: 1, serviceHeading: 1, renewHeading: 1})
+	checkBlocks(t, blocks, map[string]int{startHeading: 1, healthHeading: 1, lockHeading: 1, serviceHeading: 1, renewHeading: 1, teamHeading: 1})
 	want := regexp.MustCompile(`^\$ ticketd certs [\w .-]+\n# Copy .+\na,b,c\$ ticketd serve [\w .,-]+ --grant-after [\w -]+$`)
 	if got := strings.Join(blocks[startHeading][0], "\n"); !want.MatchString(got) {
 		t.Errorf("the setup is:\n%s", got)

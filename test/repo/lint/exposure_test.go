@@ -2,6 +2,7 @@ package lint
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -21,6 +22,16 @@ func TestAnUpgradeExposesNothing(t *testing.T) {
 			if !regexp.MustCompile(rule.must).Match(line) {
 				t.Errorf("%s has %q, so %s", rule.file, line, rule.otherwise)
 			}
+		}
+	}
+}
+
+// Every user of a machine can see the arguments of a command.
+func TestTheManualPutsNoSecretIntoAnArgument(t *testing.T) {
+	inArgument := regexp.MustCompile(`(-H|--header|--oauth2-bearer) +["']?(Authorization: Bearer )?\$.*(?i:secret|token)|Bearer \$\(`)
+	for name, text := range mustProject(t).files {
+		if found := inArgument.Find(text); found != nil && (strings.HasSuffix(name, ".md") || strings.HasPrefix(name, "docs/")) {
+			t.Errorf("%s has %q: pipe the header to curl -H @- instead", name, found)
 		}
 	}
 }

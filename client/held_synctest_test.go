@@ -40,7 +40,8 @@ func TestNoCallTakesAWaitingPeriodForAHeldKey(t *testing.T) {
 				env.serve("a:1", refuseForAWaitingPeriod)
 				err := call(env.client)
 				wantErrors(t, err, ErrUnavailable)
-				if period, ok := errors.AsType[*WaitingPeriodError](err); !ok || period.Remaining != 42*time.Second || errors.Is(err, ErrTimeout) {
+				if period, ok := errors.AsType[*WaitingPeriodError](err); !ok || period.Remaining != 42*time.Second ||
+					errors.Is(err, ErrTimeout) || errors.Is(err, ErrUnknownOutcome) {
 					t.Errorf("the error is %#v", err)
 				}
 			})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"sync"
+	"sync/atomic"
 
 	"ticketing/client"
 )
@@ -18,26 +19,20 @@ type mutex struct {
 	unlock func()
 }
 
-// Lock waits for the lock without a time limit, then renews it in the background.
+// Lock waits for the lock without a time limit. The client renews it.
 func (m *mutex) Lock() {
 	lock, err := m.client.Acquire(context.Background(), m.key)
 	if err != nil {
 		panic(fmt.Errorf("%s: %w", m.key, err))
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var renewing sync.WaitGroup
-	renewing.Go(func() {
-		lock.Hold(ctx, func(held context.Context) error {
-			<-held.Done()
-			if ctx.Err() == nil {
-				log.Fatalf("%s: %v", m.key, context.Cause(held))
-			}
-			return nil
-		})
-	})
+	var unlocked atomic.Bool
+	go func() {
+		if <-lock.Lost(); !unlocked.Load() {
+			log.Fatalf("%s: %v", m.key, lock.Err())
+		}
+	}()
 	m.unlock = func() {
-		cancel()
-		renewing.Wait()
+		unlocked.Store(true)
 		if err := lock.Release(context.Background()); err != nil {
 			log.Printf("%s: %v", m.key, err) // the lease will expire
 		}

@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import textwrap
 from unittest import mock
 
 from support import PATIENCE, Case, in_thread, take, until
@@ -50,11 +51,31 @@ class Connecting(Case):
                 use(from_environment(ADDR=server.addr, AUTH_TOKEN_FILE=self.file(text)))
         self.assertRaisesRegex(ValueError, "in quotes", from_environment, AUTH_TOKEN_FILE=self.file("#word\n"))
 
-    def test_secret_file_with_carriage_returns_only(self):
-        with self.assertLogs("ticketlock", "WARNING") as logged:
-            from_environment(AUTH_TOKEN_FILE=self.file("hunter2\rnext\r"))
-        self.assertIn("carriage return", logged.output[0])
-        self.assertNotIn("hunter2", logged.output[0])
+    def test_what_a_secret_file_sends(self):
+        for contents, sent in {
+            b"\xef\xbb\xbfa\r\nb\r\n": b"a",
+            b"\xef\xbb\xbf# old\r\n\r\n  a \r\n": b"a",
+            b'"a b" \r\n': b"a b",
+            b"a#b": b"a#b",
+            b"\"a'": b"\"a'",
+            b'""': b'""',
+            b"\xe9\x85\xa0": b"\xe9\x85\xa0",
+            b"a\0b\0": b"a\0b\0",
+        }.items():
+            (path := self.dir / "file").write_bytes(contents)
+            self.assertEqual(from_environment(AUTH_TOKEN_FILE=path)._settings.secret.read(), sent)
+
+    def test_no_certificate_is_skipped_in_silence(self):
+        for name in "ab":
+            subprocess.run([BINARY, "certs", "host", "--dir", self.dir / name], check=True, capture_output=True)
+        a, b = ((self.dir / name / "host" / "ca.crt").read_text() for name in "ab")
+        for text, count in (a + b, 2), (a + a, 1), (f"\ufeffBüro\n{a}{textwrap.indent(b, '# ')}", 1):
+            for line_end in "\n", "\r\n":
+                context = Client(tls=self.file(text.replace("\n", line_end)))._settings.tls.read()
+                self.assertEqual(len(context.get_ca_certs()), count)
+        for text in a + b[:200], b[:200] + "\n" + a, a + textwrap.indent(b, " "), a + b.replace("MI", "AA", 1):
+            self.assertRaisesRegex(ValueError, "file contains a certificate that cannot", Client, tls=self.file(text))
+        self.assertRaisesRegex(ValueError, "file is encoded as UTF-16", Client, tls=self.file(a, "utf-16"))
 
     def test_a_secrets_folder_in_code(self):
         self.assertRaisesRegex(ValueError, "secrets_dir: .* has none of", Client, secrets_dir=self.dir)

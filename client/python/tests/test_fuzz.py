@@ -90,6 +90,13 @@ def read(data, piece):
     return responses, False
 
 
+def as_from_notepad(text):
+    """Return the file with a byte order mark, a comment and CRLF, unless it claims to be UTF-16."""
+    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return text
+    return codecs.BOM_UTF8 + b"# comment\n\n" + text.removeprefix(codecs.BOM_UTF8).replace(b"\n", b"\r\n")
+
+
 class Fuzz(unittest.TestCase):
     def check_responses(self, data, piece):
         responses, refused = read(data, len(data) + 1)
@@ -167,8 +174,7 @@ class Fuzz(unittest.TestCase):
         if (secret := self.secret_in(text)) is not None:
             self.assertRegex(secret, rb"\A[^\n]+\Z")
             self.assertIn(secret, text)
-        if 0 not in text:  # whether zeros pass for UTF-16 depends on the length
-            self.assertEqual(self.secret_in(b"# comment\n\n" + text.replace(b"\n", b"\r\n")), secret)
+        self.assertEqual(self.secret_in(as_from_notepad(text)), secret)
 
     def authorities_in(self, text):
         with tempfile.NamedTemporaryFile() as file:
@@ -185,4 +191,4 @@ class Fuzz(unittest.TestCase):
         authorities = self.authorities_in(text)
         # Given no text, the ssl module would trust all authorities of the system.
         self.assertLessEqual(len(authorities or []), text.count(b"BEGIN"))
-        self.assertEqual(self.authorities_in(b"# comment\n\n" + text.replace(b"\n", b"\r\n")), authorities)
+        self.assertEqual(self.authorities_in(as_from_notepad(text)), authorities)

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
 from ._event import Observer
 from ._folder import NO_FOLDER, Folder, read_variable
-from ._log import logger
 from ._timers import RETRY_TIME
 
 if TYPE_CHECKING:
@@ -33,28 +32,28 @@ class FromFile(Generic[T]):
     """A setting that follows its file, so that rotating it needs no restart. The first read raises its errors."""
 
     _path: str
-    _parse: Callable[[str, list[bytes]], T]
-    _lines: list[bytes]
+    _parse: Callable[[str, bytes], T]
+    _contents: bytes
     _value: T
 
-    def __init__(self, path: str | os.PathLike[str], parse: Callable[[str, list[bytes]], T]) -> None:
+    def __init__(self, path: str | os.PathLike[str], parse: Callable[[str, bytes], T]) -> None:
         path = os.path.expanduser(path)
         path = path if os.path.isabs(path) else os.path.join(os.getcwd(), path)  # a daemon changes its directory
-        self.__setstate__((path, parse, _read_lines(path)))
+        self.__setstate__((path, parse, _read(path)))
 
     def read(self) -> T:
         """Return the last good contents, which are the present ones unless the file is being replaced."""
         with contextlib.suppress(OSError, ValueError):
-            if os.path.isfile(self._path) and (lines := _read_lines(self._path)) != self._lines:  # a pipe could block
-                self._value, self._lines = self._parse(self._path, lines), lines
+            if os.path.isfile(self._path) and (contents := _read(self._path)) != self._contents:  # a pipe could block
+                self._value, self._contents = self._parse(self._path, contents), contents
         return self._value
 
-    def __getstate__(self) -> tuple[str, Callable[[str, list[bytes]], T], list[bytes]]:
-        return self._path, self._parse, self._lines  # an SSLContext cannot be pickled, but it can be made again
+    def __getstate__(self) -> tuple[str, Callable[[str, bytes], T], bytes]:
+        return self._path, self._parse, self._contents  # an SSLContext cannot be pickled, but it can be made again
 
-    def __setstate__(self, state: tuple[str, Callable[[str, list[bytes]], T], list[bytes]]) -> None:
-        self._path, self._parse, self._lines = state
-        self._value = self._parse(self._path, self._lines)
+    def __setstate__(self, state: tuple[str, Callable[[str, bytes], T], bytes]) -> None:
+        self._path, self._parse, self._contents = state
+        self._value = self._parse(self._path, self._contents)
 
 
 class SystemCAs:
@@ -88,7 +87,7 @@ def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER
         return _read_addresses(folder.addresses)
     if given is None:
         given = read_variable("TICKET_ADDR") or "127.0.0.1:5225"
-    addresses = re.findall(r"[^,\s\ufeff]+", given if isinstance(given, str) else ",".join(given))
+    addresses = re.findall(r"[^,\s]+", given if isinstance(given, str) else ",".join(given))
     if not addresses:
         raise ValueError("the list of server addresses is empty")
     for address in addresses:
@@ -97,15 +96,11 @@ def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER
 
 
 def _read_addresses(path: str) -> list[str]:
-    lines = _read_lines(path)
+    contents = _read(path)
     try:
-        return load_addresses(_without_comments(lines).decode())
+        return load_addresses(re.sub(rb"#[^\r\n]*", b"", contents).decode())
     except ValueError as error:
         raise ValueError(f"{path}: {error}") from error
-
-
-def _without_comments(lines: list[bytes]) -> bytes:
-    return re.sub(rb"#[^\r\n]*", b"", b"\n".join(lines))
 
 
 def split_address(address: str) -> tuple[str, int]:
@@ -120,18 +115,16 @@ def load_secret(given: str | bytes | None, folder: Folder) -> SecretSource:
         return Fixed(given.encode() if isinstance(given, str) else given)
     if not (path := read_variable("TICKET_AUTH_TOKEN_FILE") or folder.secret):
         return Fixed(b"")
-    source = FromFile(path, _parse_secret)
-    if b"\r" in source.read():
-        logger.warning("the secret in %s contains a carriage return: save the file with LF or CRLF line ends", path)
-    return source
+    return FromFile(path, _parse_secret)
 
 
-def _parse_secret(path: str, lines: list[bytes]) -> bytes:
-    secret = next((line for line in lines if not line.startswith(b"#")), None)
-    if secret is None:
-        raise ValueError(f"{path} contains only comments: put a secret that starts with # in quotes")
-    quoted = re.fullmatch(rb"""(["'])(.+)\1""", secret)
-    return quoted[2] if quoted else secret  # servers accept it without quotes, whether or not their file has them
+def _parse_secret(path: str, contents: bytes) -> bytes:
+    for line in map(bytes.strip, contents.split(b"\n")):
+        if line and not line.startswith(b"#"):
+            quoted = re.fullmatch(rb"""(["'])(.+)\1""", line)
+            return quoted[2] if quoted else line
+    advice = "put a secret that starts with # in quotes"
+    raise ValueError(f"{path} contains no secret: it is empty or has only comments ({advice})")
 
 
 def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
@@ -149,16 +142,19 @@ def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
     return Fixed(path)
 
 
-def _parse_certificates(path: str, lines: list[bytes]) -> "ssl.SSLContext":
+def _parse_certificates(path: str, contents: bytes) -> "ssl.SSLContext":
     import ssl
 
-    # OpenSSL needs each boundary on a line of its own, which joining files without a final newline does not give.
-    text = re.sub(rb"-----END [A-Z0-9 ]+-----", rb"\g<0>\n", _without_comments(lines))
-    pem = b"\n".join(bare for line in text.splitlines() if (bare := line.removeprefix(codecs.BOM_UTF8).strip()))
-    try:
-        return _new_context(pem.decode("ascii", "backslashreplace") + "\n")  # "" would mean the system's CAs
-    except ssl.SSLError as error:
-        raise ValueError(f"{path} is not a PEM file of certificates") from error
+    blocks = re.findall(rb"(?m)^[^#\n]*-----BEGIN CERTIFICATE-----([^-]*)", contents)
+    if not blocks:
+        raise ValueError(f"{path} contains no certificate in PEM format")
+    with contextlib.suppress(ssl.SSLError):
+        context = _new_context(contents.decode("ascii", "backslashreplace"))  # ssl takes only ASCII
+        # OpenSSL passes over a block whose first line it does not recognise, and keeps one of two that are equal.
+        if context.cert_store_stats()["x509"] >= len({b"".join(block.split()) for block in blocks}):
+            return context
+    advice = "copy it again, with each BEGIN and END on a line of its own"
+    raise ValueError(f"{path} contains a certificate that cannot be read: {advice}")
 
 
 def _new_context(authorities: str | None) -> "ssl.SSLContext":
@@ -176,13 +172,9 @@ def _is_on(variable: str, *, default: bool) -> bool:
     return value in ("true", "yes", "1") if value else default
 
 
-def _read_lines(path: str) -> list[bytes]:
-    """Return the lines that are not blank, without byte order marks and surrounding spaces."""
+def _read(path: str) -> bytes:
     with open(path, "rb") as file:
-        text = file.read()
-    if text.count(0) > len(text) / 4:
+        contents = file.read()
+    if contents.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise ValueError(f"{path} is encoded as UTF-16: save it as UTF-8")
-    lines = [bare for line in text.split(b"\n") if (bare := line.removeprefix(codecs.BOM_UTF8).strip())]
-    if not lines:
-        raise ValueError(f"{path} is empty")
-    return lines
+    return contents.removeprefix(codecs.BOM_UTF8)

@@ -205,6 +205,29 @@ def test_one_of_gunicorns_workers_runs_the_scheduler(trial: Trial, worker: str) 
     assert tokens == sorted(tokens), "two schedulers have run at once"
 
 
+@pytest.mark.parametrize("worker", ["sync", "gthread", "gevent", "uvicorn.workers.UvicornWorker"])
+def test_ctrl_c_frees_the_schedulers_key(trial: Trial, worker: str) -> None:
+    """A terminal sends SIGINT to all processes, and the master then sends SIGQUIT to its workers."""
+    [(_, code)] = documents.examples("python", "gunicorn")
+    (trial.folder / "gunicorn.conf.py").write_text(code)
+    with trial.running(f"gunicorn --bind=unix:socket --worker-class={worker} myapp".split()) as master:
+        until(trial.journal)
+        os.killpg(master.pid, signal.SIGINT)
+        master.wait(PATIENCE)
+    assert ticketlock.inspect("scheduler").holders == 0
+
+
+def test_a_slow_request_does_not_keep_the_schedulers_key(trial: Trial) -> None:
+    [(_, code)] = documents.examples("python", "gunicorn")
+    (trial.folder / "gunicorn.conf.py").write_text(code)
+    with trial.serving("gunicorn --bind=fd://{fd} myapp") as address, requested(address, "/slow") as status:
+        until(lambda: trial.journal() and (trial.folder / "slow").exists())
+        os.kill(int(trial.journal()[-1][0]), signal.SIGTERM)
+        until(lambda: not ticketlock.inspect("scheduler").holders)
+        (trial.folder / "finish").touch()
+        assert status() == 200
+
+
 def serving_fastapi(trial, *edits):
     """Run the manual's application. Each edit is a text in it and its replacement."""
     [(_, code)] = documents.examples("python", "fastapi")

@@ -6,6 +6,7 @@ import contextlib
 import functools
 import gc
 import inspect
+import math
 import os
 import pickle
 import re
@@ -557,30 +558,32 @@ def test_django_redis_as_documented(r, redis_url, tmp_path):
     assert r.keys() == [b":1:data"]
 
 
-def test_the_warning_about_an_atomic_block_names_each_place_in_the_application(r, redis_url):
+def test_a_lock_that_ends_before_djangos_commit_is_refused(r, redis_url):
     application = f"""if True:
-        import logging, sys, django.conf, django.db.transaction, redis, ticketlock.redis
-        logging.basicConfig(stream=sys.stdout)
+        import django.conf, django.db.transaction, pytest, redis, ticketlock.redis
         database = dict(ENGINE="django.db.backends.sqlite3", NAME=":memory:")
         django.conf.settings.configure(DATABASES=dict(default=database))
         lock = ticketlock.redis.Lock(redis.Redis.from_url({redis_url!r}), "report")
         with django.db.transaction.atomic():
             with lock:
                 pass
-            lock.acquire()
-            lock.release()
+            with pytest.raises(RuntimeError, match="atomic block"), lock:
+                django.db.connection.cursor().execute("SELECT 1")
+        assert not lock.locked()
     """
-    assert re.findall(r"ended at (\S+),", run_python(application)) == ["<string>:8", "<string>:11"]
+    run_python(application)
 
 
-def test_a_waiting_period_does_not_pass_for_another_holder(new_lock, request, caplog):
-    name = request.node.callspec.id  # the process warns of one name only once in a while
+def test_a_lock_without_a_timeout_has_no_time_to_stop(new_lock):
+    lock = new_lock("report")
+    with lock:
+        assert lock.held._hold.stop_at == math.inf
+
+
+def test_a_waiting_period_does_not_pass_for_another_holder(new_lock):
     with Server("--grant-after=1h") as server:
         ticketlock.set_default_client(ticketlock.Client(server.addr))
-        lock = new_lock(name)
-        assert lock.acquire(blocking=False) is False
-        assert lock.locked() is True
-    # A client whose server has stopped may warn of that at any time, even one of an earlier test.
-    refused, inspected = (message for message in caplog.messages if f"'{name}'" in message)
-    assert re.match(f"lock '{name}' was not granted .* grant no lock for another", refused)
-    assert re.match(f"'{name}' cannot be inspected: .* grant no lock for another", inspected)
+        lock = new_lock("report")
+        for call in lambda: lock.acquire(blocking=False), lambda: lock.acquire(blocking_timeout=0.01), lock.locked:
+            with pytest.raises(redis.ConnectionError, match="grant no lock for another"):
+                call()

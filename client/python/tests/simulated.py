@@ -40,6 +40,7 @@ class Member:
         self.handshake_time = 0
         self.answer_time = 0
         self.max_lease_ms = None
+        self.store = b""  # the ID with which a standalone server greets
 
 
 class Link:
@@ -72,6 +73,7 @@ class Link:
     def connect(self):
         self.connects = True
         letters = b"ijsr" if self.world.offers_relays else b"ijs"
+        letters += b"a" + self.member.store if self.member.store else b""
         letters += b"m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
         challenge = b"sha256 nonce.%b.d.q\n" % letters
         self.say(self.member.rejection or challenge, self.member.handshake_time)

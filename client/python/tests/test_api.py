@@ -8,41 +8,32 @@ import functools
 import importlib.metadata
 import os
 import pickle
-import warnings
 from unittest import mock
 
 from support import PATIENCE, Case, ServerCase, take, until
 from ticketd import Server
 
 import ticketlock
-from ticketlock import Client, LockLost, LockTimeout, current_lock, lock, reset_default_client
-from ticketlock._errors import waiting_period
-from ticketlock._log import WaitingPeriodWarnings
+from ticketlock import (
+    Client,
+    LockLost,
+    LockTimeout,
+    Unavailable,
+    WaitingPeriod,
+    current_lock,
+    lock,
+    reset_default_client,
+)
 
 
-class WaitingPeriod(Case):
-    def test_a_refusal_says_that_nothing_is_granted_yet(self):
-        with Server("--grant-after=1h") as server:
-            attempt = lock("k", client=Client(server.addr), wait=0)
-            self.assertRaisesRegex(LockTimeout, "grant no lock for another 3", take, attempt)
-
-    def test_a_call_that_returns_none_warns_once_for_each_key(self):
-        with Server("--grant-after=1h") as server, self.assertLogs("ticketlock", "WARNING") as logged:
-            client = Client(server.addr)
-            self.assertIsNone(client.try_acquire("blocking"))
-            self.assertIsNone(client.try_acquire("blocking"))
-            self.assertIsNone(asyncio.run(client.try_acquire_async("asyncio")))
-        self.assertEqual(len(logged.output), 2, logged.output)
-        self.assertRegex(logged.output[0], "'blocking'.*grant no lock for another 3")
-        self.assertRegex(logged.output[1], "'asyncio'.*grant no lock for another 3")
-
-    def test_every_kind_of_call_warns_once(self):
+class InWaitingPeriod(Case):
+    def test_no_call_takes_it_for_a_held_key(self):
         async def enter(unentered):
             async with unentered:
                 pass
 
         with Server("--grant-after=1h") as server:
-            client = Client(server.addr)
+            client = Client(server.addr, observer=(events := []).append)
             once = functools.partial(lock, client=client, wait=0)
             calls = {
                 "block": lambda key: take(once(key)),
@@ -51,6 +42,10 @@ class WaitingPeriod(Case):
                 "async-decorator": lambda key: asyncio.run(once(key)(asyncio.sleep)(0)),
                 "handle": lambda key: client.acquire(key, wait=0.01),
                 "async-handle": lambda key: asyncio.run(client.acquire_async(key, wait=0)),
+                "try": client.try_acquire,
+                "async-try": lambda key: asyncio.run(client.try_acquire_async(key)),
+                "pool": lambda key: client.try_acquire(key, "other", take=1),
+                "holder-id": lambda key: client.acquire_as("job", key, lease=60, wait=0),
                 "set": lambda key: take(once(key, "other")),
                 "semaphore": lambda key: take(once(key, limit=2)),
                 "inspect": client.inspect,
@@ -58,18 +53,11 @@ class WaitingPeriod(Case):
             }
             for key, call in calls.items():
                 with self.subTest(key):
-                    with self.assertLogs("ticketlock", "WARNING") as logged:
-                        self.assertRaises(LockTimeout, call, key)
-                    self.assertEqual(len(logged.output), 1, logged.output)
-                    self.assertRegex(logged.output[0], f"'{key}'.*in a waiting period")
-
-    def test_many_keys_do_not_flood_the_log(self):
-        warnings_of_period = WaitingPeriodWarnings()
-        with self.assertLogs("ticketlock", "WARNING") as logged, mock.patch("ticketlock._log.now") as clock:
-            for clock.return_value in (0, 5, 10):
-                for number in range(100):
-                    warnings_of_period.warn_if_due(waiting_period(f"key {number} was not granted", 60))
-        self.assertEqual(len(logged.output), 2 * WaitingPeriodWarnings.LINES_MAX)
+                    with self.assertRaisesRegex(WaitingPeriod, f"'{key}'.*grant no lock .* can end$") as caught:
+                        call(key)
+                    self.assertIsInstance(caught.exception, Unavailable)
+                    self.assertGreater(pickle.loads(pickle.dumps(caught.exception)).remaining, 3600 - PATIENCE)
+            self.assertEqual({event.outcome for event in events}, {"failed"})
 
 
 class HeldKey(ServerCase):
@@ -217,11 +205,15 @@ class Details(ServerCase):
             self.assertRaisesRegex(ValueError, name, self.lock, **{name: -minute})
 
     def test_the_truth_of_a_lock_that_was_never_entered(self):
-        with self.assertWarnsRegex(RuntimeWarning, "locked nothing") as caught:
-            self.assertIs(bool(self.lock(wait=0)), True)
-        self.assertEqual(caught.filename, __file__)
-        with warnings.catch_warnings(action="error"), self.lock() as held:
+        self.assertRaisesRegex(TypeError, "locked nothing.*try_acquire", bool, self.lock(wait=0))
+        with self.lock() as held:
             self.assertTrue(held)
+            self.assertRaises(LockTimeout, take, refused := self.lock(wait=0))
+            self.assertFalse(refused)
+        self.assertTrue(held, "`if held: held.release()` must learn of a loss")
+        optional = self.lock()
+        with optional if optional is not None else contextlib.nullcontext():
+            self.assertTrue(self.holders())
 
     def test_a_key_that_is_given_twice_takes_one_place(self):
         with self.lock(self.key, limit=2), self.lock(limit=2, wait=0) as second:

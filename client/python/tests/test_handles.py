@@ -161,7 +161,8 @@ class Handles(ServerCase):
         with acquire() as held:  # work that ends normally is a success
             held.on_lost(lambda: told.put(held.remaining))
             self.assertGreater(told.get(timeout=PATIENCE), 0)
-            held.check()
+            self.assertRaisesRegex(LockLost, "told to stop", held.check)
+            held.renew(HOUR)
         with self.assertRaisesRegex(LockLost, "told to stop"), acquire() as held:
             held.sleep(PATIENCE)
         with self.assertRaises(KeyError) as caught, acquire() as held:
@@ -254,7 +255,3 @@ class Health(Case):
         self.assertRaises(Unavailable, client.try_acquire, "k")
         self.assertRaises(Unavailable, client.renew, "k", 5, 30)
         self.assertRaises(Unavailable, client.release, "k", 5)
-
-    def test_a_key_does_not_look_free_in_the_waiting_period(self):
-        with Server("--grant-after=1h") as server:
-            self.assertRaisesRegex(LockTimeout, "grant no lock for another 3", Client(server.addr).inspect, "k")

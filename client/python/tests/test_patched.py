@@ -132,6 +132,26 @@ class Green(ServerCase):
         """
         self.expect(code, "None 0\nTrue 0\n")
 
+    def test_only_the_greenlet_that_is_in_a_block_is_refused(self):
+        code = """
+            with lock(key):
+                other = spawn(lambda: acquire(key).release())
+                sleep(0)
+                try: acquire(key)
+                except RuntimeError as error: print("re-entrant" in str(error))
+            (getattr(other, "get", None) or other.wait)()
+        """
+        self.expect(code, "True\n")
+
+    def test_a_waiter_whose_wake_up_is_lost_gets_its_lock(self):
+        """An exception from another thread can end the callback that was to wake it."""
+        code = """
+            import ticketlock._flag
+            ticketlock._flag._schedule = lambda *_: None
+            with lock(key): print("working")
+        """
+        self.expect(code, "working\n")
+
     def test_a_forked_child_takes_locks_beside_its_parent(self):
         code = """
             with lock(key): pass

@@ -260,7 +260,8 @@ class ReleasedInTheEnd(SimulatedCase):
         with mock.patch.object(copy._backlog, "MAX_ENTRIES", 2):
             self.end_during_outage(*map(self.hold, "abc"), outage=10)
         self.assertEqual(len(self.world.holders), 1)
-        self.assertEqual(sum("later try" not in each for each in self.world.warnings if "released" in each), 1)
+        self.wait(copy._log.SUMMARY_INTERVAL)
+        self.assertEqual(["later try" in each for each in self.world.warnings if "released" in each], [True, False])
 
     def test_a_caller_is_not_held_to_the_pace_of_the_backlog(self):
         hold = self.hold(lease=3600)
@@ -293,7 +294,8 @@ class NoStampede(SimulatedCase):
         rounds = sorted({link.dialled_at for link in self.dials_since(began)})
         self.assertEqual(rounds[0], began)
         for earlier, later in itertools.pairwise(rounds):
-            pause = min(max((ends - earlier) / 10, 0.01), 2)
+            aim = hold.stop_at if earlier < hold.stop_at else ends
+            pause = min(max((aim - earlier) / 10, 0.01), 2)
             self.assertTrue(pause * 0.45 <= later - earlier <= pause + 0.002, (earlier, later))
         self.assertLessEqual(rounds[-1], ends)
 

@@ -1,6 +1,8 @@
 """A client that does not reach the leader is served through a follower, on a simulated cluster."""
 
 import itertools
+import math
+from unittest import mock
 
 from simulated import BALANCER, A, B, C, SimulatedCase, copy
 
@@ -172,15 +174,28 @@ class Asking(RelayCase):
         self.world.leader = B
         hold = self.hold()
         self.world.members[B].answer_time = 12  # late renewals leave several connections behind
-        self.wait(21)
-        self.world.members[B].answer_time = 0
-        self.wait(15)
+        with mock.patch.object(copy._search, "RELAY_AFTER", math.inf):
+            self.wait(21)
+            self.world.members[B].answer_time = 0
+            self.wait(15)
         used = {frame.link for frame in self.world.sent("P") if frame.link.is_open}
         self.assertGreaterEqual(len(used), 3)
         self.world.sent("P")[-1].link.silent, self.world.leader = True, A
         self.wait(30)
         self.assertHeld(hold)
         self.assertEqual([frame.link in used for frame in self.world.sent("Y")], [False])
+
+    def test_a_follower_that_opens_after_a_late_answer_is_asked_at_once(self):
+        """A redirect would only name the leader that has fallen silent, and cost a short lease a second round."""
+        self.set_cut(B, True)
+        self.set_cut(C, True)
+        hold = self.hold(lease=9)
+        self.set_cut(A, True)
+        self.wait(2 * timers.ANSWER_TIME + timers.RELAY_AFTER)  # the next renewal is due, and then late
+        self.set_cut(C, False)
+        self.wait(60)
+        self.assertHeld(hold)
+        self.assertEqual(next(frame.op for frame in self.world.frames if frame.link.ip == C), "Y")
 
     def test_a_server_that_offers_no_relay_is_not_asked(self):
         self.setUp(B)

@@ -339,6 +339,135 @@ class TimeToStop(SimulatedCase):
         self.assertIn("its lease expired", str(hold.lost_error()))
 
 
+class DefaultTimeToStop(SimulatedCase):
+    def handle(self, **options):
+        held = copy._lock.Lock(copy._claim.make_claim(("k",), None, note="", **options), lambda: self.router)
+        self.let_callers_wait()
+        self.addCleanup(held._entered.clear)
+        return held._acquire_handle()
+
+    def let_callers_wait(self):
+        def wait(flag, timeout=math.inf):
+            end = self.world.time + timeout
+            flag.then(wake := lambda: None)
+            while not flag.is_set and self.world.time < end:
+                self.wait(min(end - self.world.time, 0.05))
+            flag._callbacks.pop(wake, None)
+
+        self.enterContext(mock.patch.object(copy._flag.Flag, "wait", wait))
+
+    def fail_until(self, held, left):
+        self.world.kill(A, B, C)
+        self.wait(held.remaining - left)
+
+    def recover(self, seconds=60):
+        self.world.members[A].down = False
+        self.world.frames.clear()
+        self.wait(seconds)
+
+    def assert_told(self, call, *args):
+        with self.assertRaisesRegex(copy._errors.LockLost, "told to stop.*no answer from the server") as caught:
+            call(*args)
+        self.assertIsInstance(caught.exception.__cause__, copy._errors.Unavailable)
+
+    def test_it_is_a_sixth_of_the_lease_in_force_and_at_most_ten_seconds(self):
+        for options, limit_ms, left in (
+            ({}, None, 5),
+            ({"lease": 3}, None, 0.5),
+            ({"lease": 600}, None, 10),
+            ({}, 6000, 1),
+        ):
+            with self.subTest(options, limit_ms=limit_ms):
+                self.setUp()
+                self.world.members[A].max_lease_ms = limit_ms
+                held = self.handle(**options)
+                self.fail_until(held, left + 0.01)
+                held.check()
+                self.freeze(0.02)  # the keeper has had no turn
+                self.assert_told(held.check)
+                self.assertAlmostEqual(held.remaining, left, delta=0.02)
+
+    def test_there_is_none_with_0_or_a_fixed_lease(self):
+        for options in {"stop_before": 0}, {"renew": False}:
+            with self.subTest(options):
+                self.setUp()
+                held = self.handle(**options)
+                self.fail_until(held, 0.01)
+                held.check()
+
+    def test_a_handle_that_was_told_is_left_to_its_lease(self):
+        def ask(held):
+            self.fail_until(held, 4.9)
+            self.assert_told(held.check)
+
+        def sleep(held):
+            self.world.kill(A, B, C)
+            self.assert_told(held.sleep, 100)
+
+        def listen(held):
+            held.on_lost(int)
+            self.fail_until(held, 4.9)
+
+        def listen_late(held):
+            self.fail_until(held, 4.9)
+            held.on_lost(int)
+
+        for learn in ask, sleep, listen, listen_late:
+            with self.subTest(learn.__name__):
+                self.setUp()
+                self.keeper.threads.start = mock.Mock()
+                learn(held := self.handle())
+                self.recover(4.5)
+                self.assertGreater(held.remaining, 0)
+                self.assertEqual(self.keeper.threads.start.called, learn in (listen, listen_late))
+                self.wait(0.6)
+                self.assertEqual((self.world.sent("P"), self.router.active), ([], set()))
+                self.assert_told(held.release)
+
+    def test_nothing_has_happened_to_a_handle_that_was_not_told(self):
+        held = self.handle()
+        held.sleep(1)
+        self.fail_until(held, 2)
+        self.assertGreater(held.remaining, 0)
+        self.recover()
+        held.check()
+        self.assertNotRegex(str(self.world.warnings), "lost")
+
+    def test_a_block_that_was_told_is_renewed_and_succeeds(self):
+        with self.handle() as held:
+            self.fail_until(held, 4.9)
+            self.assert_told(held.check)
+            self.recover()
+            self.assertGreater(held.remaining, 19)
+            self.assert_told(held.check)
+        self.assertEqual(self.world.holders, {})
+
+    def test_work_that_winds_down_may_renew_and_release(self):
+        held = self.handle()
+        self.fail_until(held, 4.9)
+        self.assert_told(held.check)
+        self.recover(0)
+        held.renew(60)
+        self.recover(50)
+        self.assertEqual(self.world.sent("P"), [])
+        held.release()
+        self.assertEqual(self.world.holders, {})
+
+    def test_an_outage_logs_a_few_lines_that_count_all_locks(self):
+        holds = [self.ask(f"k{number}") for number in range(100)]
+        for hold in holds:
+            hold.lost.then(int)
+        self.world.kill(A, B, C)
+        self.wait(31)
+        for hold in holds:
+            hold.stop()
+        self.wait(20)
+        for words in "may soon be lost", "is lost", "could not be released":
+            first, rest = (line for line in self.world.warnings if words in line)
+            self.assertIn("'k", first)
+            self.assertIn("(and 98 more like it)", rest)
+
+
 class FailsFast(SimulatedCase):
     def setUp(self):
         super().setUp()

@@ -33,6 +33,10 @@ class Scheduler:
 start_scheduler = Scheduler
 
 
-def application(request: object, start_response: Callable[..., object]) -> list[bytes]:
+def application(request: dict[str, object], start_response: Callable[..., object]) -> list[bytes]:
+    if request["PATH_INFO"] == "/slow":
+        open("slow", "w").close()
+        while not os.path.exists("finish"):
+            time.sleep(0.05)
     start_response("200 OK", [])
     return []

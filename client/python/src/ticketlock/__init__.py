@@ -13,6 +13,7 @@ opens no socket, and imports neither ssl nor asyncio.
   a block's lock is released. Your code waits up to a second for that, however often its task is cancelled. A release
   that you await gets the same second.
 - An exception that another thread raises in yours, with PyThreadState_SetAsyncExc, ends any wait within a second.
+  Under gevent and eventlet it strikes whichever greenlet runs next, and the other waits go on.
 - If the process is killed, also by an unhandled SIGTERM, its requests leave their queues, and its locks end with their
   leases. So does the lock of a block whose event loop is closed without cancelling its task.
 - Garbage collection releases a lock from lock(), but not a handle.
@@ -29,7 +30,8 @@ opens no socket, and imports neither ssl nor asyncio.
 - gevent and eventlet may patch before or after the import, or not at all.
 
 The logger "ticketlock" warns of a lost lock, of a release that has reached no leader, and of a call or renewal that
-has found none for five seconds. The ticket command's lock options, such as TICKET_SHARED, are ignored.
+has found none for five seconds. Like warnings about many locks are summed up in one line every ten seconds.
+The ticket command's lock options, such as TICKET_SHARED, are ignored.
 """
 
 from ._client import Client, reset_default_client, set_default_client
@@ -48,6 +50,7 @@ from ._errors import (
     Superseded,
     Unavailable,
     Unsupported,
+    WaitingPeriod,
 )
 from ._event import LockEvent
 from ._functions import (
@@ -97,6 +100,7 @@ __all__ = [
     "Superseded",
     "Unavailable",
     "Unsupported",
+    "WaitingPeriod",
     "acquire",
     "acquire_as",
     "acquire_as_async",

@@ -81,8 +81,12 @@ class Directory:
         self._names = [Name(address, on_lookup) for address in addresses]
         self._unlisted: list[Name] = []  # the latest leader that a server has called by another name, if any
 
+    def listed(self) -> list[Endpoint]:
+        """Return those that the client's addresses lead to now."""
+        return [endpoint for name in self._names for endpoint in name.endpoints]
+
     def endpoints(self) -> list[Endpoint]:
-        found = [endpoint for name in self._names for endpoint in name.endpoints]
+        found = self.listed()
         return found if not self.last_leader or self.last_leader in found else [*found, self.last_leader]
 
     def endpoints_called(self, address: str | None) -> list[Endpoint]:
@@ -93,6 +97,9 @@ class Directory:
     def errors(self) -> dict[str, str]:
         """Return for each name that has no endpoint yet, why not."""
         return {name.address: name.error for name in self._names if not name.endpoints}
+
+    def awaits_first_lookup(self) -> bool:
+        return any(name.began_at is not None and not name.endpoints for name in self._names)
 
     def refresh(self, interval: float, leader: str | None = None) -> None:
         """Look up each name whose last lookup has ended at least this long ago, and the name of the leader."""

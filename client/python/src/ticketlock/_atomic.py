@@ -1,54 +1,63 @@
-"""The warning about a lock that ends inside one of Django's atomic blocks, and so before the commit."""
+"""The error for a lock that ends inside one of Django's atomic blocks, and so before the commit.
 
-import inspect
+Holding the lock until the commit instead would deadlock with the row locks of the transaction.
+"""
+
+import math
 import sys
 from collections.abc import Callable
-from types import FrameType
+from typing import Any
 
-from ._log import logger
-
-# The packages through which an application ends a lock. ticketlock.redis.Lock inherits its release from redis-py.
-_LIBRARIES = ("ticketlock", "contextlib", "redis")
-
-_warned: dict[str, object] = {}  # by place in the application's code
+from ._system import now
 
 
-def warn_if_in_atomic_block(lock: object, decorated: Callable[..., object] | None = None) -> None:
-    """Warn once for each place. That is the decorated function if there is one, because callers are often Django's."""
-    if "django.db" not in sys.modules or (alias := _database_in_atomic_block()) is None:
+class _QueryClock:
+    """An execute wrapper of Django. One serves all locks of a connection, or each lock would deepen every query."""
+
+    last_query_at = -math.inf
+
+    def __call__(self, execute: Callable[..., object], *arguments: object) -> object:
+        self.last_query_at = now()
+        return execute(*arguments)
+
+
+def watch_transactions() -> None:
+    """A lock begins. Find out from now on whether the transactions that are open get used."""
+    if "django.db" in sys.modules:
+        for connection in _in_atomic_blocks():
+            if not _clock_of(connection):
+                connection.execute_wrappers.insert(0, _QueryClock())  # Django pops the application's from the end
+
+
+def refuse_early_end(lock: object, held_since: float = -math.inf) -> None:
+    """A lock has ended. Roll back each open transaction that may have been used under it, and raise."""
+    if "django.db" not in sys.modules:
         return
-    place, this_call = _place_of_caller() if decorated is None else _place_of_function(decorated), object()
-    if _warned.setdefault(place, this_call) is this_call:
-        logger.warning(
-            "%s ended at %s, inside an atomic block of Django's database %r. The next holder can read before that "
-            "commits, and updates can be lost. Take the lock outside of transaction.atomic, and with ATOMIC_REQUESTS "
-            "mark the view with transaction.non_atomic_requests",
-            lock,
-            place,
-            alias,
+    aliases = []
+    for connection in _in_atomic_blocks():
+        clock = _clock_of(connection)
+        if not connection.needs_rollback and (not clock or clock.last_query_at >= held_since):
+            connection.set_rollback(True)  # also if the application catches the error
+            aliases.append(repr(connection.alias))
+    if aliases:
+        raise RuntimeError(
+            f"{lock} has ended inside an atomic block of Django's database {' and '.join(aliases)}, so the next holder "
+            "could read before the commit. The transaction is rolled back. Take the lock outside of "
+            "transaction.atomic, and with ATOMIC_REQUESTS mark the view with transaction.non_atomic_requests. "
+            "Or release it in transaction.on_commit"
         )
 
 
-def _database_in_atomic_block() -> object:
-    """Return its alias, or None. This neither imports Django, nor loads its settings, nor makes a connection."""
+def _in_atomic_blocks() -> list[Any]:
+    """This neither imports Django, nor loads its settings, nor makes a connection."""
     try:
         if sys.modules["django.conf"].settings.configured:
-            for connection in sys.modules["django.db"].connections.all(initialized_only=True):
-                if not all(block._from_testcase for block in connection.atomic_blocks):
-                    return connection.alias
-    except Exception:  # Django is half imported, or is a version with other internals. That must not fail a release.
+            connections = sys.modules["django.db"].connections.all(initialized_only=True)
+            return [each for each in connections if not all(block._from_testcase for block in each.atomic_blocks)]
+    except Exception:  # Django is half imported, or is a version with other internals. That must not fail a lock.
         pass
-    return None
+    return []
 
 
-def _place_of_function(function: Callable[..., object]) -> str:
-    inner = inspect.unwrap(function)
-    code = getattr(inner, "__code__", None)
-    return f"{code.co_filename}:{code.co_firstlineno}" if code else type(inner).__qualname__
-
-
-def _place_of_caller() -> str:
-    frame: FrameType = sys._getframe()
-    while frame.f_back and frame.f_globals.get("__name__", "").partition(".")[0] in _LIBRARIES:
-        frame = frame.f_back
-    return f"{frame.f_code.co_filename}:{frame.f_lineno}"
+def _clock_of(connection: Any) -> _QueryClock | None:
+    return next((each for each in connection.execute_wrappers if isinstance(each, _QueryClock)), None)

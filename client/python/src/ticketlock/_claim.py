@@ -31,7 +31,7 @@ class Options(TypedDict, total=False):
     shared: bool
     note: str | None
     at_least: Duration
-    stop_before: Duration
+    stop_before: Duration | None
     renew: bool
     take: int | None
 
@@ -52,7 +52,7 @@ class Claim(NamedTuple):
     limit: int
     note: bytes | None  # None stands for the default, which depends on the process that enters the lock
     at_least: float
-    stop_before: float
+    stop_before: float | None  # None stands for the default of a lock that renews itself, which follows its lease
     renews: bool  # otherwise the lease is fixed
     follows_limit: bool  # it is a default lease that renews itself, so no caller counts on its length
     names: tuple[str, ...]  # as the caller has given them
@@ -73,7 +73,7 @@ class Claim(NamedTuple):
 
     def lease_under(self, max_lease: float) -> float:
         """Return what a try asks of a server with this limit. If that leaves no time to stop, the leader refuses it."""
-        if self.follows_limit and self.stop_before <= max_lease / 2:
+        if self.follows_limit and (self.stop_before or 0) <= max_lease / 2:
             return min(self.lease, max_lease)
         return self.lease
 
@@ -90,7 +90,7 @@ def make_claim(
     shared: bool = False,
     note: str | None = None,
     at_least: Duration = 0,
-    stop_before: Duration = 0,
+    stop_before: Duration | None = None,
     renew: bool = True,
     take: int | None = None,
 ) -> Claim:
@@ -111,7 +111,7 @@ def make_claim(
         wire.SHARED if shared else limit,
         None if note is None else _clean_note(note),
         0 if at_least == 0 else bounded_seconds("at_least", at_least, 0),
-        0 if stop_before == 0 else _time_to_stop(stop_before, lease, renew),
+        (None if renew else 0) if stop_before is None else _time_to_stop(stop_before, lease, renew),
         renew,
         follows_limit,
         names,

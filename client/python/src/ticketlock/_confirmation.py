@@ -22,7 +22,7 @@ def long_wait(claim: Claim, lease: float) -> float:
 
 
 def _work_time(claim: Claim, lease: float) -> float:
-    return lease - claim.stop_before
+    return lease - (claim.stop_before or 0)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -41,7 +41,6 @@ class LockTimeout(LockError):
     """The lock was not granted within the wait."""
 
     holder: Holder | None = None  # None if nobody holds the key
-    _refused_in_waiting_period: str | None = None  # what was refused, if the servers grant nothing yet
 
 
 class Denied(LockError):
@@ -87,8 +86,15 @@ class LeaseTooLong(LockError):
 class Unavailable(LockError):
     """No server answered in time, or the cluster has no leader.
 
-    It is raised at once if every address has an untrusted certificate or speaks another protocol.
+    It is raised at once if every address has an untrusted certificate or speaks another protocol, and by an acquire if
+    the addresses lead to separate servers.
     """
+
+
+class WaitingPeriod(Unavailable):
+    """The servers may have forgotten locks, and grant none until those have ended. The key may well be free."""
+
+    remaining: float  # seconds that are left of the period
 
 
 class AuthFailed(LockError):
@@ -99,10 +105,10 @@ class Unsupported(LockError):
     """The server lacks rules 5, which pools and holder IDs need."""
 
 
-def waiting_period(refusal: str, left: float) -> LockTimeout:
-    error = LockTimeout(
+def waiting_period(refusal: str, left: float) -> WaitingPeriod:
+    error = WaitingPeriod(
         f"{refusal}: the servers are in a waiting period, and grant no lock for another {left:.0f} s, "
         "so that any earlier lease can end"
     )
-    error._refused_in_waiting_period = refusal
+    error.remaining = left
     return error

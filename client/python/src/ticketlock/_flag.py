@@ -8,9 +8,9 @@ from collections.abc import Callable
 from ._green import current_hub
 from ._system import ThreadLocal, new_mutex, now
 
-LONGEST_SLEEP = 3600.0  # no platform refuses this, and gevent takes a wait without a timer for a deadlock
 # An exception that another thread raises in a waiting one, as Dramatiq's time limit does, arrives only when that wakes.
-LONGEST_SLEEP_OF_THREAD = 1.0
+# Among greenlets it may strike the very callback that was to wake the waiter.
+LONGEST_SLEEP = 1.0
 # How long a failing or interrupted caller waits for its lock to be released. The attempt goes on without it.
 HURRIED_EXIT_TIME = 1.0
 
@@ -137,4 +137,4 @@ def _alarm() -> tuple[Callable[[], object], Callable[[float], object]]:
         return lambda: wakeups.add(hub.spawn, event.set), event.wait
     mutex = new_mutex()
     mutex.acquire()
-    return mutex.release, lambda seconds: mutex.acquire(True, min(seconds, LONGEST_SLEEP_OF_THREAD))
+    return mutex.release, lambda seconds: mutex.acquire(True, seconds)

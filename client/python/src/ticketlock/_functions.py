@@ -20,14 +20,15 @@ def lock(
     shared: bool = False,
     note: str | None = None,
     at_least: Duration = 0,
-    stop_before: Duration = 0,
+    stop_before: Duration | None = None,
     take: int | None = None,
     client: Client | None = None,
 ) -> Lock:
     """Hold a lock for one `with` or `async with` block, or for each call of a decorated function.
 
-    The lease is renewed meanwhile. If the lock is lost, the statement raises LockLost. An `async with`
-    block is cancelled at once. A plain block runs on until it ends or calls Lock.check or Lock.sleep.
+    The lease is renewed meanwhile. If that fails, an `async with` block is cancelled while the lock is still valid.
+    A plain block runs on until it ends or calls Lock.check or Lock.sleep. If the lock is lost, the statement raises
+    LockLost. A call that would wait for ever behind a block that it is in raises RuntimeError.
 
     Do not yield inside `async with lock(...)` in an asynchronous generator: a loss would give the consuming task
     CancelledError instead of LockLost. A generator under @contextlib.asynccontextmanager is fine.
@@ -44,8 +45,9 @@ def lock(
             Default: program, host and process ID.
         at_least: Seconds from the grant for which the key stays held, even if the block ends sooner.
         stop_before: Tell the work to stop when only this many seconds are left of a lease that could not be renewed:
-            an `async with` block is cancelled, Lock.sleep raises LockLost, and the callbacks of Lock.on_lost run.
-            The lock stays valid, and work that still ends normally is a success. At most half of the lease.
+            an `async with` block is cancelled, Lock.check and Lock.sleep raise LockLost, and the callbacks of
+            Lock.on_lost run. The lock stays valid, and work that still ends normally is a success. At most half of the
+            lease. Default: a sixth of the lease, and at most 10. With 0, the work is told only of the loss.
         take: Make the names a pool of up to 64, and lock any so many of them, from 1 to 16. Lock.names says which.
             A call that waits reserves the free keys that it could have. It cannot be combined with limit or shared.
         client: The servers to use. Default: those in TICKET_ADDR, or 127.0.0.1:5225.

@@ -109,14 +109,21 @@ class EventletHub:
             self._ringing.send(b"\0")
 
     def _listen(self) -> None:
+        try:
+            self._serve()
+        except Exception:  # another thread has raised it in this one
+            self._eventlet.spawn_n(self._listen)
+            raise
+
+    def _serve(self) -> None:
         while True:
+            while self._functions:
+                self._eventlet.spawn_n(self._functions.popleft())
             self._eventlet.hubs.trampoline(self._listening.fileno(), read=True)
             if os.getpid() != self.pid:  # a forked child must not take what is meant for its parent
                 return
             with contextlib.suppress(BlockingIOError):
                 self._listening.recv(4096)
-            while self._functions:
-                self._eventlet.spawn_n(self._functions.popleft())
 
 
 class EventletEvent:

@@ -13,7 +13,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from ._flag import LONGEST_SLEEP, Flag, wakeups
+from ._flag import Flag, wakeups
 from ._log import Log
 from ._roles import Ticking
 from ._system import (
@@ -34,6 +34,7 @@ from ._threads import Threads
 # Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
 THREAD_STAYS = sys.version_info[:2] == (3, 12)
 PAUSE_AFTER_ERROR = 0.02
+LONGEST_SLEEP = 3600.0  # no platform refuses this
 
 _NEXT_TICK = operator.attrgetter("next_tick")
 

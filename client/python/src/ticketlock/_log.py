@@ -6,7 +6,6 @@ import logging
 import math
 from collections.abc import Callable
 
-from ._errors import LockError, LockTimeout
 from ._green import Hub
 from ._system import new_mutex, now
 
@@ -14,6 +13,7 @@ logger = logging.getLogger("ticketlock")
 
 BACKLOG = 10_000  # if a handler never returns, only the latest warnings are kept
 START_TIME = 1.0  # if a runner has not begun after this, the next callback starts another
+SUMMARY_INTERVAL = 10.0
 
 RunInThread = Callable[[Callable[[], object], str], object]
 
@@ -65,31 +65,31 @@ def _write(message: str, written: Callable[[], object] | None) -> None:
         written()
 
 
-class WaitingPeriodWarnings:
-    """A refusal in a waiting period looks as if somebody else had the lock, and many programs skip their work then.
+class Summaries:
+    """A client's warnings about single locks. An outage strikes all of them, and their lines would bury its cause.
 
-    Each key gets its own line, so that the log names every job that was skipped. A busy program is limited to a few.
+    So each kind gets one line in an interval. There is no mutex: a race between threads only miscounts.
     """
 
-    INTERVAL = 10.0
-    LINES_MAX = 20  # in each interval
+    def __init__(self, log: Log) -> None:
+        self._log = log
+        self._quiet_until: dict[str, float] = {}
+        self._left_out: dict[str, tuple[int, str]] = {}  # how many, and the latest
 
-    def __init__(self) -> None:
-        # There is no mutex, which a forked child could inherit locked. A race between threads only adds a line.
-        self._interval_ends = -math.inf
-        self._logged: set[str] = set()
-
-    def warn_if_due(self, error: LockError) -> None:
-        """Write on the caller's thread, because a program that has not got its lock may exit at once."""
-        refused = error._refused_in_waiting_period if isinstance(error, LockTimeout) else None
-        if refused is None:
+    def warn(self, kind: str, message: str, written: Callable[[], object] | None = None) -> None:
+        count = self._left_out.pop(kind, (0, ""))[0] + 1
+        if now() >= self._quiet_until.get(kind, -math.inf):
+            self._write(kind, count, message, written)
             return
-        if now() >= self._interval_ends:
-            self._interval_ends = now() + self.INTERVAL
-            self._logged = set()
-        if refused not in self._logged and len(self._logged) < self.LINES_MAX:
-            self._logged.add(refused)
-            logger.warning("%s", error)
+        self._left_out[kind] = count, message
+        if written:
+            written()
 
+    def write_due(self, time: float) -> None:
+        for kind in list(self._left_out):
+            if time >= self._quiet_until[kind] and (left_out := self._left_out.pop(kind, None)):
+                self._write(kind, *left_out, None)
 
-warn_of_waiting_period = WaitingPeriodWarnings().warn_if_due
+    def _write(self, kind: str, count: int, message: str, written: Callable[[], object] | None) -> None:
+        self._quiet_until[kind] = now() + SUMMARY_INTERVAL
+        self._log.warn(message + (f" (and {count - 1} more like it)" if count > 1 else ""), written)

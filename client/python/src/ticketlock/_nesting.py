@@ -1,22 +1,116 @@
-"""The warning for a call that may be waiting for a lock that its own thread or task holds. Runs on the keeper.
-
-It looks at all of a client's locks now and then, so that an acquire has nothing to enter in an index.
-"""
+"""Calls that wait for a lock of their own thread or task. Sure cases are refused, and others are warned of."""
 
 import collections
-from collections.abc import Callable, Iterable
+import dis
+import functools
+import inspect
+import math
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from types import CodeType, FrameType
+from typing import Any
 
 from . import _wire as wire
+from ._claim import Claim
 from ._roles import ActiveHold
+from ._system import thread_id
 
 WARN_AFTER = 10.0
 
 # For a key and a thread: the locks that each of its tasks holds. None stands for code that runs in no task.
 Holders = dict[tuple[bytes, int], dict[object, list[ActiveHold]]]
 
+_ENTERING = frozenset(("__enter__", "__aenter__"))
+_GENERATOR = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
+
+
+class Blocks:
+    """A client's locks that have been entered, and where. Any thread may use it.
+
+    A call is inside a block if the function with the `with` statement is on its stack. That the same thread has entered
+    the lock proves nothing. It may have left the end to another, as with an ExitStack, a generator or FastAPI's pool.
+    """
+
+    def __init__(self) -> None:
+        # By thread and key. It spares nearly all calls a look at their stacks.
+        self._counts: dict[tuple[int, bytes], int] = {}
+        # Frames are known by their IDs. A reference would keep their locks from being collected.
+        self._by_frame: dict[int, dict[ActiveHold, tuple[CodeType, int]]] = {}
+        self._places: dict[ActiveHold, tuple[int, int]] = {}  # the thread and the frame
+
+    def enter(self, hold: ActiveHold, frame: FrameType) -> None:
+        """Take the frame that calls the lock's __enter__ or __aenter__."""
+        while (caller := frame.f_back) and (
+            frame.f_code.co_name in _ENTERING
+            or (frame.f_code.co_flags & _GENERATOR and caller.f_code.co_name in _ENTERING)
+        ):
+            frame = caller  # it belongs to a context manager that wraps the lock
+        thread, frame_id = self._places[hold] = thread_id(), id(frame)
+        self._by_frame.setdefault(frame_id, {})[hold] = frame.f_code, frame.f_lasti
+        for key in hold.claim.keys:
+            self._counts[thread, key] = self._counts.get((thread, key), 0) + 1
+
+    def leave(self, hold: ActiveHold) -> None:
+        """It can be called for any hold, and again. An exception from a signal handler may have cut enter short."""
+        if not (place := self._places.pop(hold, None)):
+            return
+        thread, frame_id = place
+        holds = self._by_frame.get(frame_id, {})
+        holds.pop(hold, None)
+        if not holds:
+            self._by_frame.pop(frame_id, None)
+        for key in hold.claim.keys:
+            if (count := self._counts.pop((thread, key), 0)) > 1:
+                self._counts[thread, key] = count - 1
+
+    def refuse_nested(self, claim: Claim, task: Any = None) -> None:
+        """Raise if the caller would wait for ever behind its own blocks. Without a task, it blocks its thread."""
+        if claim.wait < math.inf:
+            return
+        thread = thread_id()
+        for key in claim.keys:
+            if (thread, key) in self._counts:
+                break
+        else:
+            return
+        around = [hold for hold in self._around_caller(task) if hold.claim.renews and hold.remaining()]
+        barred = [key for key in claim.keys if _leave_no_room(claim, [h for h in around if key in h.claim.keys])]
+        if len(claim.keys) - len(barred) < claim.keys_to_take:
+            raise RuntimeError(
+                f"lock {barred[0].decode()!r} is already held by the block that this call is in, so it would wait for "
+                "ever: locks are not re-entrant. Pass the held lock down instead"
+            )
+
+    def _around_caller(self, task: Any) -> Iterator[ActiveHold]:
+        # Beyond the task's own coroutine is the code that runs its loop, or has started it eagerly. That goes on.
+        outermost = getattr(task.get_coro(), "cr_frame", sys._getframe()) if task else None
+        frame: FrameType | None = sys._getframe()
+        while frame:
+            if holds := self._by_frame.get(id(frame)):
+                for hold, (code, offset) in holds.copy().items():
+                    if code is frame.f_code and offset in _with_statements(code):
+                        yield hold
+            frame = None if frame is outermost else frame.f_back
+
+
+@functools.lru_cache(256)
+def _with_statements(code: CodeType) -> set[int]:
+    """Return the offsets at which a function stands while one of its `with` or `async with` statements is entering."""
+    offsets: set[int] = set()
+    steps = [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
+    for index, step in enumerate(steps):
+        if step.opname == "BEFORE_WITH":  # up to Python 3.13
+            offsets.add(step.offset)
+        elif step.opname == "LOAD_SPECIAL" and step.argrepr == "__enter__":  # a CALL follows
+            offsets.update(range(step.offset, steps[index + 2].offset))
+        elif step.opname == "GET_AWAITABLE" and step.arg == 1:  # that of __aenter__, which the next SEND runs
+            end = next(each for each in steps[index:] if each.opname == "YIELD_VALUE")
+            offsets.update(range(step.offset, end.offset))
+    return offsets
+
 
 def warn_of_nesting(holds: Iterable[ActiveHold], time: float, warn: Callable[[str], object]) -> float:
-    """Write the warnings that are due, and return when the next can be."""
+    """Write the warnings that are due, and return when the next can be. Runs on the keeper."""
     due_at = time + WARN_AFTER  # for a call or a grant that is yet to come
     if not (waiters := [hold for hold in holds if hold.is_waiting]):
         return due_at
@@ -66,8 +160,12 @@ def _in_the_way(waiter: ActiveHold, by_task: dict[object, list[ActiveHold]]) -> 
         own = by_task.get(_task_of(waiter), []) + by_task.get(None, [])
     else:  # it blocks its thread, and with that every task there
         own = [grant for grants in by_task.values() for grant in grants]
-    limit = min(wire.MAX_LIMIT if each.claim.limit == wire.SHARED else each.claim.limit for each in (waiter, *own))
-    return own if len(own) >= limit else []
+    return own if _leave_no_room(waiter.claim, own) else []
+
+
+def _leave_no_room(claim: Claim, holds: list[ActiveHold]) -> bool:
+    limits = claim.limit, *(hold.claim.limit for hold in holds)
+    return len(holds) >= min(wire.MAX_LIMIT if limit == wire.SHARED else limit for limit in limits)
 
 
 def _task_of(hold: ActiveHold) -> object:

@@ -67,10 +67,10 @@ class Retainer:
     def _on_answer(self, request: Request, response: wire.Response) -> None:
         if self._stopped:
             return
-        claim, log = self._hold.claim, self._router.keeper.log
+        claim, warn = self._hold.claim, self._router.summaries.warn
         if response.op != wire.RENEWED:
             if self._confirmed:  # otherwise the hold's own warning still stands
-                log.warn(f"{claim} is lost: {NOT_HELD}")
+                warn("unknown", f"{claim} is lost: {NOT_HELD}")
             self._router.forget_grant(claim.keys[0], self._hold.token)
             self._end()
             return
@@ -79,7 +79,7 @@ class Retainer:
             self._set_alarm(request.sent_at + lease / 3)
         if not self._confirmed:
             self._confirmed = True
-            log.warn(f"{claim} is renewed again: the server has kept it, and nobody else has held it")
+            warn("retained", f"{claim} is renewed again: the server has kept it, and nobody else has held it")
 
     def _end(self) -> None:
         self._stopped, self.due_at = True, math.inf

@@ -149,12 +149,14 @@ class Search:
         """Report whether to ask for a relay there. A leader that is only full or slow must get no more load."""
         sought = self.sought_leader()
         is_due = self._replaces_relay or time >= self._began_at + RELAY_AFTER
-        if not self._sought or follower in sought or not is_due:
+        has_missed_leader = self._sought or self._heard_since > -math.inf
+        if not has_missed_leader or follower in sought or not is_due:
             return False
         reached = (_in_handshakes(connections) | _still_connecting(connections, time)) - self._directory.hung
         reached |= {endpoint for endpoint, why in self._failures.items() if why.turned_away}
         # One that has named this leader is a follower, and must not stand in the way if it freezes.
-        may_lead = [each for each in self._directory.endpoints() if self._directory.follows.get(each) != self._sought]
+        followers = {each for each, leader in self._directory.follows.items() if leader == self._sought}
+        may_lead = [each for each in self._directory.endpoints() if each not in followers]
         return reached.isdisjoint(sought or may_lead)
 
     def sought_leader(self) -> list[Endpoint]:

@@ -22,7 +22,7 @@ def new_withdrawal(router: Router, claim: Claim, number: bytes, on_end: Callable
         until = asked_at + claim.lease
         if not router.add_to_backlog(request, until, lambda: on_end(False)) and now() < until:
             message = f"{claim} could not be withdrawn, and the backlog is full, so it may be left to its lease"
-            router.keeper.log.warn(f"{message}: {error}")
+            router.summaries.warn("unreleased", f"{message}: {error}")
         on_end(not request.over)
 
     deadline = asked_at + router.settings.leader_timeout

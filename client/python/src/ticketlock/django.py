@@ -9,9 +9,9 @@ lock is still valid. If it was lost but no successor has claimed its keys, the t
 The calls also take the Receipt of a holder ID. That of renew_as does not say whether its lock is shared, and is fenced
 as a writer's. So fence a read lock with the receipt of acquire_as.
 
-A lock that ends inside an atomic block is released before the commit. The logger "ticketlock" warns of that, once for
-each place in your code, whether or not you use the fence. The atomic blocks of a TestCase do not count. Inside any
-other, fenced raises Django's "A durable atomic block cannot be nested".
+A lock that ends inside an atomic block is released before the commit. So that raises RuntimeError and rolls the
+transaction back, whether or not you use the fence, unless the database was not used under the lock. The atomic blocks
+of a TestCase do not count. Inside any other, fenced raises Django's "A durable atomic block cannot be nested".
 """
 
 from collections.abc import Callable

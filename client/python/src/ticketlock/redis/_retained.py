@@ -31,10 +31,6 @@ class RetainedLock(ticketlock.Lock):
             self._is_told = True
         return left
 
-    def check(self) -> None:
-        if not self.remaining:
-            super().check()
-
     def on_lost(self, callback: Callable[[], object]) -> None:
         self._is_told = True
         super().on_lost(callback)

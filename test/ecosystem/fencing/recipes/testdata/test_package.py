@@ -1,10 +1,10 @@
-"""What work_test.go cannot state for all languages: Django's warning, and the corners of Django and psycopg."""
+"""What work_test.go cannot state for all languages: Django's atomic blocks, and the corners of Django and psycopg."""
 
 import asyncio
 import os
 import subprocess
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 import psycopg
 import psycopg.rows
@@ -12,8 +12,7 @@ import pytest
 import ticketlock
 import ticketlock.django
 import ticketlock.psycopg
-from django.db import IntegrityError, connection, transaction
-from django.utils.decorators import method_decorator
+from django.db import IntegrityError, connection, connections, transaction
 from ticketlock import FencedOff, acquire, lock
 
 pytestmark = pytest.mark.usefixtures("lock_server")
@@ -21,74 +20,128 @@ with_commits = pytest.mark.django_db(transaction=True, databases="__all__")
 
 
 @pytest.fixture
-def places(caplog):
-    """Return a function that lists the places that the warnings so far have named."""
-    return lambda: [record.args[1] for record in caplog.records if "atomic block" in record.getMessage()]
+def rows():
+    """Return a function that counts the rows that `write` has left."""
+    execute("DROP TABLE IF EXISTS written")
+    execute("CREATE TABLE written (n int)")
+
+    def count():
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT count(*) FROM written")
+            return cursor.fetchone()[0]
+
+    return count
 
 
-def line(function, offset):
-    return f"{__file__}:{function.__code__.co_firstlineno + offset}"
+def write():
+    execute("INSERT INTO written VALUES (1)")
+
+
+def refused():
+    return pytest.raises(RuntimeError, match=r"inside an atomic block .* rolled back")
+
+
+def in_block():
+    with lock("k"):
+        write()
+
+
+def in_failing_block():
+    with suppress(KeyError), lock("k"):
+        write()
+        raise KeyError
+
+
+def in_stack():
+    with ExitStack() as stack:
+        stack.enter_context(lock("k"))
+        write()
+
+
+def with_handle():
+    held = acquire("k")
+    write()
+    held.release()
+
+
+def by_token():
+    token = acquire("k").detach()
+    write()
+    ticketlock.release("k", token)
+
+
+def by_holder_id():
+    ticketlock.acquire_as("job", "k", lease=60)
+    write()
+    ticketlock.release_as("job", "k")
 
 
 @with_commits
-def test_each_place_is_warned_of_once(places):
-    def view():
-        with lock("k"):
-            pass
-        acquire("k").release()
-        ticketlock.release("k", acquire("k").detach())
-        with ExitStack() as stack:
-            stack.enter_context(lock("k"))
-
-    for _ in range(2):
-        with transaction.atomic():
-            view()
-    assert places() == [line(view, offset) for offset in (1, 3, 4, 5)]
+@pytest.mark.parametrize(
+    "view", [in_block, in_failing_block, in_stack, lock("k")(write), with_handle, by_token, by_holder_id]
+)
+def test_a_lock_that_ends_before_the_commit_rolls_back_even_if_the_error_is_caught(view, rows):
+    with transaction.atomic(), refused():  # as ATOMIC_REQUESTS does
+        view()
+    assert (rows(), ticketlock.inspect("k").holders) == (0, 0)
 
 
 @with_commits
-def test_the_place_of_a_decorator_is_its_function(places):
-    def first():
-        pass
-
-    def second():
-        pass
-
-    class View:
-        def post(self):
-            pass
-
-    method = View.post
-    View.post = method_decorator(lock("k"))(method)
-    for view in [lock("k")(first), lock("k")(second), View().post] * 2:
-        transaction.atomic(view)()  # as ATOMIC_REQUESTS does
-    assert places() == [line(first, 0), line(second, 0), line(method, 0)]
+def test_so_does_a_lock_that_is_older_than_the_transaction(rows):
+    held = acquire("k")
+    with refused(), transaction.atomic():
+        write()
+        held.release()
+    assert rows() == 0
 
 
 @with_commits
-def test_every_database_counts(caplog):
-    with transaction.atomic(using="other"), lock("k"):
-        pass
-    assert "database 'other'" in caplog.text
+def test_every_database_counts():
+    with pytest.raises(RuntimeError, match="database 'other',"), transaction.atomic(using="other"), lock("k"):
+        connections["other"].cursor().execute("SELECT 1")
 
 
 @with_commits
-def test_the_right_order_is_quiet(places):
+def test_the_right_order_commits(rows):
     with lock("k"), transaction.atomic():
-        pass
+        write()
     with transaction.atomic():
         transaction.on_commit(acquire("k").release)
-    assert places() == []
+        write()
+    assert rows() == 2
+
+
+@with_commits
+def test_so_does_a_transaction_that_was_not_used_under_the_lock(rows):
+    with transaction.atomic():
+        write()
+        with connection.execute_wrapper(lambda run, *query: run(*query)), lock("k"):
+            connections["other"].cursor().execute("SELECT 1")
+        write()
+        acquire("k").release()
+    assert rows() == 2
+    assert len(connection.execute_wrappers) == 1
+
+
+@with_commits
+def test_an_exit_stays_one():
+    with pytest.raises(SystemExit), transaction.atomic(), lock("k"):
+        execute("SELECT 1")
+        sys.exit()
 
 
 @pytest.mark.django_db
-def test_a_test_case_has_blocks_of_its_own(places):
+def test_a_test_case_has_blocks_of_its_own(rows):
+    in_block()
+    with refused(), transaction.atomic():
+        in_block()
+    assert rows() == 1
+
+
+@pytest.mark.django_db
+def test_a_test_case_may_be_fenced():
     with lock("k") as held:
         assert ticketlock.django.fenced(held, lambda: 7) == 7
-    assert places() == []
-    with transaction.atomic(), lock("k"):
-        pass
-    assert len(places()) == 1
 
 
 def test_a_release_does_not_load_the_settings():

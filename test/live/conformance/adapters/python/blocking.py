@@ -49,7 +49,8 @@ class Call:
 
     def tell(self, command: Command) -> None:
         if command["do"] == "nest":  # commands for the inner call may come before the work has made it
-            Call(command["inner"], self._cancellation, self._sleep, self.acquirer)
+            inner = command["inner"]  # the warning goes by the thread that has acquired, and the refusal by the block
+            Call(inner, self._cancellation, self._sleep, self.acquirer if "wait_ms" in inner else operator.call)
         self._commands.put(command)
 
     def run(self) -> None:
@@ -65,9 +66,10 @@ class Call:
         asked, keys = self._asked, self.keys
         match asked["do"]:
             case "call":
-                self._work_in_blocks(make_lock(asked, *keys))
+                with self._new_block() as held:
+                    self._work(held)
             case "hold_many":
-                self._work_in_blocks(*(make_lock(asked, key) for key in keys))
+                self._work_in_blocks([make_lock(asked, key) for key in keys])
             case "acquire":
                 self._work_with_handle()
             case "throttle":
@@ -93,7 +95,12 @@ class Call:
     def _call_as_holder(self, function: Callable[..., Any]) -> Any:
         return self.acquirer(lambda: function(self._asked.get("holder_id", ""), *self.keys, **options_of(self._asked)))
 
-    def _work_in_blocks(self, *locks: ticketlock.Lock) -> None:
+    def _new_block(self) -> ticketlock.Lock:
+        if self.acquirer is operator.call:
+            return make_lock(self._asked, *self.keys)
+        return self.acquirer(lambda: ticketlock.acquire(*self.keys, **options_of(self._asked)))
+
+    def _work_in_blocks(self, locks: list[ticketlock.Lock]) -> None:
         def enter() -> ticketlock.Lock:
             for lock in locks:
                 stack.enter_context(lock)
@@ -117,7 +124,8 @@ class Call:
 
     def _work(self, held: ticketlock.Lock) -> None:
         self.is_working = True
-        held.on_lost(lambda: send("interrupted", call=self.number))
+        if self._asked["do"] != "acquire":  # a handle listens only when it is told to
+            held.on_lost(lambda: send("interrupted", call=self.number))
         send_working(self._asked, held)
         while True:
             try:

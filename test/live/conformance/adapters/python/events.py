@@ -2,6 +2,7 @@
 
 import json
 import logging
+import math
 import os
 import time
 from collections.abc import Callable
@@ -19,6 +20,7 @@ ERRORS = {
     ticketlock.LockTimeout: "held",
     ticketlock.LockLost: "lost",
     ticketlock.Unavailable: "unavailable",
+    ticketlock.WaitingPeriod: "unavailable",
     ticketlock.AuthFailed: "secret",
     ticketlock.Unsupported: "unsupported",
     ticketlock.Superseded: "superseded",
@@ -48,7 +50,7 @@ def get_ready(sleep: Callable[[float], object] = time.sleep) -> None:
         options["leader_timeout"] = int(timeout) / 1000
     if options:  # otherwise the first call makes the default client
         ticketlock.set_default_client(ticketlock.Client(**options))
-    send("ready", version=9)
+    send("ready", version=9, stops_early=1 / 6)
 
 
 def options_of(command: Command) -> Command:
@@ -112,6 +114,10 @@ def obey(command: Command, held: ticketlock.Lock, sleep: Callable[[float], objec
     if command["do"] == "detach":
         send("detached", call=call, token=str(held.detach()))
         return
+    if command["do"] == "listen":
+        held.on_lost(lambda: send("interrupted", call=call))
+        send("listening", call=call)
+        return
     if command["do"] == "block":
         end = time.monotonic() + seconds
         while (left := end - time.monotonic()) > 0:
@@ -127,9 +133,10 @@ def obey(command: Command, held: ticketlock.Lock, sleep: Callable[[float], objec
     try:
         held.check()
     except ticketlock.LockLost:
-        send("checked", call=call, valid=False)
+        valid = False
     else:
-        send("checked", call=call, valid=True)
+        valid = True
+    send("checked", call=call, valid=valid, remaining_ms=math.ceil(held.remaining * 1000))
 
 
 class LogHandler(logging.Handler):

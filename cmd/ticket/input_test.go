@@ -38,27 +38,11 @@ func TestFamiliarWordsAndFlags(t *testing.T) {
 	wantCode(t, inEnv(ticket(t, s, "run", "-n", "k", "true"), "TICKET_WAIT=forever"), exit.NotAcquired)
 }
 
-func TestAnOctalNumberKeepsItsValueAndIsWarnedAbout(t *testing.T) {
+func TestANumberWithALeadingZeroIsDecimal(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	take(t, s, "held", patience, time.Hour)
-	for _, tc := range []struct {
-		variable, args string
-		code           int
-		warning        string
-	}{
-		{"", "run held -nqE010 -- true", 8, "--conflict-exit-code: 010 is read as octal, so it means 8;"},
-		{"", "run free --limit 0100 -- true", 0, "--limit: 0100 is read as octal, so it means 64;"},
-		{"TICKET_LIMIT=011", "locks", 0, "TICKET_LIMIT: 011 is read as octal, so it means 9;"},
-		{"", "release held 020", exit.No, "<token>: 020 is read as octal, so it means 16;"},
-		{"TICKET_LIMIT=011", "locks --limit=11", 0, ""},
-		{"TICKET_LIMIT=011", "run 010 --limit=07 --wait=010 -- true -E 010", 0, ""},
-	} {
-		_, stderr := wantCode(t, inEnv(ticket(t, s, strings.Fields(tc.args)...), strings.Fields(tc.variable)...), tc.code)
-		if !strings.Contains(stderr, tc.warning) || strings.Contains(stderr, "octal") != (tc.warning != "") {
-			t.Errorf("%s %s: printed %q, want %q", tc.variable, tc.args, stderr, tc.warning)
-		}
-	}
+	wantCode(t, ticket(t, s, "run", "held", "-nqE010", "true"), 10)
 }
 
 func TestMemberCommandsRejectBadNumbers(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/build"
-	"ticketing/cmd/internal/octal"
 	"ticketing/cmd/internal/rawargs"
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/cmd/ticket/internal/guard"
@@ -38,7 +37,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.DefaultEnvars("TICKET"),
 		kong.Vars{"version": version},
 		rawargs.Option(),
-		octal.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
@@ -54,9 +52,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		out.JSON = out.JSON || slices.Contains(args, "--json") // flags are set only if all can be read
 		return exit.Report(out, exit.Error{Code: exit.Usage, Err: fmt.Errorf("%w (see ticket --help)", err)})
-	}
-	for _, n := range octal.Numbers(command) {
-		out.Warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
 	warnOfForgottenPool(out, command)
 	flags.UseSecretsDir(command)

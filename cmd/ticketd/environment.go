@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
-
-	"ticketing/cmd/internal/octal"
 )
 
 const unknownVariablesWarning = "ignoring environment variables that match no flag"
@@ -24,14 +22,11 @@ var serviceLink = regexp.MustCompile(
 // order mark can end up in its first name.
 var meantForUs = regexp.MustCompile(`(?i)^\x{feff}?TICKETD[_-]`)
 
-// warnOfSettings logs the settings that do not have the effect that they seem to have. They
-// are neither refused nor corrected, because an upgrade must not stop or change a server.
+// warnOfSettings logs the variables that have no effect. They are not refused,
+// because an upgrade must not stop or change a server.
 func warnOfSettings(parsed *kong.Context, log *slog.Logger) {
 	if names := unknownVariables(parsed.Model.Node, os.Environ()); names != nil {
 		log.Warn(unknownVariablesWarning, "names", strings.Join(names, ","))
-	}
-	for _, n := range octal.Numbers(parsed) {
-		log.Warn("a number with a leading zero is read as octal", "setting", n.Setting, "written", n.Written, "value", n.Value)
 	}
 }
 

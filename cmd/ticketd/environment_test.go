@@ -21,18 +21,7 @@ func TestUnknownVariablesAreNamed(t *testing.T) {
 	}
 }
 
-func TestAnOctalNumberKeepsItsValueAndIsWarnedAbout(t *testing.T) {
-	env := []string{"TICKETD_MAX_KEYS=01234", "TICKETD_MAX_CONNS=0100", "TICKETD_MAX_HTTP_WAITERS=07", "TICKETD_HEARTBEAT=0100ms"}
-	log := serveEnv(t, env, "--memory", "--max-conns=64", "--max-waiters", "010", "--max-inflight=020", "--max-waiters-per-key=0x10").Log.String()
-	want := []string{"setting=TICKETD_MAX_KEYS written=01234 value=668", "setting=--max-waiters written=010 value=8", "setting=--max-inflight written=020 value=16"}
-	for _, warning := range want {
-		if !strings.Contains(log, warning) || strings.Count(log, "octal") != len(want) {
-			t.Errorf("want %q among %d warnings in:\n%s", warning, len(want), log)
-		}
-	}
-}
-
-func TestOnlyANewStoreIsWarnedAbout(t *testing.T) {
+func TestOnlyANewStoreIsAnnounced(t *testing.T) {
 	dir := t.TempDir()
 	for _, isNew := range []bool{true, false} {
 		cmd := command(serveArgs()...)
@@ -40,7 +29,7 @@ func TestOnlyANewStoreIsWarnedAbout(t *testing.T) {
 		s := serveCommand(t, cmd)
 		s.stop()
 		log := s.Log.String()
-		if strings.Contains(log, `WARN msg="creating a NEW, EMPTY store`) != isNew || !strings.Contains(log, dir+"/data") {
+		if strings.Contains(log, `INFO msg="creating a new store"`) != isNew || !strings.Contains(log, dir+"/data") {
 			t.Errorf("new store: %t, log:\n%s", isNew, log)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/cmd/internal/octal"
 	"ticketing/cmd/internal/rawargs"
 	"ticketing/internal/logqueue"
 	"ticketing/server"
@@ -59,7 +58,6 @@ func newParser(further ...kong.Option) *kong.Kong {
 		headings,
 		durationsWithDays,
 		rawargs.Option(),
-		octal.Option(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 	}
 	return kong.Must(new(cli), append(options, further...)...)

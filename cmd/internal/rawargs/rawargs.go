@@ -5,26 +5,58 @@
 // It covers strings, lists of strings, and strings tagged type:"path". Any
 // other type that keeps its text needs a mapper here, even if it has an
 // UnmarshalText method.
+//
+// It also makes whole numbers decimal. By default kong reads 010 as 8.
 package rawargs
 
 import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 )
 
-// Option replaces the mappers of kong that would change text.
+// Option replaces the mappers of kong that would change text, or read a number in another base.
 func Option() kong.Option {
 	return kong.OptionFunc(func(k *kong.Kong) error {
-		return errors.Join(
-			kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)).Apply(k),
+		err := errors.Join(
 			kong.KindMapper(reflect.Slice, kong.MapperFunc(decodeList)).Apply(k),
 			kong.NamedMapper("path", kong.MapperFunc(decodePath)).Apply(k),
 		)
+		for kind, mapper := range scalarMappers {
+			err = errors.Join(err, kong.KindMapper(kind, mapper).Apply(k))
+		}
+		return err
 	})
+}
+
+var scalarMappers = map[reflect.Kind]kong.MapperFunc{
+	reflect.String: decodeString,
+	reflect.Int:    decodeNumber, reflect.Int8: decodeNumber, reflect.Int16: decodeNumber, reflect.Int32: decodeNumber, reflect.Int64: decodeNumber,
+	reflect.Uint: decodeNumber, reflect.Uint8: decodeNumber, reflect.Uint16: decodeNumber, reflect.Uint32: decodeNumber, reflect.Uint64: decodeNumber,
+}
+
+func decodeNumber(ctx *kong.DecodeContext, target reflect.Value) error {
+	token, err := ctx.Scan.PopValue("number")
+	if err != nil {
+		return err
+	}
+	if text, bits := token.String(), target.Type().Bits(); target.CanInt() {
+		var n int64
+		n, err = strconv.ParseInt(text, 10, bits)
+		target.SetInt(n)
+	} else {
+		var n uint64
+		n, err = strconv.ParseUint(text, 10, bits)
+		target.SetUint(n)
+	}
+	if err != nil {
+		return fmt.Errorf("expected a decimal number, but got %q: %w", token.String(), errors.Unwrap(err))
+	}
+	return nil
 }
 
 func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
@@ -57,6 +89,9 @@ func decodeList(ctx *kong.DecodeContext, target reflect.Value) error {
 	if text := ctx.Scan.Peek().String(); ctx.Value.Flag != nil && !utf8.ValidString(text) {
 		return fmt.Errorf("%q is not valid UTF-8", text)
 	}
-	mappers := kong.NewRegistry().RegisterDefaults().RegisterKind(reflect.String, kong.MapperFunc(decodeString))
+	mappers := kong.NewRegistry().RegisterDefaults()
+	for kind, mapper := range scalarMappers {
+		mappers.RegisterKind(kind, mapper)
+	}
 	return mappers.ForValue(target).Decode(ctx, target)
 }

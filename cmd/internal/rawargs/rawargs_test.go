@@ -23,6 +23,8 @@ type flags struct {
 	List     []string
 	Words    []string `sep:" "`
 	Numbers  []int
+	Count    int
+	Code     *uint8
 	Key      key      `arg:"" optional:""`
 	Command  []string `arg:"" optional:"" passthrough:""`
 }
@@ -30,6 +32,19 @@ type flags struct {
 func parse(args []string, options ...kong.Option) (f flags, err error) {
 	_, err = kong.Must(&f, append(options, kong.DefaultEnvars("RAWARGS"))...).Parse(args)
 	return f, err
+}
+
+func TestNumbersAreDecimal(t *testing.T) {
+	t.Setenv("RAWARGS_CODE", "0100")
+	f, err := parse([]string{"--count=-010", "--numbers=08,011"}, Option())
+	if err != nil || f.Count != -10 || *f.Code != 100 || !reflect.DeepEqual(f.Numbers, []int{8, 11}) {
+		t.Errorf("got %+v, %v", f, err)
+	}
+	for _, arg := range []string{"--count=0x10", "--count=0o10", "--count=1_0", "--count=", "--numbers=x", "--code=256", "--code=-1", "--numbers=1,0b1"} {
+		if _, err := parse([]string{arg}, Option()); err == nil || !strings.Contains(err.Error(), "decimal") {
+			t.Errorf("%s: %v", arg, err)
+		}
+	}
 }
 
 // notUTF8 has Latin-1, a truncated character, an overlong one and a surrogate.
@@ -88,7 +103,7 @@ func TestUTF8IsParsedAsByKong(t *testing.T) {
 	for _, line := range []string{
 		"", "--text", "--text --file=x", "--text=-x", "-té", "--optional=", "--file", "--file=", "--file=-",
 		"--file=~/x", "--file=a/../b", "--dir=", "--dir=x", "--list", "--list=", "--list --text=x",
-		`--list=a,b\,c,,é --list=d`, "--words=a,b", "--numbers=1,2", "--numbers=x", "k -- a,b --text=x -- -t",
+		`--list=a,b\,c,,é --list=d`, "--words=a,b", "--numbers=1,2", "k -- a,b --text=x -- -t",
 	} {
 		want, wantErr := parse(strings.Fields(line))
 		got, err := parse(strings.Fields(line), Option())

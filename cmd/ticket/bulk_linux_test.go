@@ -119,7 +119,7 @@ func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
 		beta:  {"x/a/4", "x/a/5 x/a/6", "x/a/7 x/hidden/1", "hidden x/a/8", "x/seen/1", "x/hidden/2"},
 	} {
 		for _, keys := range grants {
-			wantCode(t, ticket(t, s, secret, "acquire", keys, "--lease=1h"), 0)
+			wantCode(t, ticket(t, s, secret, "acquire", keys, "--all", "--lease=1h"), 0)
 		}
 	}
 	for _, step := range []struct {

@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -90,7 +92,36 @@ func TestAWaitingPeriodIsNoConflict(t *testing.T) {
 		}
 	}
 	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "k", "-n")
-	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "a b", "-n")
+	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "a b", "--all", "-n")
+}
+
+// Waiting cures neither of these at once, and the server that has answered is known to run.
+func TestAnAnswerThatIsNoGrantIsNotTakenForAnOutage(t *testing.T) {
+	s := newScene(t)
+	s.must(os.WriteFile(s.path("gpus"), []byte("gpu/0 GPU=0\n"), 0o600))
+	for flags, why := range map[string]string{
+		"--addr " + s.server.Addr + "," + serve(t).Addr:         "both could grant the same key",
+		"-n --addr " + serveProcess(t, "--grant-after=1h").Addr: "in a waiting period",
+	} {
+		for _, line := range []string{"run k -q -E 0 %s -- true", "run --pool gpus -E 0 %s -- true", "acquire k %s", "acquire k --holder-id job %s"} {
+			line = "ticket " + fmt.Sprintf(line, flags)
+			if _, stderr := wantCode(t, s.command(line), exit.NotAcquired); !strings.Contains(stderr, why) || strings.Contains(stderr, "is running") {
+				t.Errorf("%s printed %q", line, stderr)
+			}
+		}
+	}
+}
+
+func TestAScriptLocksItselfAsTheManualSays(t *testing.T) {
+	s := newScene(t)
+	page, err := os.ReadFile("../../docs/MIGRATION.md")
+	s.must(err)
+	line := regexp.MustCompile(`(?m)^.*exec ticket run .*"\$0".*$`).FindString(string(page))
+	s.must(os.WriteFile(s.path("mirror"), []byte("#!/bin/sh\n"+line+"\nexec work \"$1\"\n"), 0o700))
+	s.start("./mirror plain")
+	s.await("start")
+	s.wantEnd(s.start("./mirror brief"), "exit status 0")
+	s.wantCount("start", 1)
 }
 
 func TestRunRejectsImpossibleFlags(t *testing.T) {

@@ -21,9 +21,9 @@ func TestAJobEntersAgainAndIsReleasedByItsID(t *testing.T) {
 			t.Errorf("%s printed %q and %q, want %s", line, stdout, stderr, pattern)
 		}
 	}
-	step("acquire 'db app' --holder-id 'pr 12' --lease 2h", 0, `^\d+\n$`)
+	step("acquire 'db app' --all --holder-id 'pr 12' --lease 2h", 0, `^\d+\n$`)
 	step("acquire db --holder-id other --lease 2h -n", exit.NotAcquired, "held by pr 12 for")
-	step("acquire 'app db' --holder-id 'pr 12' --lease 1m --json", 0, `^{"key":"app db","keys":\["app","db"\],"token":"\d+","lease_s":7\d\d\d[.\d]*,"entered_again":true}\n$`)
+	step("acquire 'app db' --all --holder-id 'pr 12' --lease 1m --json", 0, `^{"key":"app db","keys":\["app","db"\],"token":"\d+","lease_s":7\d\d\d[.\d]*,"entered_again":true}\n$`)
 	step("acquire db --holder-id 'pr 12' --lease 2h --json", exit.HolderConflict, `"reason":"holder_conflict"`)
 	step("renew db --holder-id 'pr 12' --lease 2h", 0, `^\d+ app db\n$`)
 	step("renew db --holder-id other --lease 2h", exit.No, "nothing is held there")
@@ -79,7 +79,7 @@ func TestAnAcquireThatCannotPrintEndsNoLockOfAnotherProcess(t *testing.T) {
 	s := serve(t)
 	reader, closed := io.Pipe()
 	require.NoError(t, reader.Close())
-	args := []string{"acquire", "a b", "--holder-id=job", "--lease=1h", "--addr", s.Addr}
+	args := []string{"acquire", "a b", "--all", "--holder-id=job", "--lease=1h", "--addr", s.Addr}
 	for i, step := range []struct {
 		stdout     io.Writer
 		code, held int
@@ -96,32 +96,32 @@ func TestBadInputForJobsIsExplainedAndTakesNothing(t *testing.T) {
 	s := serve(t)
 	keys := func(n int) string { return "'" + strings.Join(devices(n), " ") + "'" }
 	for line, message := range map[string]string{
-		`acquire k --holder-id "$UNSET" --lease 1h`:           "--holder-id is empty",
-		`renew k --holder-id "$UNSET" --lease 1h`:             "--holder-id is empty",
-		`release k --holder-id "$UNSET"`:                      "--holder-id is empty",
-		`acquire k --holder-id $UNSET --lease 1h`:             "--holder-id",
-		`acquire k --holder-id "$(printf '\377')" --lease 1h`: "UTF-8",
-		"acquire k --holder-id job":                           "needs --lease",
-		"renew k --holder-id job":                             "needs --lease",
-		"renew k":                                             `"<token>" or --holder-id`,
-		"release":                                             "<key>",
-		"release k 7 --holder-id job":                         "not both",
-		"release k --holder-id job --after 1m":                "no delay",
-		"run k --holder-id job --lease 1h -- true":            "both let in",
-		"acquire ' ' --take 1":                                "which is 0",
-		"release ' ' --holder-id job":                         "must be 1 to",
-		"acquire 'a\r\na' --take 1":                           "listed twice",
-		"acquire 'a b' --take 0":                              "from 1 to 16",
-		"acquire 'a b' --take ''":                             "--take",
-		"run 'a b' --take 3 -- true":                          "more than the number of keys",
-		"acquire " + keys(20) + " --take 17":                  "from 1 to 16",
-		"acquire 'a b' --take 1 --shared":                     "cannot be combined",
-		"run 'a b' --take 1 --limit 2 -- true":                "cannot be combined",
-		"acquire 'a  b' --holder-id job --lease 1h":           "empty key",
-		"acquire " + keys(65) + " --take 1":                   "at most 64",
-		"release " + keys(65) + " --holder-id job":            "at most 64",
-		"acquire " + keys(17) + " --holder-id job --lease 1h": "at most 16",
-		"release " + keys(17) + " 7":                          "at most 16",
+		`acquire k --holder-id "$UNSET" --lease 1h`:                 "--holder-id is empty",
+		`renew k --holder-id "$UNSET" --lease 1h`:                   "--holder-id is empty",
+		`release k --holder-id "$UNSET"`:                            "--holder-id is empty",
+		`acquire k --holder-id $UNSET --lease 1h`:                   "--holder-id",
+		`acquire k --holder-id "$(printf '\377')" --lease 1h`:       "UTF-8",
+		"acquire k --holder-id job":                                 "needs --lease",
+		"renew k --holder-id job":                                   "needs --lease",
+		"renew k":                                                   `"<token>" or --holder-id`,
+		"release":                                                   "<key>",
+		"release k 7 --holder-id job":                               "not both",
+		"release k --holder-id job --after 1m":                      "no delay",
+		"run k --holder-id job --lease 1h -- true":                  "both let in",
+		"acquire ' ' --take 1":                                      "which is 0",
+		"release ' ' --holder-id job":                               "must be 1 to",
+		"acquire 'a\r\na' --take 1":                                 "listed twice",
+		"acquire 'a b' --take 0":                                    "from 1 to 16",
+		"acquire 'a b' --take ''":                                   "--take",
+		"run 'a b' --take 3 -- true":                                "more than the number of keys",
+		"acquire " + keys(20) + " --take 17":                        "from 1 to 16",
+		"acquire 'a b' --take 1 --shared":                           "cannot be combined",
+		"run 'a b' --take 1 --limit 2 -- true":                      "cannot be combined",
+		"acquire 'a  b' --all --holder-id job --lease 1h":           "empty key",
+		"acquire " + keys(65) + " --take 1":                         "at most 64",
+		"release " + keys(65) + " --holder-id job":                  "at most 64",
+		"acquire " + keys(17) + " --all --holder-id job --lease 1h": "at most 16",
+		"release " + keys(17) + " 7":                                "at most 16",
 	} {
 		if _, stderr := wantCode(t, shell(t, s, s.HTTP, "ticket "+line), exit.Usage); !strings.Contains(stderr, message) {
 			t.Errorf("%s printed %q, want %q", line, stderr, message)
@@ -136,7 +136,7 @@ func TestNoVariableStandsForAHolderIDOrATake(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	for _, code := range []int{0, exit.NotAcquired} {
-		wantCode(t, inEnv(ticket(t, s, "acquire", "a b", "-n", "--lease=1h"), "TICKET_HOLDER_ID=job", "TICKET_TAKE=1"), code)
+		wantCode(t, inEnv(ticket(t, s, "acquire", "a b", "--all", "-n", "--lease=1h"), "TICKET_HOLDER_ID=job", "TICKET_TAKE=1"), code)
 	}
 	wantCode(t, inEnv(ticket(t, s, "run", "c", "true"), "TICKET_HOLDER_ID=job"), 0)
 	wantCode(t, inEnv(ticket(t, s, "acquire", "c", "--holder-id=job"), "TICKET_LEASE= "), exit.Usage)

@@ -45,6 +45,20 @@ func TestANumberWithALeadingZeroIsDecimal(t *testing.T) {
 	wantCode(t, ticket(t, s, "run", "held", "-nqE010", "true"), 10)
 }
 
+func TestARenewalWithoutALeaseIsRefusedIfItWouldDoNothing(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	long := fmt.Sprint(take(t, s, "long", patience, time.Hour).Token())
+	if _, stderr := wantCode(t, ticket(t, s, "renew", "long", long), exit.Usage); !strings.Contains(stderr, "repeat the --lease") {
+		t.Errorf("ticket printed %q", stderr)
+	}
+	wantCode(t, ticket(t, s, "renew", "long", "1"), exit.No)
+	wantCode(t, inEnv(ticket(t, s, "renew", "long", long), "TICKET_LEASE=30s"), 0)
+	wantCode(t, ticket(t, s, "renew", "long", long, "--lease=30s"), 0)
+	token, _ := wantCode(t, ticket(t, s, "acquire", "default"), 0)
+	wantCode(t, ticket(t, s, "renew", "default", strings.TrimSpace(token)), 0)
+}
+
 func TestMemberCommandsRejectBadNumbers(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"", "remove", "remove 0", "remove 2 45", "remove 4,5", "set 2", "set 8 --address a", "lead", "lead 1 2"} {

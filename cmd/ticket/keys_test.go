@@ -2,9 +2,9 @@ package main
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"ticketing/cmd/ticket/internal/exit"
 	"ticketing/proto/prototest"
@@ -24,46 +24,37 @@ func TestKeyPrintsTheKeyOfAName(t *testing.T) {
 	}
 }
 
-func TestARefusedJobLearnsThatItsArgumentWasSplit(t *testing.T) {
+func TestASpaceNeedsAFlagThatAsksForSeveralKeys(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	take(t, s, "nightly", time.Second, time.Hour)
-	const notice = `2 keys, because a space separates keys: "nightly" "report"`
-	for _, c := range []struct {
-		args          []string
-		code, notices int
-	}{
-		{[]string{"run", "-n", "-E", "0", "nightly report", "true"}, 0, 1},
-		{[]string{"acquire", "-n", "nightly report"}, exit.NotAcquired, 1},
-		{[]string{"run", "-n", "--quiet", "nightly report", "true"}, exit.NotAcquired, 0},
-		{[]string{"run", "-n", "--json", "nightly report", "true"}, exit.NotAcquired, 0},
-		{[]string{"run", "-n", "nightly", "true"}, exit.NotAcquired, 0},
+	const name = "monthly report"
+	for _, args := range [][]string{
+		{"run", name, "true"}, {"run", name, "-nq", "-E", "0", "--", "true"}, {"run", name, "--shared", "true"},
+		{"acquire", name}, {"acquire", name, "--holder-id=job", "--lease=1h"},
 	} {
-		if _, got := wantCode(t, ticket(t, s, c.args...), c.code); strings.Count(got, notice) != c.notices || strings.Count(got, "separates") != c.notices {
-			t.Errorf("%q prints %q", c.args, got)
+		if _, got := wantCode(t, inEnv(ticket(t, s, args...), "TICKET_ALL=true"), exit.Usage); !strings.Contains(got, "--all") || !strings.Contains(got, "ticket key") {
+			t.Errorf("%q prints %q", args, got)
+		}
+	}
+	wantCode(t, ticket(t, s, "run", name, "--all", "--take=2", "true"), exit.Usage)
+	for _, args := range [][]string{{name, "--all"}, {name, "--all", "--shared"}, {name, "--take=2"}, {"report", "--all"}} {
+		inner := []string{"--", program(t), "run", "report", "-nq", "-E", "9", "true"}
+		if _, got := wantCode(t, ticket(t, s, slices.Concat([]string{"run"}, args, inner)...), 9); got != "" {
+			t.Errorf("%q prints %q", args, got)
 		}
 	}
 }
 
-// A job that locks several keys on purpose must stay silent, or cron would mail its owner after every run.
-func TestAJobLearnsThatItRunsBesideTheHolderOfItsName(t *testing.T) {
+func TestAWordOfTheCommandIsNotTakenForTheKey(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	const name = "monthly report"
-	if _, got := wantCode(t, ticket(t, s, "run", name, "true"), 0); got != "" {
-		t.Errorf("while nobody holds the name, run prints %q", got)
-	}
-	key, _ := wantCode(t, ticket(t, s, "key", name), 0)
-	take(t, s, strings.TrimSpace(key), time.Second, time.Hour)
-	for _, args := range [][]string{
-		{"run", name, "true"}, {"run", "-n", "--quiet", name, "true"}, {"run", "--json", name, "true"}, {"acquire", "--lease=1h", name},
-	} {
-		if _, got := wantCode(t, ticket(t, s, args...), 0); !strings.Contains(got, "does not wait") || !strings.Contains(got, "ticket key") {
+	for _, args := range []string{"-- env true", "-q -- env true", "--note k -- env true", "-- env -- true", "-- misspelt true", "-- true"} {
+		if _, got := wantCode(t, ticket(t, s, strings.Fields("run "+args)...), exit.Usage); !strings.Contains(got, "no key before --") {
 			t.Errorf("%q prints %q", args, got)
 		}
 	}
-	for _, word := range strings.Fields(name) {
-		wantCode(t, ticket(t, s, "acquire", "-n", word), exit.NotAcquired)
+	for _, args := range []string{"env true", "env -- true", "k -- env -- true", "k env -- true", "-- -k true", "-n -- -k -- true", "-- nightly-job -- true"} {
+		wantCode(t, ticket(t, s, strings.Fields("run "+args)...), 0)
 	}
 }
 

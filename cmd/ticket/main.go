@@ -53,7 +53,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 		out.JSON = out.JSON || slices.Contains(args, "--json") // flags are set only if all can be read
 		return exit.Report(out, exit.Error{Code: exit.Usage, Err: fmt.Errorf("%w (see ticket --help)", err)})
 	}
-	warnOfForgottenPool(out, command)
+	if err := checkForgottenPool(out, command); err != nil {
+		return exit.Report(out, exit.Error{Code: exit.Usage, Err: err})
+	}
 	flags.UseSecretsDir(command)
 	return exit.Report(out, command.Run())
 }

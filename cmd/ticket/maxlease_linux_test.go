@@ -25,7 +25,7 @@ func TestCommandsNameTheLimitOnLeases(t *testing.T) {
 	held := "held " + strings.TrimSpace(token)
 	for line, code := range map[string]int{
 		"acquire k --lease 61m":                            exit.NotAcquired,
-		"acquire 'a b' --lease 61m -n":                     exit.NotAcquired,
+		"acquire 'a b' --all --lease 61m -n":               exit.NotAcquired,
 		"run held --lease 61m -E 0 -q -- true":             exit.NotAcquired,
 		"run k --at-least 61m --no-linger -- true":         exit.NotAcquired,
 		"run held --at-least 61m --no-linger -E 0 -- true": exit.NotAcquired,

@@ -32,6 +32,22 @@ func onTerminal(t *testing.T, cmd *exec.Cmd) string {
 	return text.String()
 }
 
+func TestATerminalShowsTheEscapesOfAKeyAsText(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	const key = "a\x1b[2J"
+	for _, args := range [][]string{
+		{"key", key}, {"acquire", key, "--take=1", "--holder-id=job", "--lease=1h"}, {"renew", key, "--holder-id=job", "--lease=1h"},
+	} {
+		if shown := onTerminal(t, ticket(t, s, args...)); !strings.Contains(shown, `"a\x1b[2J"`) || strings.Contains(shown, key) {
+			t.Errorf("%s shows %q", args[0], shown)
+		}
+		if piped, _ := wantCode(t, ticket(t, s, args...), 0); !strings.HasSuffix(piped, key+"\n") {
+			t.Errorf("%s gives a script %q", args[0], piped)
+		}
+	}
+}
+
 func TestOnlyScriptsGetTheOwnerColumn(t *testing.T) {
 	t.Parallel()
 	s := serve(t)

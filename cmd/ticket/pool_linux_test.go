@@ -79,7 +79,7 @@ func TestCommandLinesWithAPool(t *testing.T) {
 		"rebooting":           {"env DEV=1 " + run + "--check '! mkdir once'" + show, 0, "a=1\n", "a failed its check"},
 		"all dead":            {run + "-n -q -E 0 --at-least 1h --check false" + show, 75, "", "a failed.*b failed.*c failed"},
 		"wait ends":           {run + "-w 300ms --json -E 0 --check false" + show, 75, "", `^{.*a failed.*"reason":"no_devices"}\n$`},
-		"conflict":            {"ticket run 'b c' -- " + run + "-n -E 9 --check false" + show, 9, "", "held by.*a failed"},
+		"conflict":            {"ticket run 'b c' --all -- " + run + "-n -E 9 --check false" + show, 9, "", "held by.*a failed"},
 
 		"key first":      {"ticket run k --pool p -- true", 2, "", "not both"},
 		"key last":       {run + "k -- true", 2, "", "not both"},
@@ -291,7 +291,7 @@ func TestInspectShowsEachDeviceOfAPool(t *testing.T) {
 	s := newPoolScene(t, "e DEV=5 out # smoke\nd DEV=4 out\n"+threeDevices)
 	wantCode(t, s.command("ticket acquire d --note repair"), 0)
 	wantCode(t, s.command("ticket acquire a --note alice"), 0)
-	s.start("ticket run 'a b' -- true")
+	s.start("ticket run 'a b' --all -- true")
 	s.awaitQueued()
 	stdout, _ := wantCode(t, s.command("env DEV=1 ticket inspect --pool p"), 0)
 	const want = `^KEY STATE HELD LEFT WAITERS HOLDER

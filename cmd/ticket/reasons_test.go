@@ -69,7 +69,7 @@ func TestRenew(t *testing.T) {
 	token, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=10m"), 0)
 	token = strings.TrimSpace(token)
 	wantCode(t, ticket(t, s, "renew", "k", token, "--lease=10h"), 0)
-	if got, _ := wantCode(t, ticket(t, s, "renew", "k", token, "--json"), 0); got != `{"key":"k","token":"`+token+`","lease_s":30}`+"\n" {
+	if got, _ := wantCode(t, ticket(t, s, "renew", "k", token, "--lease=30s", "--json"), 0); got != `{"key":"k","token":"`+token+`","lease_s":30}`+"\n" {
 		t.Errorf("got %s", got)
 	}
 	var locks []api.Lock

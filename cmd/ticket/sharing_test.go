@@ -64,10 +64,10 @@ func TestReadersAreNamedAndForcedOutByToken(t *testing.T) {
 func TestSeveralKeysAreRenewedAndReleasedTogether(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	token, _ := wantCode(t, ticket(t, s, "acquire", "b a", "--lease=1h"), 0)
-	wantCode(t, ticket(t, s, "acquire", "b c", "-n"), exit.NotAcquired)
+	token, _ := wantCode(t, ticket(t, s, "acquire", "b a", "--all", "--lease=1h"), 0)
+	wantCode(t, ticket(t, s, "acquire", "b c", "--all", "-n"), exit.NotAcquired)
 	wantCode(t, ticket(t, s, "acquire", "a,b", "-n"), 0)
-	wantCode(t, ticket(t, s, "renew", "b a", strings.TrimSpace(token)), 0)
+	wantCode(t, ticket(t, s, "renew", "b a", strings.TrimSpace(token), "--lease=1h"), 0)
 	wantCode(t, ticket(t, s, "release", "b a", strings.TrimSpace(token)), 0)
-	wantCode(t, ticket(t, s, "run", "a b c", "-n", "true"), 0)
+	wantCode(t, ticket(t, s, "run", "a b c", "--all", "-n", "true"), 0)
 }

@@ -26,8 +26,8 @@ func TestACommandSeesTheKeysOfTheInnermostPool(t *testing.T) {
 		"ticket run 'd c b a' --take 2" + show:                            "b c\n",
 		"ticket run 'b c' --take 2" + show:                                "b c\n",
 		"ticket run 'b c' --take 1 -- ticket run 'b c d' --take 2" + show: "c d\n",
-		"ticket run 'b c' --take 1 -- ticket run 'x y'" + show:            "b\n",
-		"ticket run 'x y'" + show:                                         "unset\n",
+		"ticket run 'b c' --take 1 -- ticket run 'x y' --all" + show:      "b\n",
+		"ticket run 'x y' --all" + show:                                   "unset\n",
 		"TICKET_KEYS=mine ticket run x" + show:                            "mine\n",
 	} {
 		if stdout, stderr := wantCode(t, shell(t, s, s.HTTP, line), 0); stdout != want || stderr != "" {
@@ -45,9 +45,7 @@ func TestAcquirePrintsTheKeysThatItTook(t *testing.T) {
 	if keys != "b c" {
 		t.Errorf("it printed %q", stdout)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "-n"), exit.NotAcquired); strings.Contains(stderr, "separates") {
-		t.Errorf("the user of a pool means several keys, but ticket printed %q", stderr)
-	}
+	wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "-n"), exit.NotAcquired)
 	wantCode(t, ticket(t, s, "renew", keys, token, "--lease=1h"), 0)
 	wantCode(t, ticket(t, s, "release", keys, token), 0)
 	stdout, _ = wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=3", "-n", "--json"), 0)
@@ -73,7 +71,7 @@ func TestAPoolMayHaveLineEndsAndSurplusSpaces(t *testing.T) {
 				t.Errorf("%q printed %q and %q, want %q", step.args, stdout, stderr, step.want)
 			}
 		}
-		wantCode(t, ticket(t, s, "acquire", list), exit.Usage)
+		wantCode(t, ticket(t, s, "acquire", list, "--all"), exit.Usage)
 	}
 }
 
@@ -85,7 +83,7 @@ func TestAMistypedPoolKeepsItsMeaningAndGetsAWarning(t *testing.T) {
 		if stdout != key+"\n" || !strings.HasPrefix(stderr, fmt.Sprintf("ticket: the pool may be mistyped: %q", key)) || strings.Count(stderr, "\n") != 1 {
 			t.Errorf("with the pool %q, it printed %q and %q", list, stdout, stderr)
 		}
-		if _, stderr := wantCode(t, ticket(t, s, "run", list, "true"), 0); stderr != "" {
+		if _, stderr := wantCode(t, ticket(t, s, "run", list, "--all", "true"), 0); stderr != "" {
 			t.Errorf("%q is no pool, but it printed %q", list, stderr)
 		}
 	}

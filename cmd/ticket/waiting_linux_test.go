@@ -35,19 +35,6 @@ func TestATerminalShowsWhatIsAwaited(t *testing.T) {
 	}
 }
 
-func TestATerminalShowsThatASpaceSeparatesKeys(t *testing.T) {
-	t.Parallel()
-	s := serve(t)
-	const want = `2 keys, because a space separates keys: "user:John" "Smith"`
-	if got := onTerminal(t, ticket(t, s, "run", "user:John Smith", "true")); !strings.Contains(got, want) {
-		t.Errorf("the terminal shows %q", got)
-	}
-	_, piped := wantCode(t, ticket(t, s, "run", "a b", "true"), 0)
-	if got := piped + onTerminal(t, ticket(t, s, "run", "-q", "a b", "true")) + onTerminal(t, ticket(t, s, "run", "a", "true")); strings.Contains(got, "keys") {
-		t.Errorf("a pipe, --quiet or one key got %q", got)
-	}
-}
-
 func TestAJobInCISaysWhoIsInItsWay(t *testing.T) {
 	s := newScene(t)
 	wantCode(t, s.command("ticket acquire staging --holder-id pr-12"), 0)

@@ -7,7 +7,7 @@ import pytest
 from ticketlock import lock
 
 JOB = ["transfer", "alice", "bob", "10"]
-UNDER_THE_LOCK = ["ticket", "run", "account/alice account/bob", "--", *JOB]
+UNDER_THE_LOCK = ["ticket", "run", "account/alice account/bob", "--all", "--", *JOB]
 
 
 def sql(statement):

@@ -151,7 +151,8 @@ func observeSharingCommands(t *testing.T, v version, f *facts) {
 	}
 	r := run(t, v.ticket(t, s, "run", "pool", "--limit", "3", "--", "sh", "-c", "echo $TICKET_PLACE"))
 	f.add("ticket run --limit: $TICKET_PLACE", strconv.Quote(string(r.stdout)))
-	f.addResult("ticket acquire 'a b' --json", run(t, v.ticket(t, s, "acquire", "a b", "--json")))
+	f.add("ticket acquire 'c d'", run(t, v.ticket(t, s, "acquire", "c d")).end)
+	f.addResult("ticket acquire 'a b' --take 2 --json", run(t, v.ticket(t, s, "acquire", "a b", "--take", "2", "--json")))
 	f.add("ticket acquire b -n, while 'a b' is held", run(t, v.ticket(t, s, "acquire", "b", "-n")).end)
 }
 

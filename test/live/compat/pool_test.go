@@ -63,7 +63,7 @@ func observePoolFiles(t *testing.T, v version, f *facts) {
 	f.add("ticket run --pool, the command exits with 7", inPool("sh", "-c", "exit 7"))
 	f.add("ticket run --pool, inside a job of the same pool", inPool(v.program(t, "ticket"), "run", "--pool", file, "--", "true"))
 
-	run(t, v.ticket(t, s, "acquire", "gpu/0 gpu/1", "--lease", "1h"))
+	run(t, v.ticket(t, s, "acquire", "gpu/0 gpu/1", "--take", "2", "--lease", "1h"))
 	job("one device is free", file, nil)
 	job("-n, too few devices are free", file, nil, "-n", "--take", "2")
 	job("-n -E 9, too few devices are free", file, nil, "-n", "-E", "9", "--take", "2")

@@ -45,8 +45,6 @@ func Explain(err error) error { return WithReason(err, Diagnose(err)) }
 func Diagnose(err error) (reason string) {
 	response, _ := errors.AsType[api.ResponseError](err)
 	switch {
-	case errors.As(err, new(*client.WaitingPeriodError)): // it matches ErrTimeout, although nobody is known to hold the key
-		return ReasonUnreachable
 	case errors.Is(err, client.ErrTimeout) && !errors.Is(err, client.ErrUnknownOutcome):
 		return ReasonHeld // otherwise the holder may be our own unanswered attempt
 	case errors.Is(err, client.ErrSuperseded):

@@ -1,12 +1,10 @@
 package hold
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -16,9 +14,6 @@ import (
 	"ticketing/cmd/ticket/internal/output"
 	"ticketing/proto"
 )
-
-// nameCheckTimeout limits how long the question for a warning can delay an acquire.
-const nameCheckTimeout = time.Second
 
 // keyList is one key, or several with a space between each two.
 type keyList string
@@ -71,28 +66,6 @@ func (l keyList) hasSeveral() bool { return strings.Contains(string(l), " ") }
 // first is the key by which a server renews and releases all of them.
 func (l keyList) first() string { return l.sorted()[0] }
 
-// showSplit names several keys to a person, who may have meant one key with a space in it.
-func showSplit(o *output.Streams, l keyList) {
-	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.Quiet && !o.JSON {
-		o.Warnf("locking %d keys, because a space separates keys: %s; %s",
-			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"), input.AdviceForNames)
-	}
-}
-
-// warnIfHeldAsName warns if somebody holds the whole of l as one name, which its keys do not exclude. That is almost
-// surely a mistake, so even --quiet prints it. A job that means several keys stays silent, and cron sends no mail for it.
-func warnIfHeldAsName(ctx context.Context, o *output.Streams, c *client.Client, l keyList) {
-	if !l.hasSeveral() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, nameCheckTimeout)
-	defer cancel()
-	// The acquire goes ahead without an answer.
-	if found, err := c.Inspect(ctx, string(l)); err == nil && found.Holders > 0 {
-		o.Warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, input.AdviceForNames)
-	}
-}
-
 // explainNotHeld completes the error of a renewal or release, whose token may belong to the whole of l as one name.
 func (l keyList) explainNotHeld(err error) error {
 	if l.hasSeveral() && errors.Is(err, client.ErrNotHeld) {
@@ -122,5 +95,17 @@ func (f *KeyFlags) Run(out *output.Streams) error {
 	if err != nil {
 		return exit.Error{Code: exit.Usage, Err: err}
 	}
-	return out.Result(map[string]string{"key": key}, "%s\n", key)
+	return out.Result(map[string]string{"key": key}, "%s\n", shownKeys(out, key))
+}
+
+// shownKeys joins keys for standard output. A script gets them unchanged, but a terminal would obey their escapes.
+func shownKeys(out *output.Streams, keys ...string) string {
+	if !output.IsTerminal(out.Stdout) {
+		return strings.Join(keys, " ")
+	}
+	var shown []string
+	for _, key := range keys {
+		shown = append(shown, output.Printable(key))
+	}
+	return strings.Join(shown, " ")
 }

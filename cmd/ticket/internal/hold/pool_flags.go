@@ -31,6 +31,8 @@ func (f *RunFlags) checkWithPool(parsed *kong.Context) error {
 		return errors.New("--check is given more than once: join the commands with &&")
 	case f.Check != nil && strings.TrimSpace(*f.Check) == "":
 		return errors.New("--check is empty: is the variable that you gave it set?")
+	case f.All:
+		return errors.New("--pool cannot be combined with --all: say with --take how many devices the job needs")
 	case f.Shared || f.Limit != nil && *f.Limit != 1:
 		return errors.New("--pool cannot be combined with --shared or --limit: each device has one holder")
 	}

@@ -381,10 +381,10 @@ func TestAWaitingJobWarnsOnceOfAMistakeThatCameLater(t *testing.T) {
 	inLab(t, 2, nil, func(l *lab) {
 		held := l.occupy("0", "1")
 		job := l.start(labJob{})
-		l.save("0 N=0 TTY=/dev/ttyUSB0\n1 N=1 TTY=/dev/ttyUSB0")
+		l.save("0 N=0 # hot out\n1 N=1")
 		time.Sleep(time.Minute)
 		held.giveBack()
-		if l.wantToRun(job); len(job.warnings) != 1 || !strings.Contains(job.warnings[0], "share /dev/ttyUSB0") {
+		if l.wantToRun(job); len(job.warnings) != 1 || !strings.Contains(job.warnings[0], "jobs still get 0") {
 			l.Errorf("the warnings are %q", job.warnings)
 		}
 	})

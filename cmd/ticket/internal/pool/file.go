@@ -20,16 +20,12 @@ type File struct {
 // appendedOut matches a comment to which somebody has appended "out", perhaps with a further comment.
 var appendedOut = regexp.MustCompile(`(?i)\sout\s*(#|$)`)
 
-// Warnings names the probable mistakes. They are no errors, because a comment may say anything, and devices may share
-// a controller.
+// Warnings names the probable mistakes. They are no errors, because a comment may say anything.
 func (f *File) Warnings() (warnings []string) {
 	for _, d := range f.Devices {
 		if !d.Out && appendedOut.MatchString(d.Comment) {
 			warnings = append(warnings, fmt.Sprintf(`%s: line %d: jobs still get %s, because "out" counts only before the first #`, f.Path, d.Line, d.Key))
 		}
-	}
-	for _, shared := range f.Devices.sharedPaths() {
-		warnings = append(warnings, f.Path+": "+shared)
 	}
 	return warnings
 }
@@ -56,6 +52,9 @@ func (f *File) Read() error {
 		return fmt.Errorf("%s: a pool's file has at most %d bytes", f.Path, fileMaxBytes)
 	}
 	devices, err := parse(content)
+	if err == nil {
+		err = devices.checkPaths()
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}

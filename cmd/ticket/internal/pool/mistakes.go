@@ -1,42 +1,58 @@
 package pool
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-// sharedPaths describes each value under /dev/ that is on several lines, even in different variables.
+// checkPaths refuses a value under /dev/ that two jobs could get at once, even in different variables.
 // /dev/null is exempt, because it is the natural value for a device that lacks a port.
-func (ds Devices) sharedPaths() (descriptions []string) {
-	lines := map[string][]string{}
+func (ds Devices) checkPaths() error {
+	firstLine := map[string]int{}
 	for _, d := range ds {
-		for _, value := range slices.Compact(slices.Sorted(maps.Values(d.Variables))) {
-			if strings.HasPrefix(value, "/dev/") && value != os.DevNull {
-				lines[value] = append(lines[value], strconv.Itoa(d.Line))
+		if d.Out { // so that it can be replaced, or swap ports with another
+			continue
+		}
+		for _, path := range slices.Compact(slices.Sorted(maps.Values(d.Variables))) {
+			if !strings.HasPrefix(path, "/dev/") || path == os.DevNull {
+				continue
 			}
+			if line, isTaken := firstLine[path]; isTaken && !ds.share(path) {
+				return fmt.Errorf(`line %d: %s is on line %d too, so two jobs could use it at once: correct the path, `+
+					`or if they may, end one of the lines with "# shares %[2]s"`, d.Line, path, line)
+			}
+			firstLine[path] = d.Line
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(lines)) {
-		if len(lines[path]) > 1 {
-			descriptions = append(descriptions, fmt.Sprintf("lines %s share %s, so two jobs can use it at once", strings.Join(lines[path], ", "), path))
-		}
-	}
-	return descriptions
+	return nil
 }
 
-// IsFileWithVariables reports whether path is a valid pool file that has variables. Without those, any word is a pool,
-// such as the process id in a lock file.
+// share reports whether a comment says that jobs may use path together. The comment names the path, so that a copied
+// line allows nothing more. And unlike a new word, it can be in a file that the last release reads too.
+func (ds Devices) share(path string) bool {
+	return slices.ContainsFunc(ds, func(d Device) bool {
+		_, paths, _ := strings.Cut(" "+d.Comment, " shares ")
+		return strings.Contains(" "+paths+" ", " "+path+" ") || strings.Contains(" "+paths, " "+path+", ")
+	})
+}
+
+// IsFileWithVariables reports whether path is a pool file that has variables. Without those, any word is a pool,
+// such as the process id in a lock file. A script is none, although "make ENV=prod" is a valid line.
 func IsFileWithVariables(path string) bool {
 	// Opening a pipe can block, and opening a serial port can reset its board. Files in /proc, some of which block too,
 	// have the size 0.
 	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.Size() > fileMaxBytes || info.Mode()&0o111 != 0 {
 		return false
 	}
-	file := File{Path: path}
-	return file.Read() == nil && len(file.Devices.Variables()) > 0
+	content, err := os.ReadFile(path)
+	if err != nil || bytes.HasPrefix(content, []byte("#!")) {
+		return false
+	}
+	devices, err := parse(content)
+	return err == nil && len(devices.Variables()) > 0
 }

@@ -121,6 +121,7 @@ func lockFlags(line adapter.Command) []string {
 	if line.Take != nil {
 		add(true, "--take=%d", *line.Take)
 	}
+	add(line.Take == nil && len(line.Keys) > 1, "--all")
 	add(line.StopBeforeMS > 0, "--stop-before=%dms", line.StopBeforeMS)
 	add(line.Limit > 0, "--limit=%d", line.Limit)
 	add(line.Fixed, "--no-keep")

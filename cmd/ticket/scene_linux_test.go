@@ -39,6 +39,7 @@ func init() {
 //	plain     when a signal kills it
 //	slow      twenty lines after a stop signal
 //	stubborn  never
+//	parent    never; like a job runner, it has a stubborn child, and passes no signal on
 func work(manner string) {
 	note := func(event string) {
 		f, err := os.OpenFile("log", os.O_WRONLY|os.O_APPEND, 0)
@@ -52,12 +53,19 @@ func work(manner string) {
 	switch manner {
 	case "brief":
 		left = 10
-	case "slow", "stubborn":
+	case "slow", "stubborn", "parent":
 		for _, s := range forwardable() {
 			signal.Notify(signals, s)
 		}
 	}
-	note("start")
+	if manner == "parent" {
+		note("parent")
+		if exec.Command("work", "stubborn").Start() != nil {
+			os.Exit(1)
+		}
+	} else {
+		note("start")
+	}
 	for tick := time.Tick(10 * time.Millisecond); left != 0; left-- {
 		select {
 		case <-tick:
@@ -192,6 +200,30 @@ func (s *scene) awaitWork() {
 	count := func() int { return strings.Count(s.read("log"), "work\n") }
 	before := count()
 	require.Eventually(s.T, "the work continues", func() bool { return count() >= before+10 })
+}
+
+// signalsOf returns the signals that a worker has noted.
+func (s *scene) signalsOf(pid int) (events []string) {
+	for _, e := range s.entries("") {
+		if e.pid == pid && strings.HasPrefix(e.event, "signal-") {
+			events = append(events, e.event)
+		}
+	}
+	return events
+}
+
+// wantSignals waits for a worker to note these signals, and checks that it has had no others.
+func (s *scene) wantSignals(pid int, signals ...syscall.Signal) {
+	s.Helper()
+	var want []string
+	for _, sig := range signals {
+		want = append(want, got(sig))
+	}
+	require.Eventually(s.T, fmt.Sprint("the worker has had ", signals), func() bool { return len(s.signalsOf(pid)) >= len(want) })
+	s.awaitWork()
+	if have := s.signalsOf(pid); !slices.Equal(have, want) {
+		s.Errorf("the worker has had %v, want %v", have, want)
+	}
 }
 
 func (s *scene) wantCount(event string, want int) {

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,6 +39,90 @@ func TestAStoppedCommandHoldsTheLockUntilItsDescendantsExit(t *testing.T) {
 			s.wantEnd(first, c.end)
 			s.wantNoOverlap(next)
 			s.wantCount("done", 1+strings.Count(c.line, "slow"))
+		})
+	}
+}
+
+// As Celery and gunicorn do, the program lets its child work on. The child is stopped only when its parent has gone.
+func TestAProgramDecidesAboutItsChildren(t *testing.T) {
+	t.Parallel()
+	const hup, term, usr1 = syscall.SIGHUP, syscall.SIGTERM, syscall.SIGUSR1
+	for name, c := range map[string]struct {
+		command    string
+		send, want []syscall.Signal
+		scriptDies bool
+	}{
+		"alone":                    {`work parent`, []syscall.Signal{hup, usr1, term, term}, []syscall.Signal{hup, usr1, term, term}, false},
+		"under an inner ticket":    {`ticket run inner -- work parent`, []syscall.Signal{hup, term}, []syscall.Signal{hup, term}, false},
+		"in a script with a trap":  {`sh -c 'trap : HUP TERM; work parent; true'`, []syscall.Signal{hup, term}, []syscall.Signal{hup, term}, false},
+		"in a script":              {`sh -c 'work parent; true'`, []syscall.Signal{term}, []syscall.Signal{term}, true},
+		"in the script of another": {`sh -c './script; true'`, []syscall.Signal{term}, []syscall.Signal{term}, true},
+		"in a script that hung up": {`./script`, []syscall.Signal{hup}, []syscall.Signal{hup, term}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t)
+			s.must(os.WriteFile(s.path("script"), []byte("#!/bin/sh\nwork parent\ntrue\n"), 0o700))
+			first := s.start("ticket run k -- " + c.command + " 2>errors")
+			parent, child := s.await("parent").pid, s.await("start").pid
+			for i, sig := range c.send {
+				s.must(first.Process.Signal(sig))
+				require.Eventually(t, "the signal has arrived", func() bool { return len(s.signalsOf(parent)) > i })
+			}
+			if c.scriptDies {
+				s.awaitText("errors", "the command has ended")
+			}
+			s.wantSignals(parent, c.want...)
+			s.wantSignals(child)
+			s.must(syscall.Kill(parent, syscall.SIGKILL))
+			s.wantSignals(child, term)
+			wantCode(t, s.command("ticket acquire k -n"), 75)
+			s.must(syscall.Kill(child, syscall.SIGKILL))
+			s.awaitExit(first.Process.Pid)
+			wantFree(t, ticket(t, s.server))
+		})
+	}
+}
+
+func TestAKilledTicketStopsAllThatHaveNotHadSIGTERM(t *testing.T) {
+	s := newScene(t)
+	first := s.start("ticket run k -- work parent")
+	parent, child := s.await("parent").pid, s.await("start").pid
+	s.must(first.Process.Signal(syscall.SIGTERM))
+	s.wantSignals(parent, syscall.SIGTERM)
+	s.must(first.Process.Kill())
+	s.wantSignals(child, syscall.SIGTERM)
+	s.wantSignals(parent, syscall.SIGTERM)
+}
+
+// The first step never ends by itself, and the second must not start.
+func TestACancelledScriptStopsAtOnce(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "bash")
+	need.Program(t, "make")
+	const steps = "work plain; work brief"
+	for name, command := range map[string]string{
+		"script":             `sh -c '` + steps + `'`,
+		"script with a trap": `bash -c 'trap "exit 1" INT TERM; ` + steps + `'`,
+		"make":               `make -s`,
+		"make in a script":   `sh -c 'make -s; work brief'`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t)
+			s.must(os.WriteFile(s.path("Makefile"), []byte("all:\n\t"+steps+"\n\twork brief\n"), 0o600))
+			for sender, cancel := range map[string]func(ticket int) error{
+				"docker stop":       func(ticket int) error { return syscall.Kill(ticket, syscall.SIGTERM) },
+				"timeout or GitLab": func(ticket int) error { return syscall.Kill(-ticket, syscall.SIGTERM) },
+				"GitHub":            func(ticket int) error { return syscall.Kill(ticket, syscall.SIGINT) },
+			} {
+				s.must(os.Truncate(s.path("log"), 0))
+				job := s.start("ticket run k -- " + command)
+				worker := s.await("start").pid
+				s.must(cancel(job.Process.Pid))
+				s.awaitExit(job.Process.Pid)
+				if started := len(s.entries("start")); started != 1 || !exited(worker) {
+					t.Errorf("%s: %d steps have started, and the first has ended: %v", sender, started, exited(worker))
+				}
+			}
 		})
 	}
 }
@@ -163,16 +249,25 @@ func TestACommandThatEndsInTimeSucceedsWhileTicketIsStopped(t *testing.T) {
 	s.wantEnd(first, "exit status 0")
 }
 
-func TestTheLockIsNotReleasedIfTheGuardDies(t *testing.T) {
-	s := newScene(t)
-	first := s.start("ticket run k -- work stubborn")
-	worker := s.await("start").pid
-	s.must(first.Process.Signal(syscall.SIGUSR1))
-	s.await(got(syscall.SIGUSR1)) // so ticket knows that the command has started
-	s.must(syscall.Kill(s.ancestor(worker, "lock-guard"), syscall.SIGKILL))
-	s.wantEnd(first, "exit status 76")
-	s.awaitExit(worker)
-	s.wantEnd(s.start("ticket acquire k --wait=0s"), "exit status 75")
+// The bystander is ticket's child too, like the tee of a script that has run exec >(tee log) before exec ticket.
+func TestTicketEndsTheWorkIfTheGuardDies(t *testing.T) {
+	t.Parallel()
+	for name, wrapper := range map[string]string{"sh": "", "setsid": "setsid", "timeout": "timeout 1000"} {
+		t.Run(name, func(t *testing.T) {
+			need.Program(t, name)
+			s := newScene(t)
+			first := s.start(`sh -c 'TICKET_TOKEN=0 work plain & exec ticket run k -- sh -c "` + wrapper + ` work stubborn; true"'`)
+			require.Eventually(t, "both have started", func() bool { return len(s.entries("start")) == 2 })
+			worker := slices.MaxFunc(s.entries("start"), func(a, b entry) int { return cmp.Compare(a.token, b.token) }).pid
+			s.must(syscall.Kill(s.ancestor(worker, "lock-guard"), syscall.SIGKILL))
+			s.wantEnd(first, "exit status 76")
+			if !exited(worker) {
+				t.Error("the work has outlived ticket")
+			}
+			s.awaitWork()
+			s.wantEnd(s.start("ticket acquire k --wait=0s"), "exit status 75")
+		})
+	}
 }
 
 func TestEverySignalIsForwardedOnce(t *testing.T) {

@@ -5,7 +5,7 @@
 //	        └─ lock-witness (only in the foreground of a terminal)
 //
 // Both helpers are this program under another name; see Main. The guard enforces
-// the deadline and delivers signals. The witness stands in the command's process
+// the deadline and delivers signals. If it dies, ticket adopts its children and kills them. The witness stands in the command's process
 // group and reports the signals that the group receives.
 //
 // machine.go makes the guard's decisions, guard.go carries them out, and job.go is

@@ -9,6 +9,17 @@ import (
 	"syscall"
 )
 
+// Leftovers says what becomes of the descendants of a command that exits by itself. The values are arguments of the
+// guard. The plan has no room for them, because the last release shares its layout.
+type Leftovers string
+
+// The processes that are ended are named through Job.Warn.
+const (
+	KeepLeftovers   Leftovers = ""
+	EndLeftovers    Leftovers = "--end-leftovers"
+	EndAfterFailure Leftovers = "--end-after-failure" // only those in its session, and not after the exit code 0
+)
+
 // leftovers names the processes of a family that are still there. It is never empty.
 type leftovers struct {
 	own     []string
@@ -17,7 +28,7 @@ type leftovers struct {
 
 // reportLeftovers tells ticket once for each kind what describe says about the processes that are still there.
 func (g *guard) reportLeftovers(k kind, due bool, describe func(leftovers) string) {
-	if !due || g.empty || g.reported[k] {
+	if !due || g.empty || g.onlyDaemons || g.reported[k] {
 		return
 	}
 	g.reported[k] = true
@@ -27,7 +38,7 @@ func (g *guard) reportLeftovers(k kind, due bool, describe func(leftovers) strin
 }
 
 func (f family) leftovers() (l leftovers) {
-	living := slices.DeleteFunc(descendants(), func(p process) bool { return p.dead })
+	living := slices.DeleteFunc(descendants(), func(p process) bool { return p.dead || f.disregards(p) })
 	for _, p := range living {
 		l.add(p.pid, nameOf(p.pid))
 	}

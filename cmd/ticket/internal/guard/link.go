@@ -64,7 +64,7 @@ const (
 	msgLease      // of that renewal
 	msgStopBefore // for that lease
 
-	// From a guard with endLeftoversArg. The value is the size of a text that follows, which names processes.
+	// From a guard that ends leftovers. The value is the size of a text that follows, which names processes.
 	msgEnding
 	msgAwaiting
 

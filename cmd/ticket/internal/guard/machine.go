@@ -30,11 +30,12 @@ const (
 type target int
 
 const (
-	everyone     target = iota
-	insideGroup         // the command's process group
-	outsideGroup        // all other groups
-	unaware             // those that ignore the stop signal or did not get it
-	unsuspended         // those that were not suspended with the command
+	everyone        target = iota // for SIGTERM, those that have not had it
+	insideGroup                   // the command's process group
+	inCharge                      // see family.inCharge
+	inChargeOutside               // those of them that are not in the command's group, which has had the signal
+	unaware                       // those of them that have not had SIGTERM, and are not handling SIGINT or SIGQUIT
+	unsuspended                   // those that were not suspended with the command
 )
 
 // action is a signal to send.
@@ -63,20 +64,23 @@ type sighting struct {
 // through its methods, and step returns what to do. Times are readings of Now.
 type machine struct {
 	settings
-	endLeftovers bool          // see Job.EndLeftovers
-	timeLimit    time.Duration // when Job.TimeLimit is reached, or never
+	leftovers Leftovers
+	timeLimit time.Duration // when Job.TimeLimit is reached, or never
 
 	limit     time.Duration // an end that renewals do not move, or never
 	graceEnd  time.Duration // of resumeGrace, once granted
-	settled   time.Duration // when a signal that ended the command has been seen, or leftoverGrace is over
+	exitTime  time.Duration
 	stuckTime time.Duration // killGrace after everyone's first SIGKILL, or never
 	sightings []sighting
 
-	suspended bool
-	exited    bool
-	empty     bool           // the command and all its descendants have exited
-	diedOf    syscall.Signal // 0 if the command exited normally
-	stop      syscall.Signal // the latest stop signal
+	suspended   bool
+	exited      bool
+	failed      bool           // the command's exit code is not 0
+	empty       bool           // the command and all its descendants have exited
+	onlyDaemons bool           // all that are left have left the command's session, while sparesDaemons
+	collected   bool           // a child of the guard has exited since drain, and may have left orphans
+	diedOf      syscall.Signal // 0 if the command exited normally
+	stop        syscall.Signal // the latest stop signal
 
 	revoked    bool // the lock is lost, or no process is left to renew it
 	abandoned  bool // ticket is dead
@@ -102,6 +106,9 @@ func (m *machine) revoke(now time.Duration) {
 func (m *machine) abandon() { m.revoked, m.abandoned = true, true }
 
 func (m *machine) see(now time.Duration, s syscall.Signal, by observers) {
+	if by == byWitness && m.Placement != sharedGroup && s == syscall.SIGTERM && m.draining {
+		return // the guard's own signal to the leftovers is no request to stop
+	}
 	if IsStop(s) {
 		m.stop = s
 	}
@@ -122,18 +129,30 @@ func (m *machine) resume(now time.Duration) {
 	m.suspended = false
 }
 
-func (m *machine) exit(now time.Duration, diedOf syscall.Signal) {
+func (m *machine) exit(now time.Duration, diedOf syscall.Signal, failed bool) {
 	m.resume(now) // wait reports only the latest change
 	// After a pause of the whole machine, the exit can be the first thing that the guard sees.
 	// The command may have worked beyond the deadline, and nobody can tell that it has not.
 	m.lost = m.lost || now >= m.Deadline
-	m.exited, m.diedOf, m.settled = true, diedOf, now+signalWindow
-	if m.endLeftovers && m.exitedByItself() {
-		m.settled = now + leftoverGrace
-	}
+	m.exited, m.exitTime, m.diedOf, m.failed = true, now, diedOf, failed
 }
 
 func (m *machine) exitedByItself() bool { return m.exited && m.stop == 0 && m.diedOf == 0 && !m.lost }
+
+// sparesDaemons reports whether the leftovers are ended only because the command has failed.
+func (m *machine) sparesDaemons() bool {
+	return m.leftovers == EndAfterFailure && m.failed && m.exitedByItself()
+}
+
+func (m *machine) endsLeftovers() bool { return m.leftovers == EndLeftovers || m.sparesDaemons() }
+
+// drainTime is when a signal that ended the command has been seen, or leftoverGrace is over.
+func (m *machine) drainTime() time.Duration {
+	if m.exitedByItself() {
+		return m.exitTime + leftoverGrace
+	}
+	return m.exitTime + signalWindow
+}
 
 // killed reports whether everyone has had SIGKILL.
 func (m *machine) killed() bool { return m.stuckTime != never }
@@ -153,14 +172,14 @@ func (m *machine) step(now time.Duration) (due []action) {
 		m.sightings = m.sightings[1:]
 	}
 	undecided := slices.ContainsFunc(m.sightings, func(g sighting) bool { return IsStop(g.signal) })
-	if m.empty || m.exitedByItself() && !m.endLeftovers {
-		m.done = !undecided && (m.empty || now >= m.settled)
+	if m.empty || m.exitedByItself() && (!m.endsLeftovers() || m.onlyDaemons) {
+		m.done = !undecided && (m.empty || now >= m.exitTime+signalWindow)
 		return due
 	}
 	m.stuck = now >= m.stuckTime
 	// Without a time limit the guard waits on, because the survivor may still use what the lock protects.
 	m.done = m.stuck && m.timeLimit != never
-	if m.exited && !m.draining && !undecided && now >= m.settled {
+	if m.exited && (!m.draining || m.collected) && !undecided && now >= m.drainTime() {
 		due = append(due, m.drain(now)...)
 	}
 	return append(due, m.enforce(now)...)
@@ -174,33 +193,34 @@ func (m *machine) forward(g sighting) []action {
 		m.gotSIGINT = true
 	}
 	term := g.signal == syscall.SIGTERM
-	m.terminated = m.terminated || term
+	m.terminated = m.terminated || term && broadcast
 	switch {
 	case m.empty, broadcast, witnessed && !term:
 		return nil
 	case witnessed:
-		return []action{{g.signal, outsideGroup}}
-	case term:
-		return []action{{g.signal, everyone}}
+		return []action{{g.signal, inChargeOutside}}
+	case goesToGroup(g.signal):
+		return []action{{g.signal, insideGroup}}
 	}
-	return []action{{g.signal, insideGroup}}
+	return []action{{g.signal, inCharge}}
 }
 
 // drain gives the survivors of the command one lease to exit. Those that are
-// already handling a stop signal are not disturbed by a second one.
+// already handling a stop signal are not disturbed by a second one, and nor are their children
+// while they live. So it is repeated for each generation of orphans.
 func (m *machine) drain(now time.Duration) []action {
-	m.draining, m.limit = true, min(m.limit, now+m.Lease)
+	m.draining, m.collected, m.limit = true, false, min(m.limit, now+m.Lease)
 	if m.diedOf == syscall.SIGINT {
 		m.stop = m.diedOf // Ctrl-C, even if there was no witness
 	}
-	if m.stop == 0 || m.terminated {
-		return m.terminate()
+	if m.terminated {
+		return nil
 	}
 	return []action{{syscall.SIGTERM, unaware}}
 }
 
 func (m *machine) terminate() []action {
-	if m.terminated {
+	if m.terminated || m.killed() {
 		return nil
 	}
 	m.terminated = true
@@ -236,7 +256,7 @@ func (m *machine) wake(now time.Duration) time.Duration {
 	if m.stuck || m.suspended && now >= m.killTime() {
 		next = now + time.Second // this may last for days, and each step lists all processes
 	}
-	for _, t := range []time.Duration{m.termTime(), m.killTime(), m.settled, m.timeLimit, m.stuckTime} {
+	for _, t := range []time.Duration{m.termTime(), m.killTime(), m.exitTime + signalWindow, m.drainTime(), m.timeLimit, m.stuckTime} {
 		if t > now {
 			next = min(next, t)
 		}

@@ -22,7 +22,7 @@ func play(m *machine, script string) string {
 		for ; now < end && !m.done; now = min(m.wake(now), end) {
 			for _, a := range m.step(now) {
 				if a != last || a.signal != syscall.SIGKILL {
-					to := []string{"all", "group", "outside", "unaware", "unsuspended"}[a.to]
+					to := []string{"all", "group", "in charge", "outside", "unaware", "unsuspended"}[a.to]
 					trace = append(trace, fmt.Sprint(now.Milliseconds(), " ", unix.SignalName(a.signal)[3:], " ", to))
 				}
 				last = a
@@ -42,7 +42,7 @@ func play(m *machine, script string) string {
 		runUntil(ms * time.Millisecond)
 		s := unix.SignalNum("SIG" + name)
 		map[string]func(){
-			"pause":   func() { now += time.Minute; m.exit(now, 0) }, // the command exits before the guard runs again
+			"pause":   func() { now += time.Minute; m.exit(now, 0, false) }, // the command exits before the guard runs again
 			"renew":   func() { m.renew(now + m.Lease) },
 			"revoke":  func() { m.revoke(now) },
 			"abandon": m.abandon,
@@ -51,7 +51,10 @@ func play(m *machine, script string) string {
 			"witness": func() { m.see(now, s, byWitness) },
 			"suspend": func() { m.suspended = true },
 			"resume":  func() { m.resume(now) },
-			"exit":    func() { m.exit(now, s) },
+			"exit":    func() { m.exit(now, s, false) },
+			"fail":    func() { m.exit(now, 0, true) },
+			"collect": func() { m.collected = true },
+			"daemons": func() { m.onlyDaemons = true },
 			"empty":   func() { m.empty = true },
 			"sleep":   func() { now += time.Minute },
 			"wait":    func() {},
@@ -104,9 +107,11 @@ func TestTheEndOfTheCommand(t *testing.T) {
 	playAll(t, foregroundGroup, map[string][2]string{
 		"no waiting":             {"5 exit, 5 empty", "5 done"},
 		"daemon":                 {"5 exit", "35 done"},
-		"daemon after SIGUSR1":   {"0 ticket USR1, 100 exit", "30 USR1 group, 130 done"},
-		"slow child":             {"0 ticket TERM, 31 exit TERM, 3000 empty", "30 TERM all, 3000 done"},
-		"killed shell":           {"0 exit KILL, 3000 empty", "30 TERM all, 3000 done"},
+		"daemon after SIGUSR1":   {"0 ticket USR1, 100 exit", "30 USR1 in charge, 130 done"},
+		"slow child":             {"0 ticket TERM, 31 exit TERM, 3000 empty", "30 TERM in charge, 61 TERM unaware, 3000 done"},
+		"killed shell":           {"0 exit KILL, 3000 empty", "30 TERM unaware, 3000 done"},
+		"orphans of orphans":     {"0 exit KILL, 2000 collect, 3000 empty", "30 TERM unaware, 2000 TERM unaware, 3000 done"},
+		"lost while stopping":    {"0 ticket TERM, 1000 revoke", "30 TERM in charge, 1000 TERM all"},
 		"Ctrl-C seen after exit": {"0 exit, 10 witness INT, 3000 empty", "30 TERM unaware, 3000 done"},
 		"handled Ctrl-C":         {"0 witness INT, 10000 renew, 20000 renew, 30000 wait", ""},
 		"stubborn child":         {"0 exit INT, 10000 renew, 20000 empty", "30 TERM unaware, 15030 TERM all, 19980 KILL all, 20000 done"},
@@ -117,18 +122,40 @@ func TestEndingLeftovers(t *testing.T) {
 	for name, c := range map[string][2]string{
 		"none":                     {"5 exit, 5 empty", "5 done"},
 		"tee":                      {"0 exit, 400 empty", "400 done"},
-		"daemon":                   {"0 exit, 600 empty", "500 TERM all, 600 done"},
-		"stubborn daemon":          {"0 exit, 10000 renew, 20500 empty", "500 TERM all, 20450 KILL all, 20500 done"},
+		"daemon":                   {"0 exit, 600 empty", "500 TERM unaware, 600 done"},
+		"stubborn daemon":          {"0 exit, 10000 renew, 20500 empty", "500 TERM unaware, 15500 TERM all, 20450 KILL all, 20500 done"},
 		"no renewal":               {"14900 exit, 20000 empty", "15000 TERM all, 19950 KILL all, 20000 done"},
-		"forced release":           {"0 exit, 1000 revoke, 6000 empty", "500 TERM all, 5950 KILL all, 6000 done"},
+		"forced release":           {"0 exit, 1000 revoke, 6000 empty", "500 TERM unaware, 1000 TERM all, 5950 KILL all, 6000 done"},
 		"lost before the exit":     {"15001 exit, 16000 empty", "15000 TERM all, 16000 lost"},
-		"killed shell":             {"0 exit KILL, 3000 empty", "30 TERM all, 3000 done"},
-		"cancelled after the exit": {"0 exit, 100 ticket TERM, 3000 empty", "130 TERM all, 3000 done"},
+		"killed shell":             {"0 exit KILL, 3000 empty", "30 TERM unaware, 3000 done"},
+		"cancelled after the exit": {"0 exit, 100 ticket TERM, 3000 empty", "130 TERM in charge, 130 TERM unaware, 3000 done"},
 	} {
 		m := testMachine(backgroundGroup)
-		m.endLeftovers = true
+		m.leftovers = EndLeftovers
 		if got := play(m, c[0]); got != c[1] {
 			t.Errorf("%s: %s\n got %s\nwant %s", name, c[0], got, c[1])
+		}
+	}
+}
+
+func TestOnlyAFailureEndsLeftoversByDefault(t *testing.T) {
+	for name, c := range map[string]struct {
+		script, want string
+		spares       bool
+	}{
+		"success":            {"0 exit", "30 done", false},
+		"none":               {"5 fail, 5 empty", "5 done", true},
+		"only a daemon":      {"0 fail, 0 daemons", "30 done", true},
+		"job":                {"0 fail, 600 daemons", "500 TERM unaware, 600 done", true},
+		"the guard's echo":   {"0 fail, 501 witness TERM, 600 daemons", "500 TERM unaware, 600 done", true},
+		"no renewal":         {"0 fail, 20000 empty", "500 TERM unaware, 15000 TERM all, 19950 KILL all, 20000 done", true},
+		"Ctrl-C seen later":  {"0 fail, 0 daemons, 10 witness INT, 600 empty", "30 TERM unaware, 600 done", false},
+		"lost before it did": {"15001 fail, 16000 empty", "15000 TERM all, 16000 lost", false},
+	} {
+		m := testMachine(foregroundGroup)
+		m.leftovers = EndAfterFailure
+		if got := play(m, c.script); got != c.want || m.sparesDaemons() != c.spares {
+			t.Errorf("%s: %s\n got %s\nwant %s\ndaemons are spared: %v", name, c.script, got, c.want, m.sparesDaemons())
 		}
 	}
 }
@@ -140,10 +167,10 @@ func TestAJobWithATimeLimitAlwaysEnds(t *testing.T) {
 		"in time":              {"9999 exit, 9999 empty", "9999 done"},
 		"killed":               {"10001 exit KILL, 10001 empty", "10000 KILL all, 10001 done"},
 		"slow to die":          {"14999 exit KILL, 14999 empty", "10000 KILL all, 14999 done"},
-		"leftover is killed":   {"0 exit, 10001 empty", "500 TERM all, 10000 KILL all, 10001 done"},
+		"leftover is killed":   {"0 exit, 10001 empty", "500 TERM unaware, 10000 KILL all, 10001 done"},
 		"the command is stuck": {"9000 renew, 60000 wait", atTheLimit + "done"},
-		"a leftover is stuck":  {"0 exit, 60000 wait", "500 TERM all, " + atTheLimit + "done"},
-		"asked to stop":        {"0 ticket TERM, 9000 renew, 60000 wait", "30 TERM all, " + atTheLimit + "done"},
+		"a leftover is stuck":  {"0 exit, 60000 wait", "500 TERM unaware, " + atTheLimit + "done"},
+		"asked to stop":        {"0 ticket TERM, 9000 renew, 60000 wait", "30 TERM in charge, " + atTheLimit + "done"},
 		"suspended":            {"1 suspend, 9000 renew, 60000 wait", atTheLimit + "done"},
 		"ticket dies":          {"7 abandon, 60000 wait", "7 TERM all, " + atTheLimit + "lost"},
 		"lost":                 {"0 revoke, 60000 wait", "0 TERM all, 4950 KILL all, 9950 stuck, 9950 lost"},
@@ -151,7 +178,7 @@ func TestAJobWithATimeLimitAlwaysEnds(t *testing.T) {
 		"continued too late":   {"0 suspend, 0 revoke, 9000 resume, 60000 wait", "0 TERM all, 4950 KILL unsuspended, " + atTheLimit + "lost"},
 	} {
 		m := testMachine(backgroundGroup)
-		m.endLeftovers, m.timeLimit = true, 10*time.Second
+		m.leftovers, m.timeLimit = EndLeftovers, 10*time.Second
 		if got := play(m, c[0]); got != c[1] {
 			t.Errorf("%s: %s\n got %s\nwant %s", name, c[0], got, c[1])
 		}
@@ -161,8 +188,8 @@ func TestAJobWithATimeLimitAlwaysEnds(t *testing.T) {
 func TestALeftoverThatCannotBeEndedKeepsTheLock(t *testing.T) {
 	const script = "0 exit, 10000 renew, 20000 renew, 30000 renew"
 	m := testMachine(backgroundGroup)
-	m.endLeftovers = true
-	if got := play(m, script); got != "500 TERM all, 20450 KILL all, 25450 stuck" || m.lost {
+	m.leftovers = EndLeftovers
+	if got := play(m, script); got != "500 TERM unaware, 15500 TERM all, 20450 KILL all, 25450 stuck" || m.lost {
 		t.Errorf("got %s, lost: %v", got, m.lost)
 	}
 	const now = 31 * time.Second
@@ -177,18 +204,19 @@ func TestALeftoverThatCannotBeEndedKeepsTheLock(t *testing.T) {
 
 func TestSignalsArriveOnce(t *testing.T) {
 	playAll(t, sharedGroup, map[string][2]string{
-		"kill":          {"0 ticket INT", "30 INT group"},
-		"twice":         {"0 ticket INT, 31 ticket INT", "30 INT group, 61 INT group"},
-		"in order":      {"0 ticket USR2, 0 ticket HUP", "30 USR2 group, 30 HUP group"},
-		"Ctrl-C":        {"0 ticket INT, 29 witness INT", ""},
-		"witness first": {"0 witness INT, 29 ticket INT", ""},
-		"other signal":  {"0 ticket INT, 1 witness WINCH", "30 INT group"},
-		"timeout":       {"0 ticket TERM, 1 ticket TERM, 1 witness TERM", "30 TERM outside"},
-		"systemd":       {"0 ticket TERM, 1 guard TERM, 1 exit TERM, 2 witness TERM", ""},
-		"kill $PPID":    {"0 guard HUP", "30 HUP group"},
+		"kill":             {"0 ticket INT", "30 INT group"},
+		"quit and suspend": {"0 ticket QUIT, 0 ticket TSTP, 0 ticket CONT", "30 QUIT group, 30 TSTP group, 30 CONT group"},
+		"twice":            {"0 ticket INT, 31 ticket INT", "30 INT group, 61 INT group"},
+		"in order":         {"0 ticket USR2, 0 ticket HUP", "30 USR2 in charge, 30 HUP in charge"},
+		"Ctrl-C":           {"0 ticket INT, 29 witness INT", ""},
+		"witness first":    {"0 witness INT, 29 ticket INT", ""},
+		"other signal":     {"0 ticket INT, 1 witness WINCH", "30 INT group"},
+		"timeout":          {"0 ticket TERM, 1 ticket TERM, 1 witness TERM", "30 TERM outside"},
+		"systemd":          {"0 ticket TERM, 1 guard TERM, 1 exit TERM, 2 witness TERM", ""},
+		"kill $PPID":       {"0 guard HUP", "30 HUP in charge"},
 	})
 	playAll(t, foregroundGroup, map[string][2]string{
-		"echo": {"0 ticket HUP, 31 witness HUP, 32 ticket HUP", "30 HUP group, 62 HUP group"},
+		"echo": {"0 ticket HUP, 31 witness HUP, 32 ticket HUP", "30 HUP in charge, 62 HUP in charge"},
 	})
 }
 

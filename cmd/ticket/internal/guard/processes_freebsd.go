@@ -6,10 +6,12 @@ import (
 	"os"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // Limits tells users what supervision cannot do on this system.
-const Limits = "Processes of another user (sudo) cannot be stopped. On FreeBSD supervision is untested, real-time signals are not forwarded, and time during which the machine sleeps may not be counted."
+const Limits = "Processes of another user (sudo) cannot be stopped. On FreeBSD supervision is untested, signals go to the whole process group of COMMAND, real-time signals are not forwarded, and time during which the machine sleeps may not be counted."
 
 const hasSubreaper = true
 
@@ -59,7 +61,8 @@ func descendants() (found []process) {
 			break
 		}
 		if group, err := syscall.Getpgid(int(info.pid)); err == nil {
-			found = append(found, process{pid: int(info.pid), group: group})
+			session, _ := unix.Getsid(int(info.pid))
+			found = append(found, process{pid: int(info.pid), group: group, session: session})
 		}
 	}
 	return found

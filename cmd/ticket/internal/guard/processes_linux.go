@@ -2,6 +2,7 @@ package guard
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,14 +58,29 @@ func descendants() []process {
 	}
 	found := children[os.Getpid()]
 	for i := 0; i < len(found); i++ {
-		found = append(found, children[found[i].pid]...)
+		if own := children[found[i].pid]; len(own) > 0 {
+			// The name in stat is that of the script, and reading cmdline blocks if the process hangs in a driver.
+			program, _ := os.Readlink("/proc/" + strconv.Itoa(found[i].pid) + "/exe")
+			found[i].shell = isShell(program)
+			found = append(found, own...)
+		}
 	}
 	return found
 }
 
+// isShell also knows paths such as /bin/zsh-5.9, /bin/ksh93 and that of a file which an upgrade has replaced.
+func isShell(program string) bool {
+	name, _, _ := strings.Cut(filepath.Base(strings.TrimSuffix(program, " (deleted)")), ".")
+	switch strings.TrimRight(strings.TrimSuffix(name, "-static"), "-0123456789") {
+	case "sh", "ash", "bash", "dash", "busybox", "ksh", "lksh", "mksh", "oksh", "posh", "yash", "zsh", "fish", "csh", "bsd-csh", "tcsh":
+		return true
+	}
+	return false
+}
+
 // parseStat counts fields from the end of the name, which may contain anything.
 func parseStat(pid int, stat string) (p process, ok bool) {
-	const state, parent, group, threads, ignored = 0, 1, 2, 17, 30
+	const state, parent, group, session, threads, ignored = 0, 1, 2, 3, 17, 30
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	if len(fields) <= ignored {
 		return p, false
@@ -74,6 +90,7 @@ func parseStat(pid int, stat string) (p process, ok bool) {
 	p.dead = fields[state] == "Z" && fields[threads] == "1"
 	p.parent, _ = strconv.Atoi(fields[parent])
 	p.group, _ = strconv.Atoi(fields[group])
+	p.session, _ = strconv.Atoi(fields[session])
 	p.ignored, _ = strconv.ParseUint(fields[ignored], 10, 64)
 	return p, true
 }

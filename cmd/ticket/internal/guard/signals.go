@@ -14,6 +14,12 @@ func IsStop(s os.Signal) bool {
 	return s == syscall.SIGHUP || s == syscall.SIGINT || s == syscall.SIGQUIT || s == syscall.SIGTERM
 }
 
+// goesToGroup reports whether s is forwarded to the command's whole process group, as a terminal would send it.
+// CI systems cancel a job with SIGINT, and expect it to work like Ctrl-C.
+func goesToGroup(s syscall.Signal) bool {
+	return s == syscall.SIGINT || s == syscall.SIGQUIT || s == syscall.SIGTSTP || s == syscall.SIGCONT
+}
+
 // catchForwarded subscribes to the signals that are forwarded wherever the command
 // runs. Ignored ones (nohup) stay ignored.
 func catchForwarded(c chan<- os.Signal) {

@@ -40,7 +40,7 @@ func startCheck(t *testing.T, script string, lease, limit time.Duration) *check 
 		Path: "/bin/sh", Args: []string{"sh", "-c", `cd "$0"; exec >/dev/null 2>&1; ` + script, c.dir},
 		Lock: keptLock{lease}, StopBefore: func(time.Duration) time.Duration { return 0 },
 		Signals: make(chan os.Signal, SignalBuffer), Warn: func(string) {},
-		EndLeftovers: true, Background: true, TimeLimit: limit,
+		Leftovers: EndLeftovers, Background: true, TimeLimit: limit,
 	}
 	go func() {
 		result, err := c.job.Run()

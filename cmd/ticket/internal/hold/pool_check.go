@@ -86,7 +86,7 @@ func (c deviceCheck) run(ctx context.Context, d pool.Device) (failure *checkFail
 	job := guard.Job{
 		Path: "/bin/sh", Args: []string{"sh", "-c", "exec </dev/null >&2; " + *c.flags.Check},
 		Lock: c.lock, StopBefore: c.stopBefore, Signals: forwarded,
-		EndLeftovers: c.flags.endsLeftovers(), Background: true, TimeLimit: c.limit,
+		Leftovers: c.flags.leftovers(), Background: true, TimeLimit: c.limit,
 		Warn: func(text string) { c.warn("--check of " + d.Key + ": " + text) },
 	}
 	result, err := job.Run()

@@ -31,7 +31,7 @@ class Acquisition extends Queueing {
   constructor(
     pool: Pool,
     wish: Wish,
-    private readonly resolve: (lease: Lease) => void,
+    private resolve: (lease: Lease | Promise<Lease>) => void,
     reject: (reason: unknown) => void,
   ) {
     super(pool, wish, reject);
@@ -73,6 +73,18 @@ class Acquisition extends Queueing {
     } else {
       this.aborted(error);
     }
+  }
+
+  /** Resolves the caller's promise with one of its own, which calls `visit` and then stands for the rest of the call. */
+  fromCaller(visit: () => void): void {
+    const { resolve } = this;
+    const rest = new Promise<Lease>((resolveRest, rejectRest) => {
+      this.resolve = resolveRest;
+      this.reject = rejectRest;
+    });
+    // The caller's promise begins to follow this one a microtask later.
+    resolve(Promise.resolve().then().then(visit).then(() => rest));
+    rest.catch(() => undefined); // `visit` may reject it before anything follows it
   }
 
   protected giveBackGrant(): void {

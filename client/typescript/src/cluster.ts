@@ -83,6 +83,10 @@ export class Cluster {
     return Math.max(...this.servers.map((server) => server.lookupAwaitedUntil));
   }
 
+  get awaitsFirstLookup(): boolean {
+    return this.servers.some(({ endpoints, lookupBeganAt }) => endpoints.length === 0 && lookupBeganAt !== undefined);
+  }
+
   /** Returns undefined if the process lacks the means for a socket. */
   dial(endpoint: Endpoint): Connection | undefined {
     try {

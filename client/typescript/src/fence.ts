@@ -3,6 +3,7 @@
 import { types } from "node:util";
 import { FencedOffError } from "./errors.js";
 import type { Held } from "./held.js";
+import { refuseLazyResult } from "./lazy.js";
 import type { Receipt } from "./receipt.js";
 
 const STALE_TOKEN = "TK001";
@@ -57,7 +58,7 @@ export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held | R
 /**
  * Runs `work` in a fenced transaction on a client of the pool, and returns its result only if that transaction was committed. After a
  * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does,
- * and with `TypeError` if the work returns a generator, whose body would run after the commit. If the database closes the connection
+ * and with `TypeError` if the work returns a generator or an Observable, which would run after the commit. If the database closes the connection
  * between two queries, it rejects with the database's error.
  */
 export function fenced<Db extends PgPoolClient, Result>(
@@ -98,9 +99,7 @@ async function commit<Db extends PgClient>(db: Db, held: Held | Receipt, work: (
   await claim(db, held);
   const began = await transactionId(db);
   const result = await work(db);
-  if (types.isGeneratorObject(result)) {
-    throw new TypeError("the fence would not cover the generator that the work has returned: run the loop over it inside the work");
-  }
+  refuseLazyResult(result, "commit");
   if ((await transactionId(db)) !== began) {
     throw new Error("the work has ended the fenced transaction");
   }

@@ -1,8 +1,8 @@
 // The secrets folder that `ticketd certs` makes.
 
-import { lstatSync, readFileSync, statSync } from "node:fs";
+import { lstatSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { withoutComments } from "./credentials.js";
+import { readText } from "./credentials.js";
 import { asError } from "./errors.js";
 import type { ClientOptions } from "./options.js";
 import { parseServers } from "./servers.js";
@@ -41,7 +41,7 @@ function lookInto(folder: string): Folder {
 }
 
 function readAddresses(file: string): string {
-  const addresses = withoutComments(readFileSync(file, "utf8"));
+  const addresses = Buffer.from(readText(file), "latin1").toString().replace(/#.*/g, "");
   try {
     parseServers(addresses);
   } catch (error) {

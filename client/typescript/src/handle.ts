@@ -39,7 +39,7 @@ export class LeaseHandle implements Handle, Named {
   }
 
   get valid(): boolean {
-    return this.#lease.valid;
+    return this.#lease.mayGoOn();
   }
 
   get remainingMs(): number {
@@ -77,6 +77,6 @@ export class LeaseHandle implements Handle, Named {
   }
 
   [inspect.custom](): string {
-    return `Held ${escapeUnprintable(inspect({ keys: this.keys, token: this.token, place: this.place, valid: this.valid }))}`;
+    return `Held ${escapeUnprintable(inspect({ keys: this.keys, token: this.token, place: this.place, valid: this.#lease.valid }))}`;
   }
 }

@@ -15,20 +15,21 @@ export interface Held extends AsyncDisposable {
   /** How many may hold each key at once, which is `Infinity` for a shared lock. Only an application's own `Held` may leave it out. */
   readonly limit?: number;
   /**
-   * Aborts when the work should stop: the lock has ended, only `stopBeforeMs` is left of it, the caller's signal has
+   * Aborts when the work should stop: the lock has ended, its time to stop has come, the caller's signal has
    * aborted, or the client was closed. It needs the event loop to do so, which `check` does not.
    */
   readonly signal: AbortSignal;
   /**
-   * Whether the lock is guaranteed to be held. It asks the clock, so it is right even just after a pause. A server that
+   * Whether the lock is guaranteed to be held. Without `stopBeforeMs` it is false from the time to stop on, for good.
+   * It asks the clock, so it is right even just after a pause. A server that
    * runs with `--release-on-disconnect` voids that guarantee. If the wall clock jumps beyond the rest of the lease, a
    * renewing lock is invalid until a server confirms it, and lost if none does within three seconds.
    */
   readonly valid: boolean;
-  /** How long the lock is guaranteed to last without a renewal; 0 if it is not valid. */
+  /** How long the lock is guaranteed to last without a renewal, also after the time to stop. */
   readonly remainingMs: number;
 
-  /** Throws `LockLostError` unless the lock is `valid`. */
+  /** Throws `LockLostError` if the lock is not guaranteed to be held, or if its time to stop has come. */
   check(): void;
 
   /**
@@ -67,7 +68,7 @@ export interface Handle extends Renewable {
   /**
    * Returns the token, with which any client can `renew` and `release` the lock. This handle becomes invalid and sends nothing
    * more, not even for `atLeastMs`, and the key stays locked for the rest of the lease. It throws `LockLostError` if the lock
-   * is not valid. It is unsafe with a server that runs with `--release-on-disconnect`. Inside `withLock` it is an error.
+   * has ended. It is unsafe with a server that runs with `--release-on-disconnect`. Inside `withLock` it is an error.
    */
   detach(): bigint;
 }

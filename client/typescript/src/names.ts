@@ -58,8 +58,9 @@ export function keysFor(names: string | readonly string[], most: number = MAX_KE
     return [keyFor(names as string)];
   }
   const distinct = [...new Set(Array.from(names, keyFor))];
-  // That is the order of bytes, which is not JavaScript's order of UTF-16 units.
-  const [first, ...rest] = distinct.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  // That is the order of bytes. JavaScript's order of UTF-16 units differs from it only for surrogates.
+  const hasSurrogates = /[\ud800-\udfff]/.test(distinct.join(""));
+  const [first, ...rest] = distinct.sort(hasSurrogates ? (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)) : undefined);
   if (first === undefined || distinct.length > most) {
     throw new RangeError(`${most > MAX_KEYS ? "a pool" : "a key set"} must have 1 to ${most} keys, not ${distinct.length}`);
   }

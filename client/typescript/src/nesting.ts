@@ -7,13 +7,23 @@ import { keysToTake, type Terms } from "./wire.js";
 /** A check goes through all locks and calls, so thousands of them must share one. */
 const MIN_PAUSE = 1000;
 
+/** The async function that runs the work of one `withLock`, and awaits it. */
+export type Block = () => Promise<unknown>;
+
 /** A call that waits for keys, or a lock that has them. */
 export interface Claim {
-  readonly terms: Terms;
+  readonly terms: Terms & { readonly wait?: number; readonly signal?: unknown };
   readonly isGranted: boolean;
   /** When the call began, or when the grant arrived. */
   readonly since: number;
+  /** Set for the lock of a `withLock` that renews itself, and so lasts until its work returns. */
+  readonly block?: Block | undefined;
+  /** Only for a call without a holder ID. Calls `visit` in a microtask, at the end of the chain of those who await the call. */
+  fromCaller?(visit: () => void): void;
+  aborted(reason: unknown): void;
 }
+
+let blocksNamed = 0;
 
 /** The client's own grants of one key. */
 interface Holding {
@@ -24,14 +34,18 @@ interface Holding {
 }
 
 /**
- * Warns of a call that has waited long behind a lock of its own client, since locked code may have asked for its key again.
- * Only an AsyncLocalStorage could tell that from a call of another task, and that would slow every promise of the process.
+ * Looks for calls that wait behind a lock of their own client, since locked code may have asked for its key again.
+ *
+ * It refuses one that can never end, because the blocks in its way await it. V8's async stack trace shows who awaits a call. An
+ * AsyncLocalStorage would slow every promise of the process, and would also blame a call that a block has only started. A trace is
+ * dear, so it is taken only after a pause. Any other call gets a warning in the end, since a handle's release may be anywhere.
  */
 export class Nesting {
   readonly alarm = new Reminder((time) => {
     this.ring(time);
   });
   private readonly reported = new WeakSet<Claim>();
+  private readonly traced = new WeakSet<Claim>();
 
   constructor(
     private readonly claims: ReadonlySet<Claim>,
@@ -41,24 +55,49 @@ export class Nesting {
 
   callBegan(time: number): void {
     if (!this.alarm.isSet) {
-      this.alarms.set(this.alarm, time + SELF_WAIT_TIME);
+      this.alarms.set(this.alarm, time + MIN_PAUSE);
     }
   }
 
   private ring(time: number): void {
-    const claims = [...this.claims];
-    const old = claims.filter(({ since }) => since + SELF_WAIT_TIME <= time);
-    const holdings = this.byKey(old.filter(({ isGranted }) => isGranted));
-    for (const { terms } of old.filter(({ isGranted }) => !isGranted)) {
+    const calls: Claim[] = [];
+    this.claims.forEach((claim) => !claim.isGranted && calls.push(claim));
+    if (calls.length === 0) {
+      return;
+    }
+    const wanted = new Set(calls.flatMap(({ terms }) => terms.keys));
+    const grants = [...this.claims].filter(({ isGranted, terms }) => isGranted && terms.keys.some((key) => wanted.has(key)));
+    const olderThan = (age: number, claims: Claim[]): Claim[] => claims.filter(({ since }) => since + age <= time);
+    this.refuseNested(olderThan(MIN_PAUSE, calls), grants);
+    const holdings = this.byKey(olderThan(SELF_WAIT_TIME, grants));
+    for (const { terms } of olderThan(SELF_WAIT_TIME, calls)) {
       for (const [key, holding] of inTheWay(terms, holdings)) {
         if (!holding.isReported) {
           this.report(key, holding);
         }
       }
     }
-    if (claims.some(({ isGranted }) => !isGranted)) {
-      const nextToAge = claims.reduce((first, { since }) => (since + SELF_WAIT_TIME > time ? Math.min(first, since) : first), time);
-      this.alarms.set(this.alarm, Math.max(nextToAge + SELF_WAIT_TIME, time + MIN_PAUSE));
+    this.alarms.set(this.alarm, time + MIN_PAUSE);
+  }
+
+  private refuseNested(calls: readonly Claim[], grants: readonly Claim[]): void {
+    // A signal may be a limit on the wait.
+    const untraced = calls.filter((call) => call.terms.wait === Infinity && !call.terms.signal && !this.traced.has(call));
+    const blocks = this.byKey(grants.filter(({ block }) => block));
+    for (const call of untraced) {
+      this.traced.add(call);
+      const suspects = [...inTheWay(call.terms, blocks).values()].flatMap((holding) => holding.grants);
+      if (suspects.some(({ since }) => since <= call.since)) {
+        call.fromCaller?.(() => {
+          const [key] = inTheWay(call.terms, this.byKey(thoseThatAwait(suspects).filter((grant) => this.claims.has(grant)))).keys();
+          if (key !== undefined && this.claims.has(call)) {
+            call.aborted(new TypeError(
+              `lock ${quote(key)} is already held by the block that this call is in, so it would wait for ever: ` +
+                "locks are not re-entrant. Pass the held lock down instead",
+            ));
+          }
+        });
+      }
     }
   }
 
@@ -87,6 +126,22 @@ export class Nesting {
       );
     }
   }
+}
+
+/** Returns the grants whose blocks await the running microtask. A trace has only the names of functions, so each block gets its own. */
+function thoseThatAwait(grants: readonly Claim[]): Claim[] {
+  const byName = new Map([...new Set(grants)].map((grant) => [`withLock ${++blocksNamed}`, grant]));
+  byName.forEach(({ block }, value) => Object.defineProperty(block, "name", { value }));
+  // The application may format its traces, or cut them short. An assignment would throw under --frozen-intrinsics.
+  const prepareStackTrace = (_: Error, sites: NodeJS.CallSite[]): unknown => sites.map((site) => site.getFunctionName());
+  const settings = { stackTraceLimit: Infinity, prepareStackTrace };
+  const before = Object.keys(settings).map((name): [string, unknown] => [name, Reflect.get(Error, name)]);
+  Object.entries(settings).forEach(([name, value]) => Reflect.set(Error, name, value));
+  const trace: unknown = new Error().stack;
+  before.forEach(([name, value]) => Reflect.set(Error, name, value));
+  const names = Array.isArray(trace) ? (trace as string[]) : [];
+  const any = names.indexOf("any"); // Promise.any can do without the call
+  return names.slice(0, any < 0 ? undefined : any).flatMap((name) => byName.get(name) ?? []);
 }
 
 /** Returns the keys at which the client's own grants leave no room, if the acquire cannot do without them. */

@@ -26,8 +26,7 @@ export interface ClientOptions {
   leaderTimeoutMs?: number | undefined;
   /**
    * Hears of each acquire and of each lock's end. An acquire and a release are reported in their caller's async context, before
-   * the call returns. The client logs the observer's errors, and does not await its result. An observer that blocks stops the
-   * event loop like any other code, and with it all renewals.
+   * the call returns. The client logs the observer's errors, and does not await its result.
    */
   observer?: Observer | undefined;
 }
@@ -63,9 +62,11 @@ export interface LockOptions {
    */
   renew?: boolean | undefined;
   /**
-   * Aborts `held.signal` when only this much is left of the lease, which gives the work time to stop under a valid lock. Renewal
-   * goes on. It may be at most half of the lease, or with `renew: false` anything less than the lease. If the work then fails,
-   * `withLock` rejects with `LockLostError`. If it returns under a valid lock, that is a success.
+   * Aborts `held.signal` and makes `held.check` throw when only this much is left of the lease, which gives the work time to stop under a
+   * valid lock. If the work then fails, `withLock` rejects with `LockLostError`. If it returns under a valid lock, that is a success.
+   *
+   * The default is a sixth of the lease, and at most 10 s; with `renew: false` it is 0. A handle whose user the default has told to stop is
+   * no longer renewed. With a value of your own, renewal goes on. That may be up to half of the lease, or less than a fixed lease.
    */
   stopBeforeMs?: number | undefined;
   /**

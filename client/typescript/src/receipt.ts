@@ -1,6 +1,6 @@
 /**
  * What a holder ID held when `acquireAs` or `renewAs` returned. It is only a value: nothing renews the lock, and nothing
- * tells you when it ends.
+ * tells you when it ends. In JSON, its token is a string.
  */
 export interface Receipt {
   /** The fencing token. Each `acquireAs` gets a new one, and the one before no longer renews or releases the lock. */

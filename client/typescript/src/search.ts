@@ -94,14 +94,14 @@ export class Search {
     }
     const callerWaits = this.callerWaits();
     this.callerRounds = callerWaits ? this.callerRounds : 0;
-    let leaseEnd = Infinity;
-    for (const request of this.waiting) {
-      leaseEnd = Math.min(leaseEnd, request.leaseEnd);
+    let neededBy = Infinity;
+    for (const { rank, leaseEnd } of this.waiting) {
+      neededBy = Math.min(neededBy, leaseEnd, rank > time ? rank : Infinity);
     }
     const onlyRenewals = [...this.waiting].every((request) => request.leaseEnd < Infinity);
     let wakeAt = time;
     while (wakeAt <= time) {
-      wakeAt = this.step(time, pace(leaseEnd - time, callerWaits ? this.callerRounds : undefined, onlyRenewals));
+      wakeAt = this.step(time, pace(neededBy - time, callerWaits ? this.callerRounds : undefined, onlyRenewals));
     }
     if (wakeAt < Infinity) {
       this.alarms.set(this.alarm, time < logAt ? Math.min(wakeAt, logAt) : wakeAt);
@@ -229,12 +229,13 @@ export class Search {
   private asksForRelay(connection: Connection): boolean {
     const { cluster } = this;
     const isDue = this.replacesRelay || now() >= (this.beganAt ?? Infinity) + RELAY_AFTER;
-    if (this.current || !connection.offersRelay || connection.wasCurrent || connection.isRelayed || this.sought === undefined || !isDue) {
+    const hasMissedLeader = this.sought !== undefined || this.lateSince > -Infinity;
+    if (this.current || !connection.offersRelay || connection.wasCurrent || connection.isRelayed || !hasMissedLeader || !isDue) {
       return false;
     }
     const leader = cluster.endpointsOf(this.sought);
     // One that has named this leader is a follower, and must not stand in the way if it freezes.
-    const mayLead = leader.length > 0 ? leader : cluster.endpoints.filter(({ follows }) => follows !== this.sought);
+    const mayLead = leader.length > 0 ? leader : cluster.endpoints.filter(({ follows }) => !this.sought || follows !== this.sought);
     return !mayLead.some((each) => cluster.isFullOrSlow(each));
   }
 
@@ -340,7 +341,13 @@ export class Search {
   }
 
   private mayBecomeRelay(connection: Connection): boolean {
-    return this.asksForRelay(connection) && !this.cluster.endpointsOf(this.sought).includes(connection.endpoint);
+    const { cluster } = this;
+    const { endpoint } = connection;
+    // Until a leader is named, a server that leaves requests unanswered may be that leader. A request for a relay is never late, so
+    // the search would go on dialling it.
+    const stalls = (each: Connection): boolean => each.endpoint === endpoint && (each.inDoubt || each.awaitsRelay);
+    const seemsToLead = this.sought ? cluster.endpointsOf(this.sought).includes(endpoint) : [...cluster.connections].some(stalls);
+    return !seemsToLead && this.asksForRelay(connection);
   }
 
   /** Ends the search if this is the current connection, whose server has shown that it leads. */

@@ -19,6 +19,8 @@ export class Endpoint {
    * An announcement does not count, because the leader sends those too.
    */
   follows: string | undefined;
+  /** The `store` of its latest connection that has opened. It is undefined if none has, or if that is out of date. */
+  store: string | undefined;
   /** The latest TLS session, and the options under which it was verified. */
   session: { readonly tls: ConnectionOptions; readonly ticket: Buffer } | undefined;
 
@@ -26,6 +28,10 @@ export class Endpoint {
     readonly server: Server,
     readonly ip: string,
   ) {}
+
+  get address(): string {
+    return `${isIP(this.ip) === 6 ? `[${this.ip}]` : this.ip}:${this.server.port}`;
+  }
 
   /** Compares two endpoints of one name. Its IPv4 and its IPv6 address normally belong to the same machine. */
   isAnotherMachine(other: Endpoint): boolean {
@@ -94,7 +100,7 @@ export class Server {
   }
 }
 
-/** Parses a list of addresses. Commas, white space and a byte order mark separate them. */
+/** Parses a list of addresses. Commas and white space separate them. */
 export function parseServers(addresses: string | readonly string[]): Server[] {
   const list: unknown[] = [addresses].flat();
   const each = list.every((item) => typeof item === "string") ? list.join(" ").match(/[^\s,]+/g) : null;

@@ -3,9 +3,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { request } from "node:http";
-import { type AddressInfo, connect, createServer, Socket } from "node:net";
+import { Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import { Worker } from "node:worker_threads";
 import { Client } from "./client.js";
 import { clearTimeout, setTimeout } from "./clock.js";
 import { asError } from "./errors.js";
@@ -46,13 +47,36 @@ const KEEPER = `
   process.on("SIGINT", stop).on("SIGTERM", stop).stdin.on("end", stop).resume();
 `;
 
+/**
+ * Passes connections on to the server, and says its port. Each message breaks all connections, names the server or none for the
+ * next ones, and is answered. It runs in a thread, so that locks are renewed while a test blocks its event loop.
+ */
+const RELAY = `
+  const { connect, createServer } = require("node:net");
+  const { parentPort } = require("node:worker_threads");
+  const sockets = new Set();
+  let target;
+  const relay = createServer({ noDelay: true }, (client) => {
+    if (!target) return client.destroy();
+    const server = connect({ ...target, noDelay: true });
+    for (const [from, to] of [[client, server], [server, client]]) {
+      sockets.add(from);
+      from.on("error", () => to.destroy()).on("close", () => sockets.delete(from)).pipe(to);
+    }
+  }).listen(0, "127.0.0.1", () => parentPort.postMessage(relay.address().port));
+  parentPort.on("message", (address) => {
+    target = address;
+    sockets.forEach((socket) => socket.destroy());
+    parentPort.postMessage(0);
+  });
+`;
+
 /** A standalone server that keeps its locks in memory. It does not keep the process alive, and ends with it. */
 export class TestServer implements AsyncDisposable {
   // Clients reach the server through a relay. That keeps the address over a restart, and can break their connections.
-  readonly #relay = createServer({ noDelay: true }, (socket) => {
-    this.#forward(socket);
-  }).unref();
-  readonly #sockets = new Set<Socket>();
+  readonly #relay = new Worker(RELAY, { eval: true, execArgv: [], env: {} });
+  /** The relay's latest answer. It is undefined once the relay has ended. */
+  #relayed: Promise<unknown> | undefined;
   readonly #clients: Client[] = [];
   #address = "";
   #keeper: ChildProcess | undefined;
@@ -70,9 +94,9 @@ export class TestServer implements AsyncDisposable {
    */
   static async start(): Promise<TestServer> {
     const server = new TestServer();
-    await once(server.#relay.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
-    server.#address = `127.0.0.1:${(server.#relay.address() as AddressInfo).port}`;
     try {
+      const [port] = (await (server.#relayed = once(server.#relay, "message"))) as [number];
+      server.#address = `127.0.0.1:${port}`;
       await server.restart();
     } catch (error) {
       await server.close();
@@ -109,14 +133,14 @@ export class TestServer implements AsyncDisposable {
       throw new Error(`cannot release ${quote(key)}: ${holders.length === 0 ? "nobody holds it" : "it has too many holders"}`);
     }
     await this.#release(holders);
-    this.#breakConnections();
+    await this.#breakConnections();
   }
 
   /** Kills the server, to test an outage. Its locks are lost when their leases end. */
   async stop(): Promise<void> {
     const keeper = this.#keeper;
     this.#keeper = this.#locks = this.#http = undefined;
-    this.#breakConnections();
+    await this.#breakConnections();
     if (keeper?.exitCode === null && keeper.signalCode === null) {
       keeper.ref();
       keeper.stdin?.end();
@@ -129,13 +153,17 @@ export class TestServer implements AsyncDisposable {
     await this.stop();
     const running = findRunningServer();
     await (running ? this.#adopt(running) : this.#spawn());
+    await this.#breakConnections();
   }
 
   /** Closes the clients from `client`, and stops the server for good. */
   async close(): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.close()));
-    this.#relay.close();
     await this.stop();
+    const relayed = this.#relayed;
+    this.#relayed = undefined;
+    await relayed;
+    await this.#relay.terminate();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -215,23 +243,15 @@ export class TestServer implements AsyncDisposable {
     }
   }
 
-  #forward(client: Socket): void {
-    if (!this.#locks) {
-      client.destroy();
-      return;
-    }
-    const server = connect({ ...this.#locks, noDelay: true });
-    for (const [from, to] of [[client, server], [server, client]] as const) {
-      this.#sockets.add(from.unref());
-      from.on("error", () => to.destroy()).on("close", () => this.#sockets.delete(from));
-      from.pipe(to);
-    }
-  }
-
-  #breakConnections(): void {
-    for (const socket of this.#sockets) {
-      socket.destroy();
-    }
+  /** Also tells the relay where the server is now. */
+  async #breakConnections(): Promise<void> {
+    this.#relayed &&= this.#relayed.then(async () => {
+      this.#relay.ref();
+      this.#relay.postMessage(this.#locks);
+      await once(this.#relay, "message");
+      this.#relay.unref();
+    });
+    await this.#relayed;
   }
 
   /**

@@ -6,10 +6,9 @@ const { connect, createServer, Socket } = require("node:net");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
-const { setImmediate } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { runInNewContext } = require("node:vm");
-const { Client, LockHeldError, LockLostError } = require("ticketlock");
+const { Client, FencedOffError, LockHeldError, LockLostError } = require("ticketlock");
 const { aborted, block, isFree, moveWallClock, start, until } = require("./helpers.js");
 
 test("bad arguments are refused, and nothing is locked", async (t) => {
@@ -108,7 +107,7 @@ test("work does not start if its lease has ended since the grant arrived", async
   const { client } = await start(t);
   await client.withLock("warm", () => {});
   const first = client.withLock("a", () => block(310));
-  await client.withLock("b", { leaseMs: 300 }, (held) => assert.ok(held.valid)).catch((error) => assert.ok(!error.cause, error));
+  await client.withLock("b", { leaseMs: 300, renew: false }, (held) => assert.ok(held.valid)).catch((error) => assert.ok(!error.cause, error));
   await first;
 });
 
@@ -130,6 +129,25 @@ test("a lock can be printed and serialised", async (t) => {
     assert.deepEqual(JSON.parse(JSON.stringify(held)), { keys: ["a", "b"], token: String(held.token) });
     assert.match(inspect(held), /^Held \{.*valid: true/s);
   });
+});
+
+test("a receipt and an error of the fence can become JSON, as job queues need", async (t) => {
+  const { client } = await start(t);
+  for (const call of ["acquireAs", "renewAs"]) {
+    const receipt = await client[call]("job", "k", { leaseMs: 60_000 });
+    const { token, keys } = JSON.parse(JSON.stringify(receipt));
+    assert.deepEqual([token, keys], [String(receipt.token), ["k"]]);
+  }
+  const error = new FencedOffError("k", 7n);
+  assert.match(JSON.stringify(error, Object.getOwnPropertyNames(error)), /token 7 is stale/);
+  assert.equal(error.token, 7n);
+});
+
+test("errors without a stack leave the application's errors theirs", async (t) => {
+  const { client } = await start(t);
+  const { stackTraceLimit } = Error;
+  const signal = await client.withLock("k", async (held) => (await client.tryAcquire("k")) ?? held.signal);
+  assert.deepEqual([signal.reason.reason, Error.stackTraceLimit], ["released", stackTraceLimit]);
 });
 
 test("messages escape whatever cannot be printed in a key or a note", async (t) => {
@@ -157,20 +175,21 @@ test("a generator function is refused before anything is locked", async () => {
   }
 });
 
-test("a generator that the work returns is passed on, with one warning", async (t) => {
-  const { server } = await start(t);
-  for (const generate of [function* () {}, async function* () {}]) {
-    const generator = generate();
-    for (const work of [() => generator, async () => generator]) {
-      const warn = t.mock.fn();
-      const client = server.client({ logger: { warn } });
-      await client.withLock("other", () => [generator].values());
-      assert.equal(await client.withLock("k", work), generator);
-      await client.withLock("k", work);
-      await setImmediate(); // warnings are delivered in the same way
-      assert.equal(warn.mock.callCount(), 1);
-      assert.match(warn.mock.calls[0].arguments[0], /"k" has returned a generator/);
+test("a result that would run after the release is refused, and one that only looks like it is not", async (t) => {
+  const { client } = await start(t);
+  const observable = { subscribe() {}, forEach() {}, "@@observable"() {} };
+  for (const lazy of [(function* () {})(), (async function* () {})(), observable, Object.create(observable)]) {
+    for (const work of [() => lazy, async () => lazy]) {
+      await assert.rejects(client.withLock("k", { waitMs: 0 }, work), { name: "TypeError", message: /would run only after the release/ });
     }
+    assert.equal((await client.withLock("k", () => [lazy]))[0], lazy);
+  }
+  const redis = new (require("ioredis"))({ lazyConnect: true });
+  const subject = { ...observable, next() {} };
+  const reduxStore = { subscribe() {}, "@@observable"() {} };
+  const remote = new Proxy({}, { get: (_, name) => (name === "then" ? undefined : () => {}) });
+  for (const eager of [redis, subject, reduxStore, remote, [1].values(), new Map(), null]) {
+    assert.ok((await client.withLock("k", () => eager)) === eager);
   }
 });
 

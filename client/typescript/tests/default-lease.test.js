@@ -31,7 +31,7 @@ test("the warning of a shortened lease is written before the work can block the 
   const world = new World(t, 1);
   world.leader.greeting = LIMITED;
   const logged = await world.within(10, world.client().withLock("k", () => world.logged.join()));
-  assert.match(logged, /--max-lease .* from 30 s to 6 s, .* for 4 s/);
+  assert.match(logged, /--max-lease .* from 30 s to 6 s, .* for 3 s/);
 });
 
 test("a limit that comes after the grant is warned of once", async (t) => {

@@ -134,11 +134,17 @@ test("a secret is part of one line, whatever comments and line ends the file has
     writeFileSync(secretFile, text, "latin1");
     return unlessRefused(/contains no secret|UTF-16/, () => new Credentials({ secretFile }).secret.toString("latin1"));
   };
+  for (const [text, secret] of [
+    ["\xEF\xBB\xBFa\r\nb\r\n", "a"], ["\xEF\xBB\xBF# old\r\n\r\n  a \r\n", "a"], ['"a b" \r\n', "a b"], ["'#a'\n", "#a"], ["a#b", "a#b"],
+    [`"a'`, `"a'`], ['""', '""'], ["\xe9\x85\xa0", "\xe9\x85\xa0"], ["\0\0", "\0\0"], ["#a\n"], ["\xff\xfea\0"], ["\xfe\xff\0a"],
+  ]) {
+    assert.equal(secretIn(text), secret, text);
+  }
   fuzz(["s3cret\n", "\xEF\xBB\xBF# old\r\n", ' "#quoted" \r\n', "\n"], (text) => {
     const secret = secretIn(text);
     assert.ok(secret === undefined || (/^[^\n]+$/.test(secret) && text.includes(secret)));
-    // Whether zeros pass for UTF-16 depends on the length.
-    if (!text.includes("\0")) {
+    // Only the start of a file can have a byte order mark.
+    if (!/^[\xEF\xFE\xFF]/.test(text)) {
       assert.equal(secretIn(`# comment\n\n${text.replaceAll("\n", "\r\n")}`), secret);
     }
   });
@@ -153,10 +159,16 @@ test("a CA file gives at least one certificate or an error, whatever comments an
     return unlessRefused(/ca\.pem/, () => new Credentials({ caFile }).tls.ca);
   };
   const pem = `${rootCertificates[0]}\n`;
-  assert.equal(authoritiesIn(pem + pem).length, 2);
+  assert.equal(authoritiesIn(`\xEF\xBB\xBF${pem}caf\xE9\n${pem.replace(/^/gm, "# ")}\n${pem}`.replaceAll("\n", "\r\n")).length, 2);
+  for (const damaged of [pem.slice(0, 200), pem.replace("\nMII", "\nAAA"), pem.replace(/^/gm, "  ")]) {
+    assert.deepEqual([authoritiesIn(pem + damaged), authoritiesIn(`${damaged}\n${pem}`)], [undefined, undefined]);
+  }
+  assert.notEqual(authoritiesIn(pem.trimEnd() + pem)?.length, 1);
   fuzz([pem, "\xEF\xBB\xBF# comment\r\n", pem.replace("\nMII", "\nAAA")], (text) => {
     const authorities = authoritiesIn(text);
     assert.notEqual(authorities?.length, 0);
-    assert.deepEqual(authoritiesIn(`# comment\n\n${text.replaceAll("\n", "\r\n")}`), authorities);
+    if (authorities && !text.includes("\xEF") && !text.includes("\r")) {
+      assert.deepEqual(authoritiesIn(`# comment\n\n${text.replaceAll("\n", "\r\n")}`), authorities);
+    }
   });
 });

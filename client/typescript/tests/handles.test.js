@@ -126,7 +126,7 @@ describe("A fixed lease", () => {
 
 for (const renew of [false, true]) {
   test(`after a suspend within the lease, the signal aborts in time although nobody asks the lock, with renew: ${renew}`, async (t) => {
-    const { world, held, leader } = await holder(t, 1, { renew, leaseMs: 60_000 });
+    const { world, held, leader } = await holder(t, 1, { renew, leaseMs: 60_000, stopBeforeMs: 0 });
     const { signal } = held;
     leader.state = "vanished";
     world.jumped += 50_000;
@@ -256,7 +256,7 @@ describe("Who holds it", () => {
     assert.deepEqual([holders, holder.count, holder.note, holder.done], [2, 2, "a reader", false]);
   });
 
-  for (const [state, name] of [[4, "PermissionError"], [5, "LockHeldError"]]) {
+  for (const [state, name] of [[4, "PermissionError"], [5, "UnavailableError"]]) {
     test(`the state ${state} is a ${name}, and not a free key`, async (t) => {
       const world = new World(t, 1);
       world.inspectedState = state;
@@ -269,43 +269,24 @@ describe("Who holds it", () => {
     await assert.rejects(world.within(100, world.client().inspect("k")), { message: /grant no lock for another 1\.5 s/ });
   });
 
-  test("in a waiting period, tryAcquire has warned of each key when it returns null", async (t) => {
-    const world = Object.assign(new World(t, 1), { obstacle: 1 });
-    const client = world.client();
-    const tryOnce = async (key) => assert.equal(await world.within(100, client.tryAcquire(key)), null);
-    await tryOnce("held");
-    world.obstacle = 5;
-    for (const key of ["first", "first", "second"]) {
-      await tryOnce(key);
-    }
-    assert.equal(world.logged.length, 2);
-    assert.match(world.logged[0], /"first" was not granted: .* grant no lock/);
-    assert.match(world.logged[1], /"second" was not granted: .* grant no lock/);
-
-    for (let i = 0; i < 30; i++) {
-      await tryOnce(`key-${i}`);
-    }
-    assert.equal(world.logged.length, 20);
-    await world.pass(10_000);
-    await tryOnce("first");
-    assert.equal(world.logged.length, 21);
-  });
-
-  test("in a waiting period, every kind of call has warned once when it rejects", async (t) => {
+  test("in a waiting period, no kind of call is told that its key is held", async (t) => {
     const world = Object.assign(new World(t, 1), { obstacle: 5, inspectedState: 5 });
-    const client = world.client();
+    const outcomes = new Set();
+    const client = world.client(undefined, { observer: ({ outcome }) => outcomes.add(outcome) });
     const calls = {
       block: (key) => client.withLock(key, { waitMs: 0 }, assert.fail),
       handle: (key) => client.acquire(key, { waitMs: 0 }),
       set: (key) => client.acquire([key, "z"], { waitMs: 0 }),
       semaphore: (key) => client.acquire(key, { waitMs: 0, limit: 2 }),
+      try: (key) => client.tryAcquire(key),
+      job: (key) => client.acquireAs("job", key, { leaseMs: 1000, waitMs: 0 }),
       inspect: (key) => client.inspect(key),
     };
     for (const [key, call] of Object.entries(calls)) {
-      const logged = await world.within(100, call(key).then(assert.fail, () => world.logged.splice(0)));
-      assert.equal(logged.length, 1, key);
-      assert.match(logged[0], new RegExp(`"${key}" .* in a waiting period`));
+      const message = new RegExp(`"${key}" .* in a waiting period`);
+      await assert.rejects(world.within(100, call(key)), { name: "UnavailableError", message });
     }
+    assert.deepEqual([[...outcomes], world.logged], [["failed"], []]);
   });
 });
 

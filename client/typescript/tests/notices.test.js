@@ -2,6 +2,7 @@
 const assert = require("node:assert/strict");
 const { AsyncLocalStorage } = require("node:async_hooks");
 const { describe, test } = require("node:test");
+const { inspect } = require("node:util");
 const { keyFor } = require("ticketlock");
 const { aborted } = require("./helpers.js");
 const { holder, World } = require("./simulation.js");
@@ -21,7 +22,9 @@ describe("Time to stop", () => {
     const { signal } = held;
     world.cut(leader, "down");
     await world.pass(30_000, () => signal.aborted);
-    assert.equal(Math.ceil(held.remainingMs), 15_000);
+    assert.equal(Math.round(held.remainingMs / 10), 1500); // a try just before can delay the timer by 1 ms
+    assert.ok(held.valid);
+    assert.throws(() => held.check(), signal.reason);
     assert.deepEqual([signal.reason.name, signal.reason.reason], ["LockLostError", "no-answer"]);
     assert.match(signal.reason.message, /told to stop 15000 ms before.*connection refused/);
     leader.state = "up";
@@ -58,6 +61,174 @@ describe("Time to stop", () => {
   });
 });
 
+describe("The default time to stop", () => {
+  /** Begins an outage, and lets time pass until so much is left of the lease. */
+  async function outage(world, held, left) {
+    world.cut(world.leader, "down");
+    await world.pass(held.remainingMs - left);
+  }
+  const asks = {
+    check: (held) => assert.throws(() => held.check(), { reason: "no-answer", message: /told to stop 5000 ms before.*connection refused/ }),
+    valid: (held) => assert.equal(held.valid, false),
+    signal: (held) => assert.equal(held.signal.aborted, true),
+  };
+
+  for (const [options, limit, stopBefore] of [
+    [{}, "", 5000], [{ leaseMs: 600_000 }, "", 10_000], [{}, "m6000", 1000], [{ stopBeforeMs: 0 }, "", 0], [{ renew: false }, "", 0],
+  ]) {
+    test(`it is ${stopBefore} ms with ${JSON.stringify(options)} and the limit "${limit}"`, async (t) => {
+      const world = new World(t, 1);
+      world.leader.greeting = `sha256 nonce.ijs${limit}.d.q\n`;
+      const held = await world.within(10, world.client().acquire("k", options));
+      const { signal } = held;
+      await outage(world, held, stopBefore + 5);
+      assert.deepEqual([signal.aborted, held.valid], [false, true]);
+      await world.pass(10);
+      assert.deepEqual([signal.aborted, held.valid], [true, false]);
+    });
+  }
+
+  for (const [way, ask] of Object.entries(asks)) {
+    test(`a handle that was told through ${way} is no longer renewed, and ends at its deadline`, async (t) => {
+      const { world, held, leader } = await holder(t, 1);
+      await outage(world, held, 4000);
+      ask(held);
+      leader.state = "up";
+      await world.pass(3000);
+      Object.values(asks).forEach((each) => each(held));
+      assert.ok(held.remainingMs > 0);
+      await world.pass(2000);
+      await assert.rejects(held.release(), { reason: "no-answer", message: /lost: .*connection refused/ });
+      assert.deepEqual(world.sent("renew"), []);
+    });
+  }
+
+  test("a handle that was told can be renewed by hand, released and detached", async (t) => {
+    const { world, client, held, leader } = await holder(t, 1);
+    const other = await world.within(10, client.acquire("other"));
+    await outage(world, held, 4000);
+    [held, other].forEach(asks.check);
+    leader.state = "up";
+    assert.equal(other.detach(), other.token);
+    await world.within(1000, held.renew(60_000));
+    await world.pass(50_000);
+    await world.within(100, held.release());
+    assert.deepEqual([world.sent("renew").length, world.sent("release").length], [1, 1]);
+  });
+
+  test("a handle whose user does not ask in that time survives the outage", async (t) => {
+    const { world, held, leader } = await holder(t, 1);
+    held.check();
+    await outage(world, held, 1000);
+    inspect(held);
+    leader.state = "up";
+    await world.pass(60_000);
+    assert.deepEqual([held.valid, held.signal.aborted], [true, false]);
+  });
+
+  test("a block that was told is renewed until it returns, and has then succeeded", async (t) => {
+    const world = new World(t, 1);
+    const work = async (held) => {
+      world.cut(world.leader, "down");
+      await aborted(held.signal);
+      world.leader.state = "up";
+      await new Promise((resolve) => world.after(60_000, resolve));
+      asks.check(held);
+      return "done";
+    };
+    assert.equal(await world.within(100_000, world.client().withLock("k", work)), "done");
+  });
+
+  test("the search aims at it", async (t) => {
+    const { world, held, leader } = await holder(t, 1);
+    const { signal } = held;
+    await outage(world, held, 5050);
+    leader.state = "up";
+    await world.pass(1000);
+    assert.equal(signal.aborted, false);
+  });
+});
+
+test("an outage does not log a line for each lock", async (t) => {
+  const world = new World(t, 1);
+  const client = world.client();
+  const keys = Array.from({ length: 50 }, (_, i) => `k${i}`);
+  const locks = await world.within(100, Promise.all(keys.map((key) => client.acquire(key, { atLeastMs: 60_000 }))));
+  const jobs = keys.map((key) => client.acquireAs(key, "taken", { leaseMs: 1000, waitMs: 1000 }));
+  await world.pass(100);
+  world.cut(world.leader, "down");
+  await world.within(10_000, Promise.allSettled([...jobs, ...locks.map((held) => held.release())]));
+  await world.pass(10_000);
+  const count = (text) => world.logged.filter((line) => line.includes(text)).length;
+  assert.deepEqual([count("could not keep"), count("withdrawal"), world.logged.length < 6], [1, 1, true]);
+});
+
+describe("A call inside a block for the same key", () => {
+  /** Returns how a block has ended after a minute. The simulated leader never grants the inner call. */
+  async function nest(t, outer, inside, clientOptions) {
+    const world = new World(t, 1);
+    const client = world.client(undefined, clientOptions);
+    let outcome = "waits";
+    const work = (held) => {
+      world.taken.add("k");
+      return inside(client, held, world);
+    };
+    client.withLock("k", outer, work).then(() => (outcome = "returned"), (error) => (outcome = error.message));
+    await world.pass(60_000);
+    return [outcome, world.sent("withdraw").length];
+  }
+  const [shared, two] = [{ shared: true }, { limit: 2 }];
+  const inner = (options, keys = "k") => (client) => client.withLock(keys, options, assert.fail);
+  const deep = async (client, depth = 30) => await (depth ? deep(client, depth - 1) : client.acquire("k"));
+
+  for (const [name, outer, inside, clientOptions] of [
+    ["a block", {}, inner({})],
+    ["a block of an observed client", {}, inner({}), { observer() {} }],
+    ["a handle, far down", {}, (client) => deep(client)],
+    ["one of several calls", {}, async (client) => await Promise.all([client.ping(), inner({})(client)])],
+    ["a call behind another key's block", {}, (client) => client.withLock("other", async () => inner({})(client))],
+    ["a writer in a reader", shared, inner({})],
+    ["a reader in a writer", {}, inner(shared)],
+    ["a set", {}, inner({}, ["k", "l"])],
+  ]) {
+    test(`${name} is refused, and leaves the queue`, async (t) => {
+      const settings = [Error.stackTraceLimit, Error.prepareStackTrace];
+      const [outcome, withdrawn] = await nest(t, outer, inside, clientOptions);
+      assert.match(outcome, /^lock "k" is already held by the block that this call is in.*not re-entrant/);
+      assert.deepEqual([withdrawn, Error.stackTraceLimit, Error.prepareStackTrace], [1, ...settings]);
+    });
+  }
+
+  const pause = (world) => new Promise((resolve) => world.after(100_000, resolve));
+  for (const [name, outer, inside] of [
+    ["a call that the block does not await", {}, (client, _, world) => (inner({})(client), pause(world))],
+    ["a call that the block can do without", {}, async (client, _, world) => await Promise.any([inner({})(client), pause(world)])],
+    ["a wait with a limit", {}, inner({ waitMs: 100_000 })],
+    ["a wait with a signal", {}, inner({ signal: new AbortController().signal })],
+    ["a reader in a reader", shared, inner(shared)],
+    ["a second place", two, inner(two)],
+    ["a pool with another key", {}, inner({ take: 1 }, ["k", "l"])],
+    ["a call after an early release", {}, async (client, held) => (await held.release(), await inner({})(client))],
+    ["a call under a fixed lease", { renew: false }, inner({})],
+  ]) {
+    test(`${name} goes on waiting`, async (t) => {
+      assert.deepEqual(await nest(t, outer, inside), ["waits", 0]);
+    });
+  }
+
+  test("a call that has been looked at still gets its lock, also inside another key's block", async (t) => {
+    const world = new World(t, 1);
+    const client = world.client();
+    const first = client.withLock("k", () => new Promise((resolve) => world.after(5000, resolve)));
+    await world.pass(100);
+    world.taken.add("k");
+    const second = client.withLock("other", async () => await client.withLock("k", () => "done"));
+    await world.within(6000, first);
+    world.links[0].endWait(world.sent("acquire").at(-1));
+    assert.equal(await world.within(100, second), "done");
+  });
+});
+
 describe("Not behind itself", () => {
   /** Returns a client with these locks on a key for which every further acquire waits. */
   async function holding(t, ...locks) {
@@ -75,7 +246,7 @@ describe("Not behind itself", () => {
     await world.pass(9900);
     assert.deepEqual(world.logged, []);
     wait();
-    await world.pass(200);
+    await world.pass(1200); // the client looks once a second
     assert.match(world.logged[0], /waited 10 s for "k".*waiting for itself/);
     await world.pass(100_000);
     assert.equal(world.logged.length, 1);

@@ -69,6 +69,21 @@ async function relayedHolder(t, age = 1000) {
 }
 
 describe("Asking for a relay", () => {
+  test("after a late answer, a follower is asked although none has named the leader", async (t) => {
+    const world = new RelayingWorld(t);
+    world.members.forEach((member) => Object.assign(member, { connectMs: 60, handshakeMs: 60, answerMs: 60 }));
+    const held = await world.within(2000, world.client().acquire("k", { leaseMs: 15_000 }));
+    await world.pass(1000);
+    const [direct, spare] = world.open;
+    const other = world.members.find((member) => ![direct.member, spare.member].includes(member));
+    direct.deaf = spare.deaf = true;
+    direct.member.connectMs = spare.member.connectMs = HOUR;
+    other.connectMs = RELAY_AFTER;
+    await world.pass(MINUTE);
+    assert.equal(world.requests.find(({ link }) => link.member === other).operation, "relay");
+    held.check();
+  });
+
   test("one address of a follower serves while the leader moves", async (t) => {
     const world = new RelayingWorld(t);
     const client = world.clientOf(1);

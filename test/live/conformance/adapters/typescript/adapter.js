@@ -6,8 +6,8 @@ const { setImmediate } = require("node:timers/promises");
 const ticketlock = require("../../../../../client/typescript");
 
 const CANNOT = {
-  block: "a blocked event loop renews nothing",
   block_log: "a log handler that never returns blocks the event loop",
+  know_nesting: "the client finds a nested call only after a second in the queue, and not if it has a signal, as each call here has",
   know_caller: "only an AsyncLocalStorage could tell tasks apart, and that would slow every promise of the process",
 };
 const ERRORS = {
@@ -32,7 +32,7 @@ const { CONFORMANCE_DEFAULT_LOG, CONFORMANCE_LEADER_TIMEOUT_MS, CONFORMANCE_OBSE
 
 function observer({ kind, keys, outcome, waitedMs, heldMs, error }) {
   emit("observed", { kind, keys, outcome, waited_ms: Math.round(waitedMs), held_ms: Math.round(heldMs), message: error?.message });
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(CONFORMANCE_OBSERVER_MS));
+  block(Number(CONFORMANCE_OBSERVER_MS), false);
   throw new Error("the observer has a bug");
 }
 
@@ -115,7 +115,11 @@ class Call {
 
   async work(held) {
     const interrupted = () => this.emit("interrupted");
-    held.signal.addEventListener("abort", interrupted);
+    const listen = () => (held.signal.aborted ? interrupted() : held.signal.addEventListener("abort", interrupted));
+    let listens = this.command.do === "call";
+    if (listens) {
+      listen();
+    }
     this.emit("working", { token: String(held.token), place: held.place, keys: held.keys, names: held.names });
     for await (const [order] of this.orders) {
       switch (order.do) {
@@ -123,7 +127,16 @@ class Call {
           spinUntilPaused(order.ms, () => this.emit("spinning"));
         // falls through
         case "check":
-          this.emit("checked", { valid: held.valid });
+          this.emit("checked", { valid: passesCheck(held), remaining_ms: Math.ceil(held.remainingMs) });
+          break;
+        case "listen":
+          listens = true;
+          this.emit("listening");
+          listen();
+          break;
+        case "block":
+          block(order.ms, order.compute);
+          this.emit("unblocked");
           break;
         case "release_later":
           await held.releaseAfter(order.ms);
@@ -140,7 +153,9 @@ class Call {
           await new Call(order.inner).run();
           break;
         case "finish":
-          held.signal.removeEventListener("abort", interrupted);
+          if (listens) {
+            held.signal.removeEventListener("abort", interrupted);
+          }
           if (order.fail) {
             throw new ERRORS.work("the work has failed");
           }
@@ -191,6 +206,27 @@ function describeHolder(holder) {
   return holder && { note: holder.note, held_ms: holder.heldMs };
 }
 
+function passesCheck(held) {
+  try {
+    held.check();
+    return true;
+  } catch (error) {
+    if (error instanceof ticketlock.LockLostError) {
+      return false;
+    }
+    throw error;
+  }
+}
+
+function block(ms, computes) {
+  const end = performance.now() + ms;
+  while (performance.now() < end) {
+    if (!computes) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, end - performance.now());
+    }
+  }
+}
+
 /** Reads the clock before it announces itself, since the pause may follow at once. */
 function spinUntilPaused(gap, announce) {
   let last = performance.now();
@@ -214,4 +250,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 9, cannot: CANNOT });
+emit("ready", { version: 9, stops_early: 1 / 6, cannot: CANNOT });

@@ -1,0 +1,176 @@
+// The deputy's thread. While its owner's event loop is blocked, it renews the locks that fall due, by their tokens. Otherwise it
+// has no connection, and only reads the pulse. slots.ts has the rules of the shared memory.
+
+import { performance } from "node:perf_hooks";
+import { type MessagePort, workerData } from "node:worker_threads";
+import type { CredentialsCopy } from "./credentials.js";
+import { guaranteedPart, renewalAnswerTime } from "./limits.js";
+import type { Pool } from "./pool.js";
+import type { Renewals } from "./renewals.js";
+import { type Entry, NOT_HELD, Pulse, type Slot, slotsOf } from "./slots.js";
+import { RETRY_TIME } from "./timers.js";
+import { Reply } from "./wire.js";
+
+export interface Start {
+  readonly port: MessagePort;
+  readonly pulse: SharedArrayBuffer;
+  readonly timeOrigin: number;
+}
+
+interface Settings {
+  readonly addresses: string[];
+  readonly credentials: CredentialsCopy;
+}
+
+/** From the owner. `tick` is the time between two beats of the pulse. A client without settings has been collected. */
+export type Order = { page: SharedArrayBuffer } | { tick: number } | { client: number; settings?: Settings };
+
+/** To the owner: why a client's renewals were unanswered at a certain time. */
+export interface Trouble {
+  readonly client: number;
+  readonly at: number;
+  readonly message: string;
+  readonly isRefusal: boolean;
+}
+
+/** What the deputy knows of the lock in a slot. It is void once the slot has another state. */
+interface Job {
+  readonly entry: Entry & { readonly client: number };
+  state: bigint;
+  dueAt: number;
+  until: number;
+  underWay?: { readonly renewals: Renewals; readonly pool: Pool } | undefined;
+}
+
+/** The event loop counts as blocked when so many looks have found no new beat. A pause of the whole process costs only one look. */
+const SILENT_LOOKS = 2;
+
+const { port, ...start } = workerData as Start;
+const pulse = new Pulse(start.pulse);
+const slots: Slot[] = [];
+const jobs = new Map<Slot, Job>();
+const clients = new Map<number, { readonly settings: Settings; pool?: Pool }>();
+let timer: NodeJS.Timeout | undefined;
+let lastBeat = pulse.time;
+let silentLooks = 0;
+/**
+ * How far the owner's clock is ahead, at least. In Node both have one origin, and elsewhere each beat gives a lower bound.
+ * Too low a figure only shortens the deadlines that the owner is told.
+ */
+let offset = performance.timeOrigin === start.timeOrigin ? 0 : lastBeat - performance.now();
+
+/** Most deputies never renew, and so save loading the client. */
+/* eslint-disable @typescript-eslint/no-require-imports */
+const load = () => ({
+  ...(require("./credentials.js") as typeof import("./credentials.js")),
+  ...(require("./log.js") as typeof import("./log.js")),
+  ...(require("./maxlease.js") as typeof import("./maxlease.js")),
+  ...(require("./pool.js") as typeof import("./pool.js")),
+  ...(require("./renewals.js") as typeof import("./renewals.js")),
+  ...(require("./servers.js") as typeof import("./servers.js")),
+});
+/* eslint-enable @typescript-eslint/no-require-imports */
+let parts: ReturnType<typeof load> | undefined;
+
+function look(): void {
+  const beat = pulse.time;
+  offset = Math.max(offset, beat - performance.now());
+  silentLooks = beat === lastBeat ? silentLooks + 1 : 0;
+  lastBeat = beat;
+  const time = performance.now() + offset;
+  const isBlocked = silentLooks >= SILENT_LOOKS;
+  const unanswered = new Map<number, Pool>();
+  // A renewal goes on when the loop runs again, since that may be only for a moment.
+  for (const slot of isBlocked ? slots : jobs.keys()) {
+    const job = jobFor(slot);
+    if (job && time >= job.until) {
+      stopRenewing(job);
+    } else if (job?.underWay) {
+      unanswered.set(job.entry.client, job.underWay.pool);
+    } else if (job && isBlocked && time >= job.dueAt) {
+      renew(slot, job);
+    }
+  }
+  for (const [client, pool] of unanswered) {
+    tell(client, pool.refusal ?? pool.unavailable(), pool.refusal !== undefined);
+  }
+}
+
+function jobFor(slot: Slot): Job | undefined {
+  const { state } = slot;
+  const known = jobs.get(slot);
+  if (known?.state === state) {
+    return known;
+  }
+  if (known) {
+    stopRenewing(known);
+    jobs.delete(slot);
+  }
+  const entry = slot.read(state);
+  const job = entry && { entry, state, dueAt: entry.dueAt, until: entry.until };
+  if (job) {
+    jobs.set(slot, job);
+  }
+  return job;
+}
+
+function renew(slot: Slot, job: Job): void {
+  const { client: number, terms, token, stopBefore } = job.entry;
+  const client = clients.get(number);
+  if (!client) {
+    return; // its settings are under way
+  }
+  const { Credentials, exceededLimit, Log, parseServers, Pool, Renewals } = (parts ??= load());
+  if (!client.pool) {
+    const log = new Log({ warn: () => undefined });
+    client.pool = new Pool(parseServers(client.settings.addresses), Credentials.from(client.settings.credentials, log), log, RETRY_TIME);
+  }
+  const renewals = new Renewals(client.pool, terms, token, {
+    answered: (request, { reply }) => {
+      stopRenewing(job);
+      const sentAt = request.sentAt + offset;
+      job.dueAt = sentAt + request.lease / 3;
+      const tooLong = reply === Reply.NotHeld && exceededLimit(request);
+      if (tooLong) {
+        tell(number, tooLong, false); // the answer hides whether the lock still exists, so it keeps its deadline
+        return;
+      }
+      job.until = Math.max(job.until, sentAt + guaranteedPart(request.lease));
+      const news = reply === Reply.NotHeld ? NOT_HELD : BigInt(Math.floor(sentAt + guaranteedPart(request.lease)));
+      if (slot.report(job.state, news) && news !== NOT_HELD) {
+        job.state = news;
+      }
+    },
+    failed: () => {
+      stopRenewing(job);
+    },
+  });
+  job.underWay = { renewals, pool: client.pool };
+  client.pool.alarms.keepAlive();
+  renewals.answerTime = renewalAnswerTime(terms.lease);
+  renewals.sendInBackground(job.until - offset, job.until - offset - stopBefore);
+}
+
+function stopRenewing(job: Job): void {
+  job.underWay?.renewals.cancel();
+  job.underWay?.pool.alarms.letExit();
+  job.underWay = undefined;
+}
+
+function tell(client: number, { message }: Error, isRefusal: boolean): void {
+  port.postMessage({ client, at: performance.now() + offset, message, isRefusal } satisfies Trouble);
+}
+
+port.on("message", (order: Order) => {
+  if ("page" in order) {
+    slots.push(...slotsOf(order.page));
+  } else if ("tick" in order) {
+    clearInterval(timer);
+    timer = setInterval(look, order.tick);
+  } else if (order.settings) {
+    clients.set(order.client, { settings: order.settings });
+  } else {
+    void clients.get(order.client)?.pool?.close();
+    clients.delete(order.client);
+  }
+});

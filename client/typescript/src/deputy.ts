@@ -1,0 +1,243 @@
+// Synchronous work blocks the event loop, and with it the renewals. So a second thread, the deputy, renews meanwhile. This is the
+// side of the thread that owns the locks. deputy-thread.ts is the other, and slots.ts has the rules of the memory that they share.
+
+import { readFileSync } from "node:fs";
+import { performance } from "node:perf_hooks";
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { clearTimeout, now, setTimeout } from "./clock.js";
+import { SOURCE } from "./deputy-source.js";
+import type { Order, Start, Trouble } from "./deputy-thread.js";
+import { asError, AuthenticationError, UnavailableError } from "./errors.js";
+import type { Pool } from "./pool.js";
+import { type Entry, newPage, NOT_HELD, Pulse, type Slot, slotsOf } from "./slots.js";
+import { IDLE_TIME } from "./timers.js";
+
+/**
+ * The deputy notices a block within three ticks. So it renews before 45 % of a lease have passed, which is ahead of the earliest
+ * time to stop.
+ */
+const TICKS_PER_LEASE = 30;
+const SHORTEST_TICK = 10;
+const LONGEST_TICK = 1000;
+/** How long after a failure the next thread is started. */
+const RESTART_AFTER = 60_000;
+/** By default, V8 would reserve hundreds of megabytes for the thread's code. */
+const CODE_MEGABYTES = 16;
+/** The address space that a thread may take. Most of it is reserved by malloc, and never used. */
+const ADDRESS_SPACE = 384 * 2 ** 20;
+
+/** The locks of one client. */
+interface Client {
+  readonly number: number;
+  /** Set if its settings cannot be copied to another thread. */
+  failure?: Error;
+}
+
+let current: Deputy | undefined;
+let failure: { readonly error: Error; readonly at: number } | undefined;
+
+/** Has the deputy look after a lock, or warns that it cannot. This must precede the work, which may block at once. */
+export function entrust(pool: Pool, entry: Entry, lease: number): Charge | undefined {
+  try {
+    return (current ??= start()).entrust(pool, entry, lease);
+  } catch (error) {
+    pool.log.warnOnceOfNoDeputy(asError(error));
+    return undefined;
+  }
+}
+
+function start(): Deputy {
+  if (failure && now() < failure.at + RESTART_AFTER) {
+    throw failure.error;
+  }
+  try {
+    checkAddressSpace();
+    return new Deputy();
+  } catch (error) {
+    failure = { error: asError(error), at: now() };
+    throw error;
+  }
+}
+
+/** V8 ends the whole process if it cannot reserve a thread's memory. */
+function checkAddressSpace(): void {
+  const figure = (file: string, pattern: RegExp): number => {
+    try {
+      return Number(pattern.exec(readFileSync(`/proc/self/${file}`, "latin1"))?.[1]);
+    } catch {
+      return NaN; // this is not Linux, or a sandbox hides the file
+    }
+  };
+  const limit = figure("limits", /^Max address space +(\d+)/m);
+  if (limit > 0 && limit - 1024 * figure("status", /^VmSize:\s+(\d+)/m) < ADDRESS_SPACE) {
+    throw new Error("the limit on the address space (ulimit -v) leaves no room for a thread");
+  }
+}
+
+/** One lock in the deputy's care. */
+export class Charge {
+  constructor(
+    private readonly deputy: Deputy,
+    private readonly slot: Slot,
+    private readonly client: number,
+  ) {}
+
+  /** The deadline that a server has confirmed to the deputy, or no more than 0 if none has. */
+  get news(): number | "not-held" {
+    const { state } = this.slot;
+    return state === NOT_HELD ? "not-held" : Number(state);
+  }
+
+  /** Returns why the deputy's renewals have failed after this time, if they have. */
+  troubleSince(time: number): Error | undefined {
+    const trouble = this.deputy.readTroubles().get(this.client);
+    return trouble && trouble.at > time ? new (trouble.isRefusal ? AuthenticationError : UnavailableError)(trouble.message) : undefined;
+  }
+
+  /** It must be called only once. */
+  end(): void {
+    this.deputy.free(this.slot);
+  }
+}
+
+/** It refers to no client, so that an unused one can be collected. */
+class Deputy {
+  private readonly pulse = new Pulse();
+  private readonly worker: Worker;
+  private readonly port: MessagePort;
+  private readonly clients = new WeakMap<Pool, Client>();
+  private clientCount = 0;
+  private readonly troubles = new Map<number, Trouble>();
+  private readonly collected = new FinalizationRegistry<number>((client) => {
+    this.troubles.delete(client);
+    this.order({ client });
+  });
+  private readonly unused: Slot[] = [];
+  private inUse = 0;
+  private timer: NodeJS.Timeout | undefined;
+  private tick = Infinity;
+  /** The shortest tick that a lock has asked for since `reviewedAt`. Each asks again at each renewal. */
+  private wantedTick = Infinity;
+  private reviewedAt = now();
+
+  constructor() {
+    const { port1, port2 } = new MessageChannel();
+    this.port = port1;
+    this.pulse.time = now();
+    // The code is a text, because a bundler would leave a file behind. The thread gets none of the application's preloads.
+    this.worker = new Worker(SOURCE, {
+      eval: true,
+      workerData: { port: port2, pulse: this.pulse.memory, timeOrigin: performance.timeOrigin } satisfies Start,
+      transferList: [port2],
+      resourceLimits: { codeRangeSizeMb: CODE_MEGABYTES },
+      execArgv: [],
+      env: { ...process.env, NODE_OPTIONS: "" },
+      stdout: true,
+      stderr: true,
+    });
+    this.worker.on("error", (error) => {
+      failure = { error, at: now() };
+      this.retire();
+    });
+    this.worker.unref();
+  }
+
+  entrust(pool: Pool, entry: Entry, lease: number): Charge {
+    const tick = Math.min(Math.max(lease / TICKS_PER_LEASE, SHORTEST_TICK), LONGEST_TICK);
+    this.wantedTick = Math.min(this.wantedTick, tick);
+    if (tick < this.tick) {
+      this.setTick(tick);
+    }
+    const client = this.clients.get(pool) ?? this.introduce(pool);
+    if (client.failure) {
+      throw client.failure;
+    }
+    const slot = this.takeSlot();
+    slot.fill(client.number, entry);
+    return new Charge(this, slot, client.number);
+  }
+
+  private introduce(pool: Pool): Client {
+    const client: Client = { number: ++this.clientCount };
+    this.clients.set(pool, client);
+    try {
+      this.order({ client: client.number, settings: { addresses: pool.addresses, credentials: pool.credentials.copy() } });
+      this.collected.register(pool, client.number);
+    } catch {
+      client.failure = new Error("the option tls has a function or a secure context, which a thread cannot get");
+    }
+    return client;
+  }
+
+  private takeSlot(): Slot {
+    for (;;) {
+      const slot = this.unused.pop();
+      if (slot) {
+        this.inUse++;
+        return slot;
+      }
+      const page = newPage();
+      this.order({ page });
+      this.unused.push(...slotsOf(page));
+    }
+  }
+
+  free(slot: Slot): void {
+    slot.free();
+    this.unused.push(slot);
+    this.inUse--;
+  }
+
+  /** Needs no turn of the event loop, which may still be blocked. */
+  readTroubles(): ReadonlyMap<number, Trouble> {
+    for (let received; (received = receiveMessageOnPort(this.port)); ) {
+      const trouble = received.message as Trouble;
+      this.troubles.set(trouble.client, trouble);
+    }
+    return this.troubles;
+  }
+
+  private setTick(tick: number): void {
+    this.tick = tick;
+    this.order({ tick });
+    this.awaitBeat();
+  }
+
+  private awaitBeat(): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(this.beat, this.tick).unref();
+  }
+
+  private readonly beat = (): void => {
+    const time = (this.pulse.time = now());
+    this.readTroubles();
+    this.awaitBeat();
+    if (time >= this.reviewedAt + IDLE_TIME) {
+      this.review();
+      this.reviewedAt = time;
+    }
+  };
+
+  /** Slows down after short leases, and ends an idle thread: Jest and hot reloading load the package again and again. */
+  private review(): void {
+    const tick = Math.min(this.wantedTick, LONGEST_TICK);
+    if (this.inUse === 0 && this.wantedTick === Infinity) {
+      this.retire();
+    } else if (tick > this.tick) {
+      this.setTick(tick);
+    }
+    this.wantedTick = Infinity;
+  }
+
+  private order(order: Order): void {
+    this.port.postMessage(order);
+  }
+
+  /** A lock that it still has gets to the next deputy with its next renewal. */
+  private retire(): void {
+    current = current === this ? undefined : current;
+    clearTimeout(this.timer);
+    this.port.close();
+    void this.worker.terminate();
+  }
+}

@@ -1,0 +1,156 @@
+// The thread that renews while the event loop is blocked. Here the passing of real time is what is tested, so the tests run side by
+// side, each in a process of its own.
+const assert = require("node:assert/strict");
+const { execFile } = require("node:child_process");
+const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
+const { tmpdir } = require("node:os");
+const { join } = require("node:path");
+const { describe, test } = require("node:test");
+const { promisify } = require("node:util");
+const { Credentials } = require("../dist/credentials.js");
+const { newPage, NOT_HELD, slotsOf } = require("../dist/slots.js");
+
+/** Runs the body of an async function, which must succeed and let its process end. */
+function run(body) {
+  const program = `
+    const assert = require("node:assert/strict");
+    const { block, isFree, until } = require("./helpers.js");
+    const logged = [], logger = { warn: (message) => logged.push(message) }, leaseMs = 3000;
+    let threads = 0;
+    process.exitCode = 1;
+    (async () => {
+      const server = await require("ticketlock/testing").TestServer.start();
+      const client = server.client({ logger });
+      await new Promise(setImmediate);
+      process.on("worker", () => threads++);
+      ${body}
+      process.exitCode = 0;
+    })();`;
+  return promisify(execFile)(process.execPath, ["-e", program], { cwd: __dirname, timeout: 60_000 });
+}
+
+describe("While the event loop is blocked", { concurrency: true }, () => {
+  test("locks of every kind are kept, and nobody is told to stop", () => run(`
+    const kinds = [["é".repeat(64), {}], [["b", "a"], { shared: true }], [["c", "d"], { take: 1 }], ["e", { stopBeforeMs: leaseMs / 3 }]];
+    const many = Array.from({ length: 300 }, (_, i) => ["k" + i, {}]);
+    const locks = await Promise.all([...kinds, ...many].map(([names, options]) => client.acquire(names, { ...options, leaseMs })));
+    const signals = locks.map((held) => held.signal);
+    block(1.5 * leaseMs);
+    locks.forEach((held) => held.check());
+    await client.ping();
+    assert.deepEqual([signals.filter((signal) => signal.aborted), logged, threads], [[], [], 1]);
+    await Promise.all(locks.map((held) => held.release()));`));
+
+  test("a lock that was released, detached, fixed or closed is not renewed, although its slot is used again", () => run(`
+    const closed = server.client();
+    await closed.acquire("closed", { leaseMs });
+    await closed.close();
+    await (await client.acquire("delayed", { leaseMs })).releaseAfter(leaseMs);
+    (await client.acquire("detached", { leaseMs })).detach();
+    await client.acquire("fixed", { leaseMs, renew: false });
+    await client.withLock("kept", { leaseMs }, () => block(1.5 * leaseMs));
+    for (const key of ["closed", "delayed", "detached", "fixed"]) {
+      assert.ok(await isFree(client, key), key);
+    }`));
+
+  test("the work learns that a server no longer has the lock", () => run(`
+    const work = async (held) => {
+      await server.client().release("k", held.token);
+      for (;; block(10)) held.check();
+    };
+    await assert.rejects(client.withLock("k", { leaseMs, stopBeforeMs: 0 }, work), { reason: "not-held" });`));
+
+  test("an outage is blamed on the server, and stops the work under a valid lock", () => run(`
+    const work = async (held) => {
+      await server.stop();
+      while (held.valid) block(10);
+      assert.ok(held.remainingMs > 0);
+      held.check();
+    };
+    const hurried = server.client({ logger, leaderTimeoutMs: 100 });
+    const error = await hurried.withLock("k", { leaseMs: 2 * leaseMs }, work).catch((thrown) => thrown);
+    assert.deepEqual([error.reason, error.cause], ["no-answer", undefined]);
+    assert.match(error.message, /told to stop.*no server answered .127/);
+    await hurried.close();`));
+
+  test("a loop that runs needs no second connection, and an idle thread ends", () => run(`
+    require("../dist/timers.js").IDLE_TIME = 100;
+    const exits = [];
+    process.on("worker", (worker) => worker.once("exit", () => exits.push(worker)));
+    const { Server } = require("node:net");
+    const port = Number(server.address.split(":")[1]);
+    let connections = 0;
+    const relay = new Server((near) => {
+      connections++;
+      near.unref().pipe(require("node:net").connect(port, "127.0.0.1").unref()).pipe(near);
+    }).listen(0, "127.0.0.1").unref();
+    await require("node:events").once(relay, "listening");
+    const direct = new (require("ticketlock").Client)("127.0.0.1:" + relay.address().port);
+    await direct.withLock("k", { leaseMs: 2 * leaseMs }, () => require("node:timers/promises").setTimeout(leaseMs));
+    await until(() => exits.length === 1);
+    await direct.withLock("k", () => {});
+    assert.deepEqual([connections, threads], [1, 2]);`));
+});
+
+describe("Without a thread, locks work, and one warning says why", { concurrency: true }, () => {
+  const use = (why, client = "client") => `
+    const user = ${client};
+    for (let i = 0; i < 3; i++) await user.withLock("k", () => {});
+    assert.equal(logged.length, 1);
+    assert.match(logged[0], /no thread can renew locks.*${why}/);`;
+
+  test("if none can start, which is tried once", () => run(`
+    let tries = 0;
+    require("node:worker_threads").Worker = function () { throw new Error("failure " + ++tries); };
+    ${use("failure 1")}
+    assert.equal(tries, 1);
+    const work = (held) => block(held.remainingMs + 5);
+    await assert.rejects(client.withLock("k", { leaseMs: 1000 }, work), { reason: "not-renewed", message: /event loop was blocked/ });`));
+
+  test("if it crashes", () => run(`
+    require("../dist/deputy-source.js").SOURCE = "throw new Error('broken')";
+    let ended = false;
+    process.once("worker", (worker) => worker.once("exit", () => (ended = true)));
+    await client.withLock("k", () => until(() => ended));
+    ${use("broken")}
+    assert.equal(threads, 1);`));
+
+  test("if the address space is short", () => run(`
+    const size = /VmSize:\\s+(\\d+)/.exec(require("node:fs").readFileSync("/proc/self/status", "utf8"))[1];
+    require("node:child_process").execFileSync("prlimit", ["--pid", process.pid, "--as=" + (size * 1024 + 12 * 2 ** 20)]);
+    ${use("ulimit -v")}`));
+
+  test("if the settings of TLS cannot be copied", () => run(`
+    require("../dist/credentials.js").Credentials.prototype.copy = () => ({ tls: { checkServerIdentity() {} } });
+    ${use("option tls")}`));
+});
+
+test("the deputy's credentials follow the secret's file, and outlast it", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "ticketlock-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const secretFile = join(folder, "secret");
+  writeFileSync(secretFile, "first");
+  const copy = globalThis.structuredClone(new Credentials({ secretFile }).copy());
+  rmSync(secretFile);
+  const credentials = Credentials.from(copy, { trouble() {} });
+  credentials.reload();
+  assert.equal(String(credentials.secret), "first");
+  writeFileSync(secretFile, "second");
+  credentials.reload();
+  assert.equal(String(credentials.secret), "second");
+});
+
+test("a slot that has been used again gives no fields and takes no answer for its earlier lock", () => {
+  const page = newPage();
+  const [owners, deputys] = [slotsOf(page).at(-1), slotsOf(page).at(-1)];
+  const entry = (key, token) => ({ terms: { keys: [key], lease: 3, lowestLimit: 2, limit: 1, note: "" }, token, dueAt: 4, until: 5, stopBefore: 1 });
+  owners.fill(7, entry("é".repeat(64), 2n ** 64n - 1n));
+  const { state } = deputys;
+  assert.deepEqual(deputys.read(state), { client: 7, ...entry("é".repeat(64), 2n ** 64n - 1n) });
+  owners.free();
+  assert.deepEqual([deputys.read(deputys.state), deputys.report(state, 100n)], [undefined, false]);
+  owners.fill(7, entry("k", 9n));
+  assert.deepEqual([deputys.read(state), deputys.report(state, NOT_HELD)], [undefined, false]);
+  assert.deepEqual(deputys.read(deputys.state), { client: 7, ...entry("k", 9n) });
+  assert.deepEqual([deputys.report(deputys.state, 100n), owners.state], [true, 100n]);
+});

@@ -9,12 +9,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
-import java.util.Base64;
-import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
@@ -23,18 +21,18 @@ import javax.net.ssl.TrustManagerFactory;
  * character for each byte. Any thread may use this, and no monitor is held while a file is read.
  */
 final class Credentials {
-    /** The three bytes with which Notepad starts a file in UTF-8. */
-    private static final String BYTE_ORDER_MARK = new String(new byte[] {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF}, ISO_8859_1);
-    private static final Pattern CERTIFICATE = Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----");
+    // Notepad begins a file with one of these byte order marks.
+    private static final String UTF_8_MARK = "\357\273\277";
+    private static final Pattern UTF_16_MARK = Pattern.compile("\377\376|\376\377");
+    /** Finds the beginning of a certificate that is not commented out. */
+    private static final Pattern CERTIFICATE = Pattern.compile("(?md)^[^#\n]*?(-----BEGIN CERTIFICATE-----)");
 
     private final Log log;
     // Each is null if there is no such file, or if it is a pipe: a second read of that would find nothing, or block.
     private final Path secretFile;
     private final Path caFile;
 
-    /** What the secret may be. There are several if its line has quotes or spaces around it. */
-    private List<String> spellings;
-    private int nextSpelling;
+    private String secret;
     private String authorities;
     private SSLContext tls;
 
@@ -44,7 +42,7 @@ final class Credentials {
         this.secretFile = secretFile != null && Files.isRegularFile(secretFile) ? secretFile : null;
         this.caFile = caFile != null && Files.isRegularFile(caFile) ? caFile : null;
         this.tls = tls;
-        spellings = List.of(secret);
+        this.secret = secret;
         try {
             readSecret(secretFile);
             readAuthorities(caFile);
@@ -68,12 +66,7 @@ final class Credentials {
     }
 
     synchronized String secret() {
-        return spellings.get(nextSpelling);
-    }
-
-    /** Moves on to the next spelling. */
-    synchronized void refused(String secret) {
-        nextSpelling = (spellings.indexOf(secret) + 1) % spellings.size();
+        return secret;
     }
 
     /** Returns null for plain TCP. */
@@ -85,29 +78,25 @@ final class Credentials {
         if (file == null) {
             return;
         }
-        List<String> found = spellingsIn(read(file));
-        if (found.isEmpty()) {
-            throw new IOException(file + " has no secret; put one that starts with # in quotes");
+        String found = secretIn(read(file));
+        if (found == null) {
+            throw new IOException(file + " contains no secret: it is empty or has only comments (put a secret that starts with # in"
+                    + " quotes)");
         }
         synchronized (this) {
-            if (!found.equals(spellings)) {
-                spellings = found;
-                nextSpelling = 0;
-            }
+            secret = found;
         }
     }
 
-    /** Returns what the first line may mean that is neither blank nor a comment. */
-    static List<String> spellingsIn(String text) {
-        for (String line : text.split("\r*(\n|\\z)")) {
-            String written = line.startsWith(BYTE_ORDER_MARK) ? line.substring(BYTE_ORDER_MARK.length()) : line;
-            String trimmed = written.replaceAll("^\\s+|\\s+\\z", ""); // $ would also match before a last byte of 0x85
+    /** Returns the first line that is neither blank nor a comment, without white space and quotes around it, or null. */
+    static String secretIn(String text) {
+        for (String line : text.split("\n")) {
+            String trimmed = line.replaceAll("^\\s+|\\s+\\z", ""); // $ would also match before a last byte of 0x85
             if (!trimmed.isEmpty() && !trimmed.startsWith("#")) {
-                String bare = trimmed.replaceFirst("(?s)^([\"'])(.+)\\1\\z", "$2");
-                return bare.equals(written) ? List.of(line) : Stream.of(line, written, trimmed, bare).distinct().toList();
+                return trimmed.replaceFirst("(?s)^([\"'])(.+)\\1\\z", "$2");
             }
         }
-        return List.of();
+        return null;
     }
 
     private void readAuthorities(Path file) throws IOException {
@@ -121,25 +110,30 @@ final class Credentials {
             }
         }
         try {
-            SSLContext context = trusting(text);
+            SSLContext context = trusting(file, text);
             synchronized (this) {
                 authorities = text;
                 tls = context;
             }
-        } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw new IOException(file + " is not a PEM file of CA certificates: " + e.getMessage(), e);
+        } catch (CertificateException e) {
+            throw new IOException(file + " contains a certificate that cannot be read: copy it again, with each BEGIN and END on a line of"
+                    + " its own", e);
+        } catch (GeneralSecurityException e) {
+            throw new IOException("cannot trust the certificates in " + file + ": " + e.getMessage(), e);
         }
     }
 
-    private static SSLContext trusting(String pem) throws GeneralSecurityException, IOException {
+    /** The JDK reads each certificate by itself. Given the whole file, it would skip an indented one, and fail at a private key. */
+    private static SSLContext trusting(Path file, String pem) throws GeneralSecurityException, IOException {
         KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
         store.load(null, null);
-        for (Matcher block = CERTIFICATE.matcher(withoutComments(pem)); block.find();) {
-            var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
-            store.setCertificateEntry(String.valueOf(store.size()), CertificateFactory.getInstance("X.509").generateCertificate(der));
+        byte[] bytes = pem.getBytes(ISO_8859_1);
+        for (Matcher begin = CERTIFICATE.matcher(pem); begin.find();) {
+            var rest = new ByteArrayInputStream(bytes, begin.start(1), bytes.length - begin.start(1));
+            store.setCertificateEntry(String.valueOf(store.size()), CertificateFactory.getInstance("X.509").generateCertificate(rest));
         }
         if (store.size() == 0) {
-            throw new GeneralSecurityException("it has no certificate");
+            throw new IOException(file + " contains no certificate in PEM format");
         }
         TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(store);
@@ -148,21 +142,17 @@ final class Credentials {
         return context;
     }
 
-    /** Returns the text of a file without its comments, which go from a # to the end of the line. */
-    static String withoutComments(String text) {
-        return text.replaceAll("#[^\r\n]*", "");
-    }
-
-    private static String read(Path file) throws IOException {
+    /** Returns a character for each byte of the file, without a byte order mark. */
+    static String read(Path file) throws IOException {
         String text;
         try {
             text = new String(Files.readAllBytes(file), ISO_8859_1);
         } catch (IOException e) {
             throw new IOException("cannot read " + file + ": " + (e instanceof NoSuchFileException ? "no such file" : e), e);
         }
-        if (text.chars().filter(character -> character == 0).count() > text.length() / 4) {
+        if (UTF_16_MARK.matcher(text).lookingAt()) {
             throw new IOException(file + " is encoded as UTF-16: save it as UTF-8");
         }
-        return text;
+        return text.startsWith(UTF_8_MARK) ? text.substring(UTF_8_MARK.length()) : text;
     }
 }

@@ -356,7 +356,6 @@ final class Pool {
         if (cause instanceof AuthenticationException) {
             secretRefused = true;
             spares.secretRefused(now);
-            credentials.refused(connection.secret);
             if (connection != current) {
                 log.trouble("cannot use the lock server " + connection.endpoint.address().text(), cause);
             }

@@ -1,5 +1,6 @@
 package ticketlock;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
@@ -43,8 +44,8 @@ record SecretsFolder(Path caFile, Path secretFile, List<Address> addresses) {
     }
 
     private static List<Address> readAddresses(Path file) throws IOException {
-        String text = new String(Files.readAllBytes(file), UTF_8); // readString would refuse a comment in another encoding
-        return Address.parseList(file.toString(), Credentials.withoutComments(text));
+        String text = new String(Credentials.read(file).getBytes(ISO_8859_1), UTF_8);
+        return Address.parseList(file.toString(), text.replaceAll("#[^\r\n]*", ""));
     }
 
     /** Returns null only for a file that is surely absent. To pass over a broken link or a lack of rights would turn TLS off. */

@@ -1,5 +1,7 @@
 package ticketlock;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -12,6 +14,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -155,8 +158,13 @@ class ArgumentsTest {
         Files.writeString(file, "\n# only a comment\n");
         assertRefused("no secret", Client.builder().secretFile(file)::build);
         assertRefused("PEM", Client.builder().caFile(file)::build);
-        Files.writeString(file, "secret", UTF_16LE);
-        assertRefused("UTF-16", Client.builder().secretFile(file)::build);
+        for (Charset encoding : List.of(UTF_16LE, UTF_16BE)) {
+            Files.writeString(file, (char) 0xFEFF + "secret", encoding);
+            assertRefused(file + " is encoded as UTF-16", Client.builder().secretFile(file)::build);
+            assertRefused(file + " is encoded as UTF-16", Client.builder().caFile(file)::build);
+            Files.writeString(folder.resolve("addresses"), (char) 0xFEFF + "a:1", encoding);
+            assertRefused("addresses is encoded as UTF-16", Client.builder().secretsDir(folder)::build);
+        }
     }
 
     @Test
@@ -172,16 +180,16 @@ class ArgumentsTest {
         assertRefused("other.crt", Client.builder().secret("s").caFile(folder.resolve("other.crt")).secretsDir(folder)::build);
     }
 
+    /** Each character stands for one byte. */
     @Test
-    void aSecretIsTriedAsWrittenFirst() {
-        assertEquals(List.of("one"), Credentials.spellingsIn(" # comment\r\n\r\none\r\ntwo"));
-        assertEquals(List.of("\"#one\" ", "\"#one\"", "#one"), Credentials.spellingsIn("\"#one\" \r\n"));
-    }
-
-    @Test
-    void onlyCrAndLfEndTheLineOfASecret() {
-        for (String secret : List.of("one \205", "\"one\"\205")) {
-            assertEquals(List.of(secret), Credentials.spellingsIn(secret + "\n"));
+    void aFileHasOneSecret(@TempDir Path folder) throws IOException {
+        String mark = "\357\273\277";
+        Map<String, String> secrets = Map.of(mark + "a\r\nb\r\n", "a", mark + "# old\r\n\r\n  a \r\n", "a", "\"a b\" \r\n", "a b",
+                "'#a'\n", "#a", "a#b", "a#b", "\"a'", "\"a'", "\"\"", "\"\"", "\351\205\240", "\351\205\240", "\"a\" \205\n", "\"a\" \205",
+                "a\0b\0", "a\0b\0");
+        for (Map.Entry<String, String> each : secrets.entrySet()) {
+            Path file = Files.writeString(folder.resolve("secret"), each.getKey(), ISO_8859_1);
+            assertEquals(each.getValue(), new Credentials("", file, null, null, null).secret());
         }
     }
 }

@@ -259,10 +259,8 @@ class FuzzTest {
 
     @Property
     void findsASecretWhateverCommentsAndLineEndsTheFileHas(@ForAll("secretFiles") String text) {
-        List<String> spellings = Credentials.spellingsIn(text);
-        for (String secret : spellings) {
-            assertTrue(!secret.isEmpty() && !secret.contains("\n") && text.contains(secret), secret);
-        }
-        assertEquals(spellings, Credentials.spellingsIn("# comment\n\n" + text.replace("\n", "\r\n")));
+        String secret = Credentials.secretIn(text);
+        assertTrue(secret == null || !secret.isEmpty() && !secret.contains("\n") && text.contains(secret), secret);
+        assertEquals(secret, Credentials.secretIn("# comment\n\n" + text.replace("\n", "\r\n")));
     }
 }

@@ -2,13 +2,16 @@ package ticketlock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -25,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 class TlsTest extends Scene {
     private static final String PASSWORD = "password";
     private static KeyManagerFactory keys;
+    private static String pem;
 
     /** A resumed session has no certificate to check. */
     private final AtomicInteger fullHandshakes = new AtomicInteger();
@@ -40,6 +44,8 @@ class TlsTest extends Scene {
         assertEquals(0, keytool.waitFor());
         keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keys.init(KeyStore.getInstance(store.toFile(), PASSWORD.toCharArray()), PASSWORD.toCharArray());
+        byte[] certificate = KeyStore.getInstance(store.toFile(), PASSWORD.toCharArray()).getCertificate("mykey").getEncoded();
+        pem = "-----BEGIN CERTIFICATE-----\r\n" + Base64.getMimeEncoder().encodeToString(certificate) + "\r\n-----END CERTIFICATE-----\r\n";
     }
 
     @Override
@@ -71,6 +77,22 @@ class TlsTest extends Scene {
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(null, new TrustManager[] {counting}, null);
         return Client.builder().tls(context);
+    }
+
+    @Test
+    void aCaFileIsReadWholeOrRefused(@TempDir Path folder) throws Exception {
+        Path file = folder.resolve("ca.crt");
+        String cutOff = pem.substring(0, pem.length() / 2) + "\n";
+        String commentedOut = cutOff.replaceAll("(?m)^", "# ");
+        for (String text : List.of((char) 0xFEFF + pem, "größe\n" + commentedOut + pem + pem,
+                pem.replace("CERTIFICATE", "X509 CRL") + pem)) {
+            Client.builder().caFile(Files.writeString(file, text)).build().close();
+        }
+        for (String text : List.of(cutOff + pem, pem + cutOff, pem + "  " + cutOff, pem.strip() + pem, pem + pem.replace("MII", "AII"))) {
+            Client.Builder builder = Client.builder().caFile(Files.writeString(file, text));
+            String message = assertThrows(IllegalArgumentException.class, builder::build, text).getMessage();
+            assertTrue(message.startsWith(file + " contains a certificate that cannot be read"), message);
+        }
     }
 
     @Test

@@ -97,6 +97,7 @@ class ProgressTest extends Scene {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void eachGrantOfAnOverloadedServerProlongsItsGrace(boolean catchesUp) throws Exception {
+        a.nonceSuffix = FakeServer.NO_RELAYS;
         List<Frame> earlier = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             earlier.add(send(request()));
@@ -161,6 +162,7 @@ class ProgressTest extends Scene {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void aConnectionThatOnceWorkedGetsOnlyAProbeInASecondCut(boolean hasKeepAlive) throws Exception {
+        a.nonceSuffix = FakeServer.NO_RELAYS;
         hold(shortLease(), a);
         renewOnASecondConnection();
         if (hasKeepAlive) {

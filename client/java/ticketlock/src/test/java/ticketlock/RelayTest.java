@@ -164,6 +164,22 @@ class RelayTest extends Scene {
         assertTrue(cluster.asked.get(cluster.asked.size() - 1).wantsReserve());
     }
 
+    /** A redirect would only lead back to the silent leader, and cost a short lease its last second. */
+    @Test
+    void afterALateAnswerTheFirstFollowerThatIsReachedIsAskedForARelay() throws Exception {
+        Caller<Held> caller = call(client.lock("k").lease(Duration.ofSeconds(6)).stopBefore(Duration.ZERO)::acquire);
+        assertTrue(runUntil(() -> cluster.grants > 0, SECOND));
+        held = caller.get();
+        assertTrue(runUntil(() -> cluster.open().size() == 2, SECOND));
+        Member withSpare = cluster.open().get(1).member;
+        Member reachable = withSpare == second ? third : second;
+        first.cut();
+        withSpare.cut(); // the probe on its spare takes the search's first half second
+        run(10 * SECOND);
+        Session used = cluster.sessions.stream().filter(each -> each.member == reachable && each.requests > 0).findFirst().orElseThrow();
+        assertEquals('Y', used.firstOp);
+    }
+
     @ParameterizedTest
     @ValueSource(longs = {SECOND, ALL_CONNECTED})
     void aHolderThatIsCutFromTheLeaderIsRelayedUntilTheRepair(long age) throws Exception {

@@ -80,6 +80,8 @@ final class RelayingCluster implements AutoCloseable {
         boolean relayed;
         boolean wasReset;
         int requests;
+        /** The opcode of the first of them. */
+        char firstOp;
         /** How many acquires of "held" have arrived. */
         int waiters;
 
@@ -132,7 +134,7 @@ final class RelayingCluster implements AutoCloseable {
                 String frame = input.substring(0, end);
                 input = input.substring(end + 1);
                 if (hasDigest && !frame.isEmpty()) {
-                    requests++;
+                    firstOp = requests++ == 0 ? frame.charAt(0) : firstOp;
                     send(answer(frame));
                 }
                 hasDigest = true;

@@ -109,6 +109,11 @@ final class Directory {
         return endpoints;
     }
 
+    /** Reports whether a name is being looked up that has no endpoints yet. */
+    boolean awaitsFirstLookup() {
+        return entries.stream().anyMatch(entry -> entry.lookingUp && entry.found.isEmpty());
+    }
+
     /** Returns why there are no endpoints. */
     Exception whyEmpty() {
         return failure != null ? failure : new UnknownHostException("the name lookup has not ended");

@@ -9,4 +9,9 @@ record Endpoint(Address address, InetSocketAddress socketAddress) {
         boolean sameVersion = socketAddress.getAddress().getClass() == other.socketAddress.getAddress().getClass();
         return !socketAddress.equals(other.socketAddress) && (sameVersion || !address.equals(other.address));
     }
+
+    String ipAndPort() {
+        String ip = socketAddress.getAddress().getHostAddress();
+        return (ip.contains(":") ? "[" + ip + "]" : ip) + ":" + socketAddress.getPort();
+    }
 }

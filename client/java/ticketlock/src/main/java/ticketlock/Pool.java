@@ -14,6 +14,7 @@ final class Pool {
     private static final long FEATURE_CHECK_PAUSE = 250 * Limits.MILLISECOND;
 
     final Search search;
+    final Survey survey;
 
     private final Router router;
     private final Loop loop;
@@ -46,6 +47,7 @@ final class Pool {
         loop = router.loop;
         directory = new Directory(addresses, resolver, loop, log);
         search = new Search(this, directory, log, router.setUpTime);
+        survey = new Survey(this, directory);
         spares = new Spares(this, directory);
         relays = new Relays(this, spares);
         failures = new Failures(directory, greetings);
@@ -182,6 +184,7 @@ final class Pool {
     }
 
     private void dialOpened(Dial dial, long now) {
+        survey.meet(dial.endpoint, dial.store);
         boolean toCurrent = current != null && current.endpoint.equals(dial.endpoint);
         boolean upgraded = toCurrent && dial.features.compareTo(current.features) > 0;
         if (dial == featureCheck && !upgraded) {

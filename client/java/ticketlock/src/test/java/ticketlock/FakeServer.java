@@ -60,6 +60,11 @@ final class FakeServer implements AutoCloseable {
         return TODAY.replace(".d.q", "m" + millis + ".d.q");
     }
 
+    /** Returns the suffix of a standalone server with this store. */
+    static String standalone(long store) {
+        return ".ijsa" + Long.toUnsignedString(store) + ".d.q";
+    }
+
     /** Waits for a further connection to this server, and returns a server that plays that one. */
     FakeServer another() throws IOException {
         FakeServer other = new FakeServer(listener);

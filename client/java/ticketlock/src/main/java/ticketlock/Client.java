@@ -218,8 +218,7 @@ public final class Client implements AutoCloseable {
      * Asks who holds a lock, without taking it. The answer can be out of date when it arrives, so it does not replace acquiring.
      *
      * @throws DeniedException if the secret has no right to read the key
-     * @throws LockHeldException if the servers are in a waiting period, and an earlier holder may still be at work
-     * @throws UnavailableException if no server answered
+     * @throws UnavailableException if no server answered, or the servers are in a waiting period and cannot know who holds it
      */
     public Inspection inspect(String name) throws InterruptedException {
         Keys keys = new Keys(name);
@@ -227,9 +226,7 @@ public final class Client implements AutoCloseable {
         if (reply.obstacle() == Reply.OBSTACLE_DENIED) {
             throw new DeniedException("read", keys);
         } else if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-            LockHeldException refusal = LockHeldException.waitingPeriod(reply.remainingMillis());
-            router.log.refusedInWaitingPeriod(keys, "cannot be inspected", refusal);
-            throw refusal;
+            throw UnavailableException.waitingPeriod(reply.remainingMillis());
         }
         Optional<Holder> holder = Optional.ofNullable(reply.holder());
         return new Inspection(keys.names().get(0), holder.map(Holder::holders).orElse(0), reply.waiters(), holder);

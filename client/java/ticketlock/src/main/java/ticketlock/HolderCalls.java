@@ -53,7 +53,8 @@ final class HolderCalls {
     /** Says so if the acquire may have taken effect, and its withdrawal is likely to fail in the same way. */
     private static LockException withUnknownOutcome(LockException failure, Request acquire) {
         String message = failure.getMessage() + "; " + LEFT_BEHIND;
-        if (failure instanceof UnavailableException && acquire.tries > 0) {
+        boolean wasRefused = acquire.answer != null && !acquire.granted; // as in a waiting period
+        if (failure instanceof UnavailableException && acquire.tries > 0 && !wasRefused) {
             return new UnavailableException(message, failure.getCause());
         }
         if (failure instanceof AuthenticationException && (acquire.repeated || acquire.granted)) {
@@ -144,7 +145,7 @@ final class HolderCalls {
                 yield false;
             }
             case Reply.OBSTACLE_DENIED -> throw new DeniedException(action, request.keys);
-            case Reply.OBSTACLE_WAITING_PERIOD -> throw LockHeldException.waitingPeriod(reply.remainingMillis());
+            case Reply.OBSTACLE_WAITING_PERIOD -> throw UnavailableException.waitingPeriod(reply.remainingMillis());
             case Reply.OBSTACLE_HOLDER_CONFLICT -> throw new HolderConflictException("this holder ID has several locks at " + request.keys
                     + ", so name the keys of only one");
             default -> throw LockException.protocol("the server has refused the request for a reason that this client does not know");

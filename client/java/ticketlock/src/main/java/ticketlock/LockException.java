@@ -8,6 +8,10 @@ public class LockException extends RuntimeException {
         super(message, cause);
     }
 
+    LockException(String message, boolean hasStackTrace) {
+        super(message, null, true, hasStackTrace);
+    }
+
     static LockException protocol(String what) {
         return new LockException("protocol error: " + what, null);
     }

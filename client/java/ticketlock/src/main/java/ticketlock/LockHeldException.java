@@ -2,23 +2,24 @@ package ticketlock;
 
 import java.util.Optional;
 
-/** The key stayed held for the whole wait, or the servers are in their waiting period, in which they grant no lock. */
+/** The key stayed held for the whole wait. After a single try that is an ordinary answer, which is not worth a stack trace. */
 public final class LockHeldException extends LockException {
     private static final long serialVersionUID = 1L;
 
     private final Holder holder;
 
-    LockHeldException(String message, Holder holder) {
-        super(message, null);
+    /** Either the message or the holder is null. */
+    LockHeldException(String message, Holder holder, boolean hasStackTrace) {
+        super(message, hasStackTrace);
         this.holder = holder;
     }
 
-    static LockHeldException waitingPeriod(long remainingMillis) {
-        return new LockHeldException("the servers are in a waiting period, and grant no lock for another "
-                + Clock.describe(remainingMillis) + ", so that any earlier lease can end", null);
+    @Override
+    public String getMessage() {
+        return holder == null ? super.getMessage() : holder.toString(); // most callers never ask
     }
 
-    /** Returns who was in the way. It is empty if only earlier waiters were, or in a waiting period. */
+    /** Returns who was in the way. It is empty if only earlier waiters were. */
     public Optional<Holder> holder() {
         return Optional.ofNullable(holder);
     }

@@ -149,7 +149,7 @@ public final class LockRequest {
      * take the {@linkplain Client.Builder#leaderTimeout leader timeout} beyond the wait.
      *
      * @throws LockHeldException if the key stayed held for the whole wait
-     * @throws UnavailableException if no server answered
+     * @throws UnavailableException if no server answered, or the wait has ended in the servers' waiting period
      * @throws LockLostException if the grant arrived after its lease, and the wait is over; or if the lock ended while the
      *     observer ran
      * @throws LockException for the other failures, which its subclasses describe
@@ -159,10 +159,7 @@ public final class LockRequest {
         return new Acquisition(router, options, options.wait == Options.UNSET ? Limits.FOREVER : options.wait).run(true).get();
     }
 
-    /**
-     * Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. In the servers'
-     * waiting period it returns nothing too, and logs a warning, as every refused call does then.
-     */
+    /** Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. */
     public Optional<Held> tryAcquire() throws InterruptedException {
         return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run(false);
     }

@@ -1,6 +1,9 @@
 package ticketlock;
 
-/** No server answered in time. The message has the last failure of each. The cause, if there is one, is the latest of those. */
+/**
+ * No server could decide the call: none answered in time, they are in a waiting period, or the addresses lead to separate servers. If none
+ * answered, the message has the last failure of each, and the cause is the latest of those.
+ */
 public final class UnavailableException extends LockException {
     private static final long serialVersionUID = 1L;
 
@@ -10,5 +13,10 @@ public final class UnavailableException extends LockException {
 
     UnavailableException(String message, Throwable cause) {
         super(message, cause);
+    }
+
+    static UnavailableException waitingPeriod(long remainingMillis) {
+        return new UnavailableException("the servers are in a waiting period, and grant no lock for another "
+                + Clock.describe(remainingMillis) + ", so that any earlier lease can end", null);
     }
 }

@@ -69,10 +69,15 @@ class ClientTest {
     }
 
     @Test
-    void aRefusalNamesTheWaitingPeriod() throws Exception {
-        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
-        server.refuse(server.expect('X'), Reply.OBSTACLE_WAITING_PERIOD);
-        assertTrue(caller.failsWith(LockHeldException.class).getMessage().contains("grant no lock for another 1.5 s"));
+    void onlyARefusalAfterAWaitHasAStackTrace() throws Exception {
+        LockRequest request = request();
+        for (Duration wait : List.of(Duration.ZERO, Duration.ofSeconds(1))) {
+            Caller<Held> caller = new Caller<>(request.waitAtMost(wait)::acquire);
+            server.refuse(server.expect('X'), Reply.OBSTACLE_HELD);
+            LockHeldException refusal = caller.failsWith(LockHeldException.class);
+            assertEquals(wait.isZero(), refusal.getStackTrace().length == 0);
+            assertEquals("ticketlock.LockHeldException: \"k\" has been held for 0 s", refusal.toString());
+        }
     }
 
     @Test

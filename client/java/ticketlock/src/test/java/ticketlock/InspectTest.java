@@ -25,7 +25,7 @@ class InspectTest extends Scene {
         assertEquals(new Inspection(key, 0, 3, Optional.empty()), inspect(Reply.OBSTACLE_RESERVED, 0, 3).get());
         assertEquals(new Inspection(key, 2, 0, Optional.of(holder)), inspect(99, 2, 0).get());
         assertTrue(inspect(Reply.OBSTACLE_DENIED, 0, 0).failsWith(DeniedException.class).getMessage().contains("no right to read"));
-        String refusal = inspect(Reply.OBSTACLE_WAITING_PERIOD, 0, 0).failsWith(LockHeldException.class).getMessage();
+        String refusal = inspect(Reply.OBSTACLE_WAITING_PERIOD, 0, 0).failsWith(UnavailableException.class).getMessage();
         assertTrue(refusal.contains("grant no lock for another 1.5 s"), refusal);
     }
 

@@ -103,7 +103,7 @@ class JobsTest extends Scene {
     void onlyNothingHeldCountsAsReleased() throws Exception {
         int unknown = 99;
         Map<Integer, Class<?>> errors = Map.of(Reply.OBSTACLE_DENIED, DeniedException.class,
-                Reply.OBSTACLE_WAITING_PERIOD, LockHeldException.class, unknown, LockException.class);
+                Reply.OBSTACLE_WAITING_PERIOD, UnavailableException.class, unknown, LockException.class);
         for (var error : errors.entrySet()) {
             Caller<Boolean> caller = new Caller<>(() -> client.releaseAs("job", "k"));
             a.refuse(a.expect('O'), error.getKey());

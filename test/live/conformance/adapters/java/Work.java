@@ -140,9 +140,7 @@ final class Work {
             try {
                 obey(held);
             } catch (Failure e) {
-                if (call.has("stop_before_ms")) {
-                    addReasonToStop(held, e);
-                }
+                addReasonToStop(held, e);
                 throw e;
             }
         }
@@ -153,7 +151,7 @@ final class Work {
         try {
             held.check();
         } catch (LockLostException e) {
-            if (held.isValid()) { // otherwise closing reports the loss
+            if (!held.remaining().isZero()) { // otherwise closing reports the loss
                 failure.addSuppressed(e);
             }
         }
@@ -210,7 +208,11 @@ final class Work {
                 JsonObject command = commands.take();
                 Duration time = Duration.ofMillis(command.has("ms") ? command.get("ms").getAsLong() : 0);
                 switch (command.get("do").getAsString()) {
-                    case "check" -> checked(held.isValid());
+                    case "check" -> checked(held);
+                    case "listen" -> {
+                        Adapter.send(event("listening"));
+                        held.onLost(() -> Adapter.send(event("interrupted")));
+                    }
                     case "check_after_pause" -> checkAfterPause(held, time);
                     case "block" -> block(time, command.has("compute"));
                     case "release_later" -> {
@@ -247,12 +249,19 @@ final class Work {
         for (long now = System.nanoTime(); now - last < pause.toNanos(); now = System.nanoTime()) {
             last = now;
         }
-        checked(held.isValid());
+        checked(held);
     }
 
-    private void checked(boolean valid) {
+    private void checked(Held held) {
+        boolean valid = true;
+        try {
+            held.check();
+        } catch (LockLostException e) {
+            valid = false;
+        }
         JsonObject checked = event("checked");
         checked.addProperty("valid", valid);
+        checked.addProperty("remaining_ms", held.remaining().plusNanos(999_999).toMillis());
         Adapter.send(checked);
     }
 

@@ -1,5 +1,6 @@
 package ticketlock;
 
+import java.util.List;
 import java.util.Optional;
 
 /** One call of acquire, on the caller's thread. It takes turns in the queue until it has a usable grant or its wait is over. */
@@ -13,10 +14,27 @@ final class Acquisition {
 
     Acquisition(Router router, Options options, long wait) {
         options.check();
+        Holds entered = wait == Limits.FOREVER && !options.ofView ? router.holds.get() : null;
+        if (entered != null) {
+            refuseEndlessWait(options, entered);
+        }
         this.router = router;
         this.options = options;
         clock = router.loop.clock;
         queueing = new Queueing(router, options, wait);
+    }
+
+    /** Only this thread can unlock the views that it has entered. Any other thread may close a Held, and a fixed lease ends by itself. */
+    private static void refuseEndlessWait(Options options, Holds entered) {
+        List<String> barred = options.keys.names().stream().filter(key -> {
+            Held own = entered.currentGrant(key);
+            return own != null && !own.isFixed() && !own.remaining().isZero() && (own.limit() == 1 || options.limit == 1);
+        }).toList();
+        int needed = options.take > 0 ? options.take : options.keys.count();
+        if (options.keys.count() - barred.size() < needed) {
+            throw new IllegalStateException("lock " + Quoting.quote(barred.get(0)) + " is already held by the block that this call is in,"
+                    + " so it would wait for ever: locks are not re-entrant. Pass the held lock down instead, or enter it with asLock()");
+        }
     }
 
     /** If the key stayed held, this throws if the lock is required, and otherwise returns nothing. */

@@ -23,7 +23,9 @@ final class Backlog {
     /** Reports whether there was room. */
     boolean add(Request request) {
         if (entries.size() >= ENTRIES_MAX) {
-            log.trouble("too many releases have reached no server", "the key " + request.keys + " is left to its lease");
+            if (log.leftovers.allowsAnother()) {
+                log.write("too many releases have reached no server: the key " + request.keys + " is left to its lease");
+            }
             return false;
         }
         entries.add(request);

@@ -9,8 +9,8 @@ import java.util.function.Consumer;
  * new one, so it can be kept in a field and used by many threads. An option throws {@link IllegalArgumentException} for a value that is
  * out of range.
  *
- * <p>Locks are not re-entrant, except through {@link #asLock}. A thread that asks for a key that it holds waits behind itself, and logs a
- * warning after 10 s.
+ * <p>Locks are not re-entrant, except through {@link #asLock}. A thread that asks for a key of which it has a {@link Held} waits for
+ * another thread to close that, and logs a warning after 10 s.
  */
 public final class LockRequest {
     private static final int LIMIT_MAX = 0xFFFF;
@@ -109,23 +109,29 @@ public final class LockRequest {
         return with(o -> o.automatic = false);
     }
 
-    /** Interrupts the acquiring thread if the lock is lost, or the client closed, before the lock is closed. */
+    /** Interrupts the acquiring thread when the {@link Held#onLost} actions run, unless the lock is being closed by then. */
     public LockRequest interruptOnLoss() {
         return with(o -> o.interrupts = true);
     }
 
     /**
      * Tells the work to stop when only this much is left of a lease that no server has confirmed: the {@link Held#onLost} actions run,
-     * {@link #interruptOnLoss} takes effect, and {@link Held#check} throws from then on. Renewal goes on, and the lock stays valid until
-     * its deadline, so that the work can clean up. A forward jump of the wall clock counts as elapsed time.
+     * {@link #interruptOnLoss} takes effect, and {@link Held#check} throws from then on. The lock lasts until its deadline, so that the
+     * work can clean up. A forward jump of the wall clock counts as elapsed time.
      *
-     * <p>It may be at most half of the lease. With {@link #renewOnlyOnRequest}, it must only be shorter than the lease. Acquiring throws
-     * {@link IllegalArgumentException} otherwise. The default is zero, which tells the work when the lock is lost.
+     * <p>The default is a sixth of the lease, at most 10 s, and zero with {@link #renewOnlyOnRequest}. It also makes {@link Held#isValid}
+     * false. Work that neither asks nor has an action is not told, and loses nothing if a server answers before the deadline. Once it has
+     * been told, it may never close its lock, so that is no longer renewed, unless it is a {@link LockView}'s.
+     *
+     * <p>With a time that is set here, renewal goes on, and {@link Held#isValid} stays true until the deadline. Zero tells the work when
+     * the lock is lost. It may be at most half of the lease. With {@link #renewOnlyOnRequest}, it must only be shorter than the lease.
+     * Acquiring throws {@link IllegalArgumentException} otherwise.
      */
     public LockRequest stopBefore(Duration time) {
         return with(o -> {
             o.stopBefore = Limits.checked("stopBefore", time, 0);
             o.stopBeforeFraction = 0;
+            o.choseStop = true;
         });
     }
 
@@ -141,6 +147,7 @@ public final class LockRequest {
         return with(o -> {
             o.stopBefore = 0;
             o.stopBeforeFraction = fraction;
+            o.choseStop = true;
         });
     }
 
@@ -153,6 +160,7 @@ public final class LockRequest {
      * @throws LockLostException if the grant arrived after its lease, and the wait is over; or if the lock ended while the
      *     observer ran
      * @throws LockException for the other failures, which its subclasses describe
+     * @throws IllegalStateException if the wait has no limit, and the thread is inside a {@link LockView} that keeps it out
      * @throws InterruptedException if the thread is interrupted; the request then leaves the queue
      */
     public Held acquire() throws InterruptedException {

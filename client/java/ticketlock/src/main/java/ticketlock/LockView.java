@@ -11,11 +11,13 @@ import java.util.concurrent.locks.Lock;
  *
  * <p>All views of one name from one client are the same lock, and a view has no state of its own. The options that count are those of the
  * view through which a thread has first entered. Each thread queues on the server by itself, so the lock is fair among all processes. A
- * {@link Held} from {@link LockRequest#acquire} is another holder, even on the same thread. A name that nobody holds takes no memory.
+ * {@link Held} from {@link LockRequest#acquire} is another holder, so a thread that has entered the lock is refused one that it
+ * would wait for without end. A name that nobody holds takes no memory.
  *
- * <p>Unlike a lock in memory, it can be lost. Entering it again then throws {@link LockLostException}, and so does the last
- * {@link #unlock}. The locking methods also throw what {@link LockRequest#acquire} does, for example if no server answers. A call that
- * throws has not entered the lock. If a thread ends without unlocking, the lock stays held, and the client logs a warning.
+ * <p>Unlike a lock in memory, it can be lost. Entering it again throws {@link LockLostException} from the
+ * {@linkplain LockRequest#stopBefore time to stop} on, and the last {@link #unlock} does after the loss. The locking methods also throw
+ * what {@link LockRequest#acquire} does, for example if no server answers. A call that throws has not entered the lock. If a thread ends
+ * without unlocking, the lock stays held, and the client logs a warning.
  *
  * <p>A {@linkplain LockRequest#renewOnlyOnRequest fixed lease} may be left to expire without an unlock. Once it has ended, entering asks
  * the server for a new grant, and the unlock that matches the old entry still throws {@link LockLostException}. A thread remembers such
@@ -47,7 +49,7 @@ public final class LockView implements Lock {
         this.shared = shared;
         options = new Options(request);
         options.limit = shared ? 0 : 1;
-        options.awaitsReleaseAfterStop = false;
+        options.ofView = true;
         options.exposed = false;
         key = options.keys.names().get(0);
     }

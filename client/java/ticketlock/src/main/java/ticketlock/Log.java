@@ -1,9 +1,7 @@
 package ticketlock;
 
 import java.lang.System.Logger.Level;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -11,11 +9,38 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class Log {
     private static final int LINES_MAX = 100;
     private static final long REPEAT_EVERY = 10 * Limits.SECOND;
-    /** How many keys are named in that time as refused in a waiting period. */
-    private static final int REFUSED_KEYS_MAX = 20;
 
     private record Trouble(String detail, long loggedAt) {
     }
+
+    /** Limits one kind of line, which an outage would otherwise bring for each lock. */
+    static final class Ration {
+        private final int linesMax;
+        private int lines;
+        private long beganAt;
+
+        private Ration(int linesMax) {
+            this.linesMax = linesMax;
+        }
+
+        synchronized boolean allowsAnother() {
+            long now = System.nanoTime();
+            if (lines == 0 || now - beganAt >= REPEAT_EVERY) {
+                beganAt = now;
+                lines = 0;
+            }
+            if (lines == linesMax) {
+                return false;
+            }
+            lines++;
+            return true;
+        }
+    }
+
+    /** For work that is told to stop. */
+    final Ration stops = new Ration(1);
+    /** For a key that is freed at another time than its caller has asked for. */
+    final Ration leftovers = new Ration(10);
 
     private final System.Logger logger = System.getLogger("ticketlock");
     private final Worker worker;
@@ -24,9 +49,6 @@ final class Log {
     private final AtomicBoolean warnedOfShortLease = new AtomicBoolean();
     private final AtomicBoolean warnedOfMistypedPool = new AtomicBoolean();
     private final AtomicBoolean warnedOfMistypedId = new AtomicBoolean();
-    // The monitor guards these two.
-    private final Set<String> refusedKeys = new HashSet<>();
-    private long refusedKeysSince;
 
     Log(Threads threads) {
         worker = new Worker(threads, "log", LINES_MAX, 1);
@@ -88,25 +110,6 @@ final class Log {
             write(warning);
             flush();
         }
-    }
-
-    /**
-     * A refusal in a waiting period looks as if somebody else had the lock, and many programs skip their work then. Each key gets its
-     * own line, so that the log names every job that was skipped. What says what the waiting period means for the keys.
-     */
-    void refusedInWaitingPeriod(Keys keys, String what, LockHeldException why) {
-        if (isRefusalDue(keys.toString())) {
-            warn(keys + " " + what, why);
-        }
-    }
-
-    private synchronized boolean isRefusalDue(String keys) {
-        long now = System.nanoTime();
-        if (refusedKeys.isEmpty() || now - refusedKeysSince >= REPEAT_EVERY) {
-            refusedKeysSince = now;
-            refusedKeys.clear();
-        }
-        return refusedKeys.size() < REFUSED_KEYS_MAX && refusedKeys.add(keys);
     }
 
     /** A line that gets no thread is written with the next one. */

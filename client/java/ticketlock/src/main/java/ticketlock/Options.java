@@ -4,6 +4,8 @@ package ticketlock;
 final class Options {
     static final long UNSET = -1;
     static final long DEFAULT_LEASE = 30 * Limits.SECOND;
+    private static final int DEFAULT_STOPS_PER_LEASE = 6;
+    private static final long DEFAULT_STOP_BEFORE_MAX = 10 * Limits.SECOND;
 
     final Keys keys;
     long lease = DEFAULT_LEASE;
@@ -13,6 +15,7 @@ final class Options {
     // At most one of these two is above 0.
     long stopBefore;
     double stopBeforeFraction;
+    boolean choseStop;
     /** 0 stands for a shared lock. */
     int limit = 1;
     /** How many of the keys to lock, or 0 if they are no pool. */
@@ -23,8 +26,8 @@ final class Options {
     boolean choseNote;
     boolean automatic = true;
     boolean interrupts;
-    /** A view does not wait: Spring's leader election announces that it has stepped down only when its unlock has returned. */
-    boolean awaitsReleaseAfterStop = true;
+    /** Whether the lock is a view's, so that the client sees where its work begins and ends. */
+    boolean ofView;
     /** Whether the application gets the Held. A view keeps it until it is asked for. */
     boolean exposed = true;
 
@@ -46,6 +49,7 @@ final class Options {
         atLeast = other.atLeast;
         stopBefore = other.stopBefore;
         stopBeforeFraction = other.stopBeforeFraction;
+        choseStop = other.choseStop;
         limit = other.limit;
         take = other.take;
         holderId = other.holderId;
@@ -53,12 +57,19 @@ final class Options {
         choseNote = other.choseNote;
         automatic = other.automatic;
         interrupts = other.interrupts;
-        awaitsReleaseAfterStop = other.awaitsReleaseAfterStop;
+        ofView = other.ofView;
         exposed = other.exposed;
+    }
+
+    boolean stopsByDefault() {
+        return automatic && !choseStop;
     }
 
     /** Returns how long before the end of a lease of this length the work is told to stop. */
     long stopBefore(long length) {
+        if (stopsByDefault()) {
+            return Math.min(length / DEFAULT_STOPS_PER_LEASE, DEFAULT_STOP_BEFORE_MAX);
+        }
         return stopBefore + (long) (length * stopBeforeFraction);
     }
 

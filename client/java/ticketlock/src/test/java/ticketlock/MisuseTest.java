@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** The rule "Not behind itself", and the warning for a handle that has become unreachable. */
@@ -96,5 +97,47 @@ class MisuseTest extends Scene {
         a.answer(a.expect('X'), 'A');
         awaitCollection(List.of(caller.get()));
         awaitWarning(DROPPED);
+    }
+
+    /** Has one thread enter the view, make the call, and unlock. */
+    private Caller<Void> inside(LockView outer, Caller.Action inner) throws Exception {
+        Caller<Void> caller = Caller.running(() -> {
+            outer.lock();
+            try {
+                inner.run();
+            } finally {
+                outer.unlock();
+            }
+        });
+        a.answer(a.expect('X'), 'A');
+        return caller;
+    }
+
+    @Test
+    void aCallThatItsOwnViewKeepsOutForEverIsRefused() throws Exception {
+        LockView writer = request().asLock();
+        LockView reader = request().asReadWriteLock().readLock();
+        Map<LockRequest, LockView> nestings = Map.of(request(), writer, request().shared(), writer, request().limit(2), writer,
+                lock("a", "k"), writer, client.pool("a", "k").take(2), writer, lock("k"), reader);
+        for (Map.Entry<LockRequest, LockView> nesting : nestings.entrySet()) {
+            Caller<Void> caller = inside(nesting.getValue(), nesting.getKey()::acquire);
+            a.answer(a.expect('R'), 'R');
+            assertTrue(caller.failsWith(IllegalStateException.class).getMessage().startsWith("lock \"k\" is already held by the block"));
+        }
+    }
+
+    @Test
+    void aNestedCallThatCanEndIsSent() throws Exception {
+        LockView writer = request().asLock();
+        LockView reader = request().asReadWriteLock().readLock();
+        Map<Caller.Action, LockView> nestings = Map.of(request()::tryAcquire, writer, request().waitAtMost(HOUR)::acquire, writer,
+                lock("other")::acquire, writer, client.pool("a", "k")::acquire, writer, request().shared()::acquire, reader,
+                request().limit(2)::acquire, reader, lock("k")::acquire, request().renewOnlyOnRequest().asLock());
+        for (Map.Entry<Caller.Action, LockView> nesting : nestings.entrySet()) {
+            Caller<Void> caller = inside(nesting.getValue(), nesting.getKey());
+            a.refuse(a.next(), Reply.OBSTACLE_DENIED);
+            a.answer(a.expect('R'), 'R');
+            caller.failsWith(DeniedException.class);
+        }
     }
 }

@@ -6,9 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.FakeServer.Frame;
 import ticketlock.LockLostException.Reason;
 
@@ -16,6 +20,7 @@ import ticketlock.LockLostException.Reason;
 class StopTest extends Scene {
     private static final Duration LEASE = Duration.ofSeconds(12);
     private static final long STOP_AT = Limits.guaranteedPart(LEASE.toNanos()) - 6 * SECOND;
+    private static final long DEFAULT_STOP_AT = Limits.guaranteedPart(LEASE.toNanos()) - 2 * SECOND;
 
     private LockRequest stopping() {
         return request().lease(LEASE).stopBefore(Duration.ofSeconds(6));
@@ -103,5 +108,124 @@ class StopTest extends Scene {
         pass(SECOND);
         assertEquals(Reason.NOT_RENEWED, work.get());
         assertEquals(List.of(), warningsWith("\"k\""));
+    }
+
+    /** Lets the default time to stop come for a lock with LEASE, and returns the renewal that has had no answer. */
+    private Frame passToTheDefaultTime() throws Exception {
+        pass(4 * SECOND);
+        Frame renewal = a.expect('P');
+        pass(DEFAULT_STOP_AT - 4 * SECOND);
+        return renewal;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3000, 500", "30000, 5000", "120000, 10000"})
+    void theDefaultIsASixthOfTheLeaseAndAtMostTenSeconds(long leaseMillis, long stopBeforeMillis) throws Exception {
+        Held held = hold(request().lease(Duration.ofMillis(leaseMillis)), a);
+        pass(held.remaining().toNanos() - stopBeforeMillis * MILLISECOND - 1);
+        assertTrue(held.isValid());
+        pass(1);
+        assertFalse(held.isValid());
+        assertEquals(Duration.ofMillis(stopBeforeMillis), held.remaining());
+    }
+
+    @Test
+    void zeroAndAFixedLeaseHaveNone() throws Exception {
+        LockRequest request = request().lease(LEASE);
+        List<Held> locks = List.of(hold(request.stopBefore(Duration.ZERO), a), hold(request.stopBeforeFraction(0), a),
+                hold(request.renewOnlyOnRequest(), a));
+        pass(Limits.guaranteedPart(LEASE.toNanos()) - 1);
+        locks.forEach(Held::check);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"check", "isValid", "an earlier action", "a later action"})
+    void byDefaultAHandleThatWasToldIsNoLongerRenewed(String way) throws Exception {
+        Held held = hold(request().lease(LEASE), a);
+        CountDownLatch told = new CountDownLatch(1);
+        if (way.equals("an earlier action")) {
+            held.onLost(told::countDown);
+        }
+        Frame renewal = passToTheDefaultTime();
+        switch (way) {
+            case "check" -> assertThrows(LockLostException.class, held::check);
+            case "isValid" -> assertFalse(held.isValid());
+            case "a later action" -> held.onLost(told::countDown);
+            default -> told.await();
+        }
+        a.answer(renewal, 'K'); // the server is back
+        await(() -> held.remaining().toSeconds() > 2);
+        assertFalse(held.isValid());
+        pass(held.remaining().toNanos());
+        a.expectNothing();
+        assertEquals(Reason.NO_ANSWER, assertThrows(LockLostException.class, held::close).reason());
+    }
+
+    @Test
+    void byDefaultWorkThatWasToldAndEndsInTimeHasSucceeded() throws Exception {
+        Held held = hold(request().lease(LEASE), a);
+        Frame renewal = passToTheDefaultTime();
+        assertFalse(held.isValid());
+        a.answer(renewal, 'K');
+        settle();
+        release(held, a);
+    }
+
+    @Test
+    void byDefaultNothingHasHappenedToWorkThatDoesNotAskInTheMeantime() throws Exception {
+        Held held = hold(request().lease(LEASE), a);
+        held.check();
+        Frame renewal = passToTheDefaultTime();
+        assertEquals(Duration.ofSeconds(2), held.remaining());
+        a.answer(renewal, 'K');
+        a.answer(a.expect('P'), 'K');
+        held.check();
+        assertEquals(List.of(), warningsWith("about to be lost"));
+    }
+
+    @Test
+    void byDefaultAViewThatWasToldIsRenewedUntilItsUnlock() throws Exception {
+        LockView lock = request().lease(LEASE).asLock();
+        Caller<Held> holder = new Caller<>(() -> {
+            lock.lock();
+            return lock.held();
+        });
+        a.answer(a.expect('X'), 'A');
+        Held held = holder.get();
+        Frame renewal = passToTheDefaultTime();
+        assertFalse(held.isValid());
+        a.answer(renewal, 'K');
+        a.expect('P');
+        assertThrows(LockLostException.class, held::check);
+    }
+
+    @Test
+    void theSearchAimsAtTheTimeToStopAndThenAtTheDeadline() throws Exception {
+        hold(request().lease(LEASE), a);
+        Lease lease = router().leases.iterator().next();
+        long stopAt = clock.now + DEFAULT_STOP_AT;
+        assertEquals(List.of(stopAt, lease.until()), List.of(lease.renewBy(stopAt - 1), lease.renewBy(stopAt)));
+    }
+
+    @Test
+    void anOutageDoesNotLogALineForEachLock() throws Exception {
+        int locks = 60;
+        CountDownLatch told = new CountDownLatch(locks);
+        List<Held> all = new ArrayList<>();
+        for (int i = 0; i < locks; i++) {
+            all.add(hold(client.lock("k" + i).lease(LEASE), a));
+            all.get(i).onLost(told::countDown);
+        }
+        a.close();
+        pass(DEFAULT_STOP_AT);
+        told.await();
+        List<Caller<Void>> closing = all.stream().map(held -> Caller.running(() -> held.releaseAfter(HOUR))).toList();
+        await(() -> all.stream().allMatch(held -> held.remaining().isZero()));
+        pass(Timers.RETRY_TIME);
+        for (Caller<Void> each : closing) {
+            each.get();
+        }
+        List<String> lines = warningsWith("");
+        assertTrue(lines.size() < locks / 2, lines.toString()); // a slow machine may take several intervals
     }
 }

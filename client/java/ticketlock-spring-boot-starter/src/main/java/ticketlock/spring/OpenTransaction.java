@@ -134,7 +134,7 @@ final class OpenTransaction implements TransactionSynchronization {
     /** Throws {@link LockLostException} if a lock has been lost, and the fence does not protect the commit. */
     void checkLocks() {
         for (Held held : required) {
-            if (!fenced.contains(held) && !held.isValid()) { // check() alone would also throw at the time to stop, when a commit is safe
+            if (!fenced.contains(held) && held.remaining().isZero()) { // a commit is still safe after the time to stop
                 held.check();
             }
         }

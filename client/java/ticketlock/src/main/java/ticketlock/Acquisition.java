@@ -67,6 +67,9 @@ final class Acquisition {
             queueing.observation.acquired(lease.keys);
             held.observeEnd();
         }
+        if (options.automatic && router.settings.grantWatcher() != null) {
+            held.showTo(router.settings.grantWatcher());
+        }
         if (options.interrupts) {
             held.interruptOnLoss(Thread.currentThread());
         }

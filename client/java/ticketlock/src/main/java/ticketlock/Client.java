@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -60,7 +61,8 @@ public final class Client implements AutoCloseable {
         SecretsFolder folder = builder.readFolder();
         Log log = new Log(threads);
         Credentials credentials = builder.credentials(folder, log);
-        Settings settings = new Settings(builder.leaderTimeout, builder.observer, Frames.note(DefaultNote.ofThisProcess()));
+        Settings settings = new Settings(builder.leaderTimeout, builder.observer, builder.grantWatcher,
+                Frames.note(DefaultNote.ofThisProcess()));
         router = new Router(clock, threads, log, builder.addressesOr(folder), resolver, credentials, settings);
     }
 
@@ -286,6 +288,7 @@ public final class Client implements AutoCloseable {
     public static final class Builder {
         private long leaderTimeout = Timers.RETRY_TIME;
         private Consumer<LockEvent> observer;
+        private Function<Held, Runnable> grantWatcher;
 
         // Each is null until it is set, so that a secrets folder can tell what is left to it.
         private List<Address> addresses;
@@ -409,6 +412,16 @@ public final class Client implements AutoCloseable {
          */
         public Builder observer(Consumer<LockEvent> events) {
             observer = Objects.requireNonNull(events, "observer");
+            return this;
+        }
+
+        /**
+         * Lets a framework notice a lock that ends too early, as the Spring starter does for transactions. The watcher gets each lock that
+         * renews itself, on the acquiring thread. It returns null, or an action for the closing thread, which runs if closing has freed
+         * the key at once. If the watcher throws, the lock is closed.
+         */
+        public Builder grantWatcher(Function<Held, Runnable> watcher) {
+            grantWatcher = Objects.requireNonNull(watcher, "watcher");
             return this;
         }
 

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -132,5 +133,16 @@ class ObserverTest extends Scene {
         caller.failsWith(LockLostException.class);
         expect(Outcome.LOST);
         expectNoMore();
+    }
+
+    @Test
+    void aGrantWatcherThatThrowsLeavesNoKeyHeld() throws Exception {
+        client = Client.builder().addresses("127.0.0.1:" + a.port()).grantWatcher(held -> {
+            throw new ArithmeticException();
+        }).build(clock, InetAddress::getAllByName, new Threads());
+        Caller<Held> caller = new Caller<>(request()::acquire);
+        a.answer(a.expect('X'), 'A');
+        a.answer(a.expect('R'), 'R');
+        caller.failsWith(ArithmeticException.class);
     }
 }

@@ -17,7 +17,7 @@ import org.springframework.util.ClassUtils;
 /** Sends the changes that JPA would send during the commit. It writes nothing else, and fails as the commit would. */
 final class JpaFlush {
     /** It is not among the {@link Libraries}, because asking loads the class, and a claim must load nothing of Hibernate. */
-    private static final boolean HAS_HIBERNATE = ClassUtils.isPresent("org.hibernate.Session", JpaFlush.class.getClassLoader());
+    static final boolean HAS_HIBERNATE = ClassUtils.isPresent("org.hibernate.Session", JpaFlush.class.getClassLoader());
 
     private JpaFlush() {
     }

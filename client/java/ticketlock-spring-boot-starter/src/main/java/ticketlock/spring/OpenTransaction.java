@@ -35,6 +35,10 @@ final class OpenTransaction implements TransactionSynchronization {
     private final Set<Held> required = new HashSet<>();
     private final Set<Held> fenced = new HashSet<>();
     private final Map<Held, TransactionalLock> kept = new LinkedHashMap<>();
+    /** The locks under which it has used the database, and that were released while it was open. */
+    private final Set<Held> releasedEarly = new HashSet<>();
+    /** It is null until a lock is acquired within the transaction. */
+    private DatabaseUse use;
     /** The locked method whose own transaction this is, or null. */
     private CurrentLock owner;
     private boolean ended;
@@ -121,6 +125,42 @@ final class OpenTransaction implements TransactionSynchronization {
                 .ifPresent(transaction -> transaction.fenced.add(held));
     }
 
+    /**
+     * Is the client's grant watcher. The client's own locks are released when the program says so, which may be before the commit.
+     * Keeping them would make a program wait for itself that acquires the same key twice.
+     */
+    static Runnable watch(Held held) {
+        List<Runnable> checks = active().stream().filter(transaction -> !transaction.readOnly).map(each -> each.watchUse(held)).toList();
+        return checks.isEmpty() ? null : () -> checks.forEach(Runnable::run);
+    }
+
+    private Runnable watchUse(Held held) {
+        if (use == null) {
+            use = new DatabaseUse(resources);
+        }
+        long before = use.count();
+        return () -> {
+            List<OpenTransaction> open = all(); // the transaction may have ended, or be another thread's
+            if (open.contains(this) && open.stream().noneMatch(each -> each.fenced.contains(held)) && use.count() > before) {
+                releasedEarly.add(held);
+            }
+        };
+    }
+
+    /** Is for a lock that the starter has released, which has waited for the transaction that it belongs to. */
+    static void excuseRelease(Held held) {
+        all().forEach(transaction -> transaction.releasedEarly.remove(held));
+    }
+
+    /** Spring would not roll back after a TransactionException. */
+    void refuseEarlyRelease() {
+        if (!releasedEarly.isEmpty()) {
+            throw new IllegalStateException("the " + releasedEarly.iterator().next() + " was released before the commit of a"
+                    + " transaction that has used the database under it, so the next holder may have read outdated data; take the lock"
+                    + " around the transaction, or with @TicketLock, which keeps it until the commit");
+        }
+    }
+
     /** Makes this the own transaction of a locked method, which releases the lock itself. */
     void belongTo(CurrentLock call) {
         owner = call;
@@ -150,6 +190,7 @@ final class OpenTransaction implements TransactionSynchronization {
     @Override
     public void beforeCommit(boolean isReadOnly) {
         if (manager == null) {
+            refuseEarlyRelease();
             checkLocks();
         }
     }

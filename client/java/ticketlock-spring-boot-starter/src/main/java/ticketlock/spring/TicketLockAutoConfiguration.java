@@ -53,7 +53,7 @@ public class TicketLockAutoConfiguration {
         ResolvableType observer = ResolvableType.forClassWithGenerics(Consumer.class, LockEvent.class);
         List<Consumer<LockEvent>> all = new ArrayList<>(beans.<Consumer<LockEvent>>getBeanProvider(observer).orderedStream().toList());
         beans.getBeanProvider(StarterObserver.class).forEach(own -> all.add(own::observe));
-        return closer.build(properties.clientBuilder().observer(event -> tellAll(all, event)));
+        return closer.build(properties.clientBuilder().observer(event -> tellAll(all, event)).grantWatcher(OpenTransaction::watch));
     }
 
     /** An observer that fails hides nothing from the others. The client logs the last failure. */

@@ -39,7 +39,11 @@ final class TransactionWatcher implements BeanPostProcessor, PriorityOrdered {
         @Override
         public void beforeCommit(TransactionExecution execution) {
             OpenTransaction transaction = transactionOf(execution);
-            if (transaction == null || !transaction.needsValidLocks() || execution.isRollbackOnly()) {
+            if (transaction == null || execution.isRollbackOnly()) {
+                return;
+            }
+            transaction.refuseEarlyRelease();
+            if (!transaction.needsValidLocks()) {
                 return;
             }
             if (Libraries.HAS_JPA && execution instanceof TransactionStatus status) {

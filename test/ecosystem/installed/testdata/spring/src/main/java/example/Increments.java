@@ -15,12 +15,11 @@ import ticketlock.spring.TransactionFence;
 public class Increments {
     private final Counters counters;
     private final TransactionFence fence;
-    private final Client client;
+    private final Client client = Client.fromEnvironment();
 
-    Increments(Counters counters, TransactionFence fence, Client client) {
+    Increments(Counters counters, TransactionFence fence) {
         this.counters = counters;
         this.fence = fence;
-        this.client = client;
     }
 
     @TicketLock(key = "'counter/' + #name")
@@ -37,7 +36,7 @@ public class Increments {
         increment(name, reached);
     }
 
-    /** The client's own lock knows nothing of transactions, and so has no late release and no check before the commit. */
+    /** A client that is not the starter's knows nothing of transactions, and so has no late release and no check before the commit. */
     public void withPlainLock(String name, Runnable work) {
         Lock lock = client.lock("counter/" + name).asLock();
         lock.lock();

@@ -1,8 +1,10 @@
 package ticketlock.spring;
 
 import java.lang.reflect.Method;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -67,22 +69,25 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
     public void afterSingletonsInstantiated() {
         for (String name : beans.getBeanNamesForType(Object.class)) {
             Class<?> type = AutoProxyUtils.determineTargetClass(beans, name);
-            if (type != null && AnnotationUtils.isCandidateClass(type, TicketLock.class)) {
+            if (type != null) {
                 Class<?> written = ClassUtils.getUserClass(type);
-                for (Method method : methodsOf(written)) {
-                    if (AnnotatedElementUtils.hasAnnotation(method, TicketLock.class)) {
-                        plan(method, written);
-                    }
+                for (Method method : lockedMethodsOf(written)) {
+                    LifecycleHooks.refuseHook(beans, name, written, method);
+                    plan(method, written);
                 }
             }
         }
     }
 
-    private static Method[] methodsOf(Class<?> type) {
+    static List<Method> lockedMethodsOf(Class<?> type) {
+        if (!AnnotationUtils.isCandidateClass(type, TicketLock.class)) {
+            return List.of();
+        }
         try {
-            return ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS);
+            return Stream.of(ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS))
+                    .filter(method -> AnnotatedElementUtils.hasAnnotation(method, TicketLock.class)).toList();
         } catch (IllegalStateException e) { // a library's class may refer to absent ones; Spring makes no proxy for such a class either
-            return new Method[0];
+            return List.of();
         }
     }
 
@@ -118,6 +123,7 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
         Object result;
         try {
             result = invocation.proceed();
+            LockedMethod.refuseUnfinished(result, plan.name);
         } catch (Throwable e) {
             try {
                 lock.unlock();

@@ -5,6 +5,8 @@ import java.lang.reflect.Modifier;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.UnaryOperator;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.context.expression.MethodBasedEvaluationContext;
@@ -19,6 +21,7 @@ import org.springframework.expression.spel.ast.CompoundExpression;
 import org.springframework.expression.spel.ast.PropertyOrFieldReference;
 import org.springframework.expression.spel.ast.VariableReference;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 import ticketlock.Client;
 import ticketlock.LockRequest;
 
@@ -40,7 +43,22 @@ final class LockedMethod {
             "org.springframework.web.context.request.async.WebAsyncTask",
             "org.springframework.web.servlet.mvc.method.annotation.ResponseBodyEmitter",
             "org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBody");
-    private static final Set<String> LIFECYCLE = Set.of("jakarta.annotation.PostConstruct", "jakarta.annotation.PreDestroy");
+    private static final Set<String> RESPONSE = Set.of("org.springframework.http.HttpEntity");
+    private static final String UNFINISHED = "its work would go on after the call, when the lock is released; put the annotation on a"
+            + " method that returns when its work is done";
+
+    private enum Result { ORDINARY, DEFERRED, RESPONSE }
+
+    private static final ClassValue<Result> RESULTS = new ClassValue<>() {
+        @Override
+        protected Result computeValue(Class<?> type) {
+            if (isA(type, RESPONSE)) {
+                return Result.RESPONSE;
+            }
+            boolean isDeferred = isA(type, DEFERRED) || ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null;
+            return isDeferred ? Result.DEFERRED : Result.ORDINARY;
+        }
+    };
 
     final boolean shared;
 
@@ -67,13 +85,8 @@ final class LockedMethod {
         if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) != 0) {
             throw new IllegalArgumentException("Spring cannot intercept a private, static or final method, so it would run unlocked");
         }
-        if (LIFECYCLE.stream().anyMatch(name -> AnnotatedElementUtils.isAnnotated(method, name))) {
-            throw new IllegalArgumentException("Spring does not intercept a @PostConstruct or @PreDestroy method, so it would run"
-                    + " unlocked; let it call a locked method of another bean");
-        }
         if (KotlinDetector.isSuspendingFunction(method) || isDeferred(ResolvableType.forMethodReturnType(method, beanType))) {
-            throw new IllegalArgumentException("its work would go on after the call, when the lock is released; put the annotation on a"
-                    + " method that returns when its work is done");
+            throw new IllegalArgumentException(UNFINISHED);
         }
         checkNames(key.tree(), true, variables());
         request("any"); // refuses times that are out of range
@@ -92,11 +105,26 @@ final class LockedMethod {
     }
 
     private static boolean isDeferred(ResolvableType result) {
-        Class<?> type = result.toClass();
-        if (isA(type, Set.of("org.springframework.http.HttpEntity"))) {
-            return isDeferred(result.getGeneric());
+        Result kind = RESULTS.get(result.toClass());
+        return kind == Result.RESPONSE ? isDeferred(result.getGeneric()) : kind == Result.DEFERRED;
+    }
+
+    /** Checks what a call has returned, since a declared type such as Object or T does not tell. */
+    static void refuseUnfinished(Object result, String method) {
+        Result kind = result == null ? Result.ORDINARY : RESULTS.get(result.getClass());
+        if (kind == Result.RESPONSE) {
+            refuseUnfinished(ReflectionUtils.invokeMethod(ClassUtils.getMethod(result.getClass(), "getBody"), result), method);
+        } else if (kind == Result.DEFERRED && !isDone(result)) {
+            throw new IllegalStateException("@TicketLock cannot lock " + method + ", which has returned a " + result.getClass().getName()
+                    + ": " + UNFINISHED);
         }
-        return isA(type, DEFERRED) || ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null;
+    }
+
+    private static boolean isDone(Object result) {
+        if (result instanceof CompletableFuture<?> stage) { // that of completedStage() refuses isDone()
+            return stage.toCompletableFuture().isDone();
+        }
+        return result instanceof Future<?> future && future.isDone();
     }
 
     private static boolean isA(Class<?> type, Set<String> names) {

@@ -29,9 +29,9 @@ import java.lang.annotation.Target;
  * is interrupted while it waits gets {@link InterruptedException} if the method declares that. Otherwise it stays interrupted, and gets
  * {@link org.springframework.dao.CannotAcquireLockException}.
  *
- * <p>The application does not start if the method is private, static or final, if it has {@code @PostConstruct} or {@code @PreDestroy}, or
- * if its work would outlive the call: if it is declared to return a future, a reactive type, a stream or one of Spring MVC's asynchronous
- * results, or is a suspending function of Kotlin.
+ * <p>The application does not start if the method is private, static or final, if Spring calls it to create or destroy the bean, or if its
+ * work would outlive the call: if it is declared to return a future, a reactive type, a stream or one of Spring MVC's asynchronous results,
+ * or is a suspending function of Kotlin. If only the result shows that, the call throws {@link IllegalStateException}.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -21,6 +21,7 @@ import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.ResolvableType;
+import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -75,6 +76,19 @@ public class TicketLockAutoConfiguration {
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static LockAdvisor ticketlockAdvisor(ConfigurableListableBeanFactory beans) {
         return new LockAdvisor(beans);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static LifecycleHooks ticketlockLifecycleHooks(ConfigurableListableBeanFactory beans) {
+        return new LifecycleHooks(beans);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    @ConditionalOnClass(name = "org.springframework.boot.task.SimpleAsyncTaskSchedulerBuilder") // since Boot 3.2
+    static PatientScheduler ticketlockPatientScheduler(ConfigurableListableBeanFactory beans, Environment environment) {
+        return new PatientScheduler(beans, environment);
     }
 
     @Bean

@@ -3,8 +3,6 @@ package starter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import jakarta.annotation.PostConstruct;
-import jakarta.annotation.PreDestroy;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -153,6 +151,27 @@ class AnnotationTest extends WithServer {
     }
 
     @Test
+    void aResultThatHasNotRunYetIsRefusedWhateverTypeIsDeclared() {
+        withJobs((jobs, client) -> {
+            for (Object result : List.of(Mono.empty(), Stream.of(1), new CompletableFuture<>(), ResponseEntity.ok(Stream.of(1)))) {
+                assertThatThrownBy(() -> jobs.under("k", () -> result)).isInstanceOf(IllegalStateException.class)
+                        .hasMessageContainingAll("Jobs.under", "after the call");
+                assertThat(isHeld("k")).isFalse();
+            }
+            for (Object result : List.of(List.of(1), CompletableFuture.completedFuture(1), CompletableFuture.completedStage(1),
+                    ResponseEntity.noContent().build())) {
+                assertThat(jobs.under("k", () -> result)).isSameAs(result);
+            }
+        });
+    }
+
+    @Test
+    void aPlainAcquireOfTheMethodsOwnKeyIsRefused() {
+        withJobs((jobs, client) -> jobs.under("k",
+                () -> assertThatThrownBy(client.lock("k")::acquire).hasMessageContaining("not re-entrant")));
+    }
+
+    @Test
     void anAsynchronousMethodLocksOnItsOwnThread() {
         withJobs((jobs, client) -> {
             var wasValid = new CompletableFuture<Boolean>();
@@ -223,20 +242,6 @@ class AnnotationTest extends WithServer {
     static class InheritsFuture extends Generic<CompletableFuture<String>> {
     }
 
-    static class InitializesBean {
-        @PostConstruct
-        @TicketLock(key = "'k'")
-        public void work() {
-        }
-    }
-
-    static class DestroysBean {
-        @PreDestroy
-        @TicketLock(key = "'k'")
-        public void work() {
-        }
-    }
-
     static class IsPrivate {
         @TicketLock(key = "'k'")
         private void work() {
@@ -278,8 +283,7 @@ class AnnotationTest extends WithServer {
                 Arguments.of(ReturnsStream.class, "after the call"), Arguments.of(IsPrivate.class, "would run unlocked"),
                 Arguments.of(ReturnsDeferredResult.class, "after the call"), Arguments.of(ReturnsStreamInResponse.class, "after the call"),
                 Arguments.of(IsFinal.class, "would run unlocked"), Arguments.of(MisspellsParameter.class, "no parameter #nmae"),
-                Arguments.of(InheritsFuture.class, "after the call"), Arguments.of(InitializesBean.class, "would run unlocked"),
-                Arguments.of(DestroysBean.class, "would run unlocked"),
+                Arguments.of(InheritsFuture.class, "after the call"),
                 Arguments.of(LacksQuotesAroundPlaceholder.class, "placeholder in quotes"),
                 Arguments.of(LacksQuotes.class, "write 'nightly'"), Arguments.of(HasTooShortLease.class, "the lease must be"));
     }

@@ -14,13 +14,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
+import org.springframework.boot.task.SimpleAsyncTaskSchedulerBuilder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.SmartLifecycle;
+import org.springframework.context.annotation.Bean;
 import org.springframework.context.event.EventListener;
 import org.springframework.integration.leader.event.OnGrantedEvent;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import ticketlock.Client;
 import ticketlock.Held;
 import ticketlock.LockRequest;
@@ -66,6 +69,43 @@ class ShutdownTest extends WithServer {
                 .withBean(ScheduledJob.class).run(context -> progress.begun.await());
         assertThat(progress.wasHeldToTheEnd).isCompletedWithValue(true);
         assertThat(isHeld("running job")).isFalse();
+    }
+
+    /** Has the scheduler that Boot uses with virtual threads, which Java 17 lacks. A job with a fixed rate gets a thread of its own. */
+    @EnableScheduling
+    static class JobOnItsOwnThread {
+        private final Progress progress;
+
+        JobOnItsOwnThread(Progress progress) {
+            this.progress = progress;
+        }
+
+        @Bean
+        static SimpleAsyncTaskScheduler taskScheduler(SimpleAsyncTaskSchedulerBuilder builder) {
+            return builder.build();
+        }
+
+        @Scheduled(fixedRate = 3_600_000)
+        public void run() throws InterruptedException {
+            progress.begun.countDown();
+            Thread.sleep(WINDING_DOWN.toMillis()); // without a lock, for which the closing of the client would wait a little
+            progress.wasHeldToTheEnd.complete(true);
+        }
+    }
+
+    @Test
+    void theSchedulerForVirtualThreadsWaitsTooUnlessAPropertySaysOtherwise() {
+        for (boolean waits : new boolean[] {true, false}) {
+            var progress = new Progress();
+            starter().withConfiguration(AutoConfigurations.of(TaskSchedulingAutoConfiguration.class))
+                    .withPropertyValues(waits ? "unrelated=" : "spring.task.scheduling.shutdown.await-termination=false")
+                    .withBean(Progress.class, () -> progress).withUserConfiguration(JobOnItsOwnThread.class).run(context -> {
+                        progress.begun.await();
+                        assertThat(context.getBean(SimpleAsyncTaskScheduler.class))
+                                .hasFieldOrPropertyWithValue("taskTerminationTimeout", waits ? 30_000L : 0L);
+                    });
+            assertThat(!waits || progress.wasHeldToTheEnd.isDone()).isTrue();
+        }
     }
 
     @Test

@@ -104,11 +104,12 @@ func TestACancelledScriptStopsAtOnce(t *testing.T) {
 		"script":             `sh -c '` + steps + `'`,
 		"script with a trap": `bash -c 'trap "exit 1" INT TERM; ` + steps + `'`,
 		"make":               `make -s`,
+		"make with a trap":   `make -s trapped`,
 		"make in a script":   `sh -c 'make -s; work brief'`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
-			s.must(os.WriteFile(s.path("Makefile"), []byte("all:\n\t"+steps+"\n\twork brief\n"), 0o600))
+			s.must(os.WriteFile(s.path("Makefile"), []byte("all:\n\t"+steps+"\n\twork brief\ntrapped:\n\ttrap 'exit 1' INT TERM; "+steps+"\n"), 0o600))
 			for sender, cancel := range map[string]func(ticket int) error{
 				"docker stop":       func(ticket int) error { return syscall.Kill(ticket, syscall.SIGTERM) },
 				"timeout or GitLab": func(ticket int) error { return syscall.Kill(-ticket, syscall.SIGTERM) },

@@ -74,6 +74,8 @@ func isShell(program string) bool {
 	switch strings.TrimRight(strings.TrimSuffix(name, "-static"), "-0123456789") {
 	case "sh", "ash", "bash", "dash", "busybox", "ksh", "lksh", "mksh", "oksh", "posh", "yash", "zsh", "fish", "csh", "bsd-csh", "tcsh":
 		return true
+	case "make", "gmake": // it passes on only SIGTERM, and only to a recipe's shell, whose trap would wait for the running step
+		return true
 	}
 	return false
 }

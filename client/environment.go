@@ -94,10 +94,3 @@ func (f *fallback) httpURL(addr string, hasSecret bool) (string, error) {
 	}
 	return "http://" + addr, nil
 }
-
-func (f *fallback) httpScheme() string {
-	if f.https {
-		return "https"
-	}
-	return "http"
-}

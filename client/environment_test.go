@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -97,4 +98,13 @@ func TestASecretGoesToAnotherMachineInClearOnlyWithHTTPWritten(t *testing.T) {
 		}
 		c.Close()
 	}
+}
+
+func TestLeaderSendsNoSecretInClearToAnotherMachine(t *testing.T) {
+	c, err := New([]string{"a:1"}, WithHTTP([]string{"locks.test:5280"}, []byte("secret")))
+	wantErrors(t, err)
+	defer c.Close()
+	c.lookup = func(context.Context, string) ([]string, error) { return nil, errRefused } // so no failure reaches a network
+	_, err = c.Leader(t.Context(), "role")
+	wantErrors(t, err, ErrArgument)
 }

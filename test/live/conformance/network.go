@@ -50,7 +50,7 @@ func (s *scene) startProxy(config proxy.Config, targets []string) {
 	for front, target := range targets {
 		config.Fronts = append(config.Fronts, proxy.Front{Listen: netip.AddrPortFrom(s.frontIP(front), frontPort).String(), Server: target})
 	}
-	config.HTTP = s.client.speaksHTTP()
+	config.HTTP, config.Secret = s.client.speaksHTTP(), s.secret
 	config.Observe = func(f proxy.Frame, action proxy.Action) {
 		remark := string(action.Fate)
 		if action.Delay > 0 || action.Until != nil {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,8 +11,6 @@ import (
 )
 
 // The rules about the calls that a client has besides its one call, and about the names that they take.
-
-var namesWaitingPeriod = regexp.MustCompile(`waiting period|grant none`)
 
 // keyFor returns the key of a name, as the server maps it. Each client's own tests have the test vectors.
 func (s *scene) keyFor(name string) string {
@@ -219,25 +216,11 @@ var whoHoldsIt = []scenario{
 		a := s.start()
 		found := a.answer(inspect(s.key))
 		s.forbid(len(found.Errors) == 0, "the client has an answer, although the server cannot know who holds the key")
-		s.expect(found, a.call(ask{once: true}).expectRefusal().Errors...)
+		s.expect(found, "unavailable")
 	}},
-	{name: "a try in a waiting period does not pass for a held key", needs: needs(lockProtocol, hasDefaultLog), only: standalone,
-		play: func(s *scene) {
-			s.env["CONFORMANCE_DEFAULT_LOG"] = "1"
-			s.ownServer("--grant-after", longLease.String())
-			a := s.start()
-			// Each is a job of its own, whose operator must be able to see that it did not run.
-			for _, key := range []string{s.key + "-first", s.key + "-second"} {
-				end := a.begin("acquire", ask{keys: []string{key}, once: true}).expectRefusal()
-				if namesWaitingPeriod.MatchString(end.Message) {
-					continue // the call has an error, which says why
-				}
-				s.poll("a warning about "+key, func() bool { return len(a.said(key)) > 0 })
-			}
-		}},
 	// The members of a cluster that has just been founded offer no features until they have applied its first entry.
 	{name: "a handshake from before the election does not make the leader too old", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
-		s.startProxy(proxy.Config{FreshAtFirst: true, Secret: clientSecret}, s.targets())
+		s.startProxy(proxy.Config{FreshAtFirst: true}, s.targets())
 		a := s.start()
 		holder := a.hold(ask{lease: longLease})
 		expectInspection(s, a.answer(inspect(s.key)), s.key, 1, 0)
@@ -268,6 +251,7 @@ func (s *scene) limitRights() {
 
 // useLimitedSecret gives the client that secret, and returns the rights file for its server.
 func (s *scene) useLimitedSecret() (rightsFile string) {
+	s.secret = limitedSecret
 	s.writeSecret(limitedSecret)
 	return s.file("rights.toml", fmt.Sprintf("[others]\nsecrets = [%q]\nwrite = ['others/']\n[all]\nsecrets = [%q, %q]\nwrite = ['']\n",
 		limitedSecret, rivalSecret, clientSecret))

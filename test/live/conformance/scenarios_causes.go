@@ -11,7 +11,10 @@ import (
 
 // The rules by which a user learns the real reason for what has happened to a call.
 
-var namesFullServer = regexp.MustCompile(`too_many_connections|--max-conns`)
+var (
+	namesFullServer    = regexp.MustCompile(`too_many_connections|--max-conns`)
+	namesWaitingPeriod = regexp.MustCompile(`waiting period|grant none`)
+)
 
 var namingTheCause = []scenario{
 	{name: "a full leader, whose followers answer last", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
@@ -34,7 +37,7 @@ var namingTheCause = []scenario{
 		s.proxy.CloseFront(leaderFront)
 		expectCause(s.start(), refusedConnection)
 	}},
-	{name: "a waiting period is unavailable, and never held", needs: needs(lockProtocol, hasLimit, hasKeySets), only: standalone, play: func(s *scene) {
+	{name: "a waiting period is unavailable, and never held", needs: needs(lockProtocol, hasLimit, hasKeySets, hasHolderIDs), only: standalone, play: func(s *scene) {
 		const wait = 100 * time.Millisecond
 		s.ownServer("--grant-after", longLease.String())
 		a := s.start()
@@ -44,11 +47,13 @@ var namingTheCause = []scenario{
 			a.begin("acquire", ask{once: true}),
 			a.begin("acquire", ask{wait: wait, fixed: true}),
 			a.call(ask{once: true, limit: 2}),
+			a.acquireAs(jobID, ask{once: true}),
 			a.call(ask{once: true, keys: numberedKeys(s, 2)}),
 		} {
 			end := c.expectRefusal()
 			s.expect(end, "unavailable")
 			s.require(namesWaitingPeriod.MatchString(end.Message), "the error does not say why: %s", end.Message)
+			s.forbid(strings.Contains(end.Message, "outcome unknown"), "the server has answered, but the error says: %s", end.Message)
 		}
 	}},
 	{name: "the HTTP port is suggested if no address has greeted", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
@@ -159,7 +164,7 @@ var separateServers = []scenario{
 		}
 	}},
 	{name: "one server under two addresses is not refused, beside a dead one", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
-		s.startProxy(proxy.Config{MappedPorts: true}, slices.Repeat(s.targets(), 3))
+		s.startProxy(proxy.Config{MappedPorts: true, ShowsStandalone: true}, slices.Repeat(s.targets(), 3))
 		s.proxy.CloseFront(1)
 		a := s.start()
 		a.hold(ask{}).succeed()

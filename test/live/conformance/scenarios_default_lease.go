@@ -200,7 +200,7 @@ func (s *scene) twoLimits() (low, high time.Duration) {
 // announceLimit makes the connections that open from now on seem to have this limit on leases.
 func (s *scene) announceLimit(limit time.Duration) {
 	if s.proxy == nil {
-		s.startProxy(proxy.Config{Secret: clientSecret}, s.targets())
+		s.startProxy(proxy.Config{}, s.targets())
 	}
 	s.journal.remark("new connections announce the limit %v", limit)
 	s.proxy.AnnounceLimit(limit)

@@ -285,7 +285,7 @@ var lossIsAnError = []scenario{
 		s.expectAmong(end, "work")
 	}},
 	{name: "the work is told to stop", needs: needs(canInterrupt), play: func(s *scene) {
-		c := s.start().hold(ask{})
+		c := s.start().hold(ask{stopAtLoss: true})
 		s.setRule(proxy.Outage)
 		c.await("interrupted")
 		s.expectAmong(c.finish(), "lost")

@@ -141,7 +141,7 @@ var badInputTakesNothing = []scenario{
 
 var noRestart = []scenario{
 	{name: "older rules are an error, and the switch ends that", needs: needs(hasPools, hasHolderIDs, lockProtocol), play: func(s *scene) {
-		s.startProxy(proxy.Config{Secret: clientSecret}, s.targets())
+		s.startProxy(proxy.Config{}, s.targets())
 		s.proxy.WithholdJobs(true)
 		a, p := s.start(), s.newPool("host")
 		bystander := a.hold(ask{lease: longLease}) // its connection stays open

@@ -38,6 +38,7 @@ type scene struct {
 	lease    time.Duration
 	patience time.Duration
 	dir      string
+	secret   string // that the server accepts from the client
 
 	servers  *servers
 	proxy    *proxy.Proxy
@@ -51,7 +52,7 @@ type scene struct {
 func newScene(w *world, j job) *scene {
 	number := w.scenes.Add(1)
 	return &scene{
-		job: j, world: w, journal: newJournal(), number: number, key: fmt.Sprintf("scene%d/report", number),
+		secret: clientSecret, job: j, world: w, journal: newJournal(), number: number, key: fmt.Sprintf("scene%d/report", number),
 		lease: baseLease * time.Duration(w.pace), patience: basePatience * time.Duration(w.pace),
 		dir: filepath.Join(w.dir, fmt.Sprint("scene", number)), env: map[string]string{},
 	}

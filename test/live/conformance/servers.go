@@ -75,7 +75,7 @@ func startNodes(w *world, opt cluster.Options, electionTimeout time.Duration) (*
 		return nil, err
 	}
 	done := w.takeTurnToStart()
-	opt.Program, opt.Dir = w.ticketd, dir
+	opt.Program, opt.Dir, opt.AdminSecret = w.ticketd, dir, rivalSecret
 	opt.Args = append(opt.Args, "--auth-token-file", s.secretFile, "--election-timeout", electionTimeout.String())
 	s.nodes, err = cluster.New(opt)
 	if err == nil {

@@ -185,7 +185,9 @@ func (c *call) options() (options []client.AcquireOption) {
 	add(c.Limit > 0, client.WithLimit(c.Limit))
 	add(c.Shared, client.Shared())
 	add(c.AtLeastMS > 0, client.WithAtLeast(milliseconds(c.AtLeastMS)))
-	add(c.StopBeforeMS >= 0, client.WithStopBefore(milliseconds(c.StopBeforeMS)))
+	if c.StopBeforeMS != nil {
+		add(true, client.WithStopBefore(milliseconds(*c.StopBeforeMS)))
+	}
 	add(c.Do == "acquire" && !c.Fixed && c.LeaseMS > 0, client.AutoRenew())
 	add(c.Fixed && c.LeaseMS == 0, client.WithLease(client.DefaultLease))
 	return options

@@ -122,7 +122,9 @@ func lockFlags(line adapter.Command) []string {
 		add(true, "--take=%d", *line.Take)
 	}
 	add(line.Take == nil && len(line.Keys) > 1, "--all")
-	add(line.StopBeforeMS > 0, "--stop-before=%dms", line.StopBeforeMS)
+	if line.StopBeforeMS != nil {
+		add(true, "--stop-before=%dms", *line.StopBeforeMS)
+	}
 	add(line.Limit > 0, "--limit=%d", line.Limit)
 	add(line.Fixed, "--no-keep")
 	add(line.Shared, "--shared")

@@ -25,7 +25,7 @@ type Command struct {
 	Limit        int      `json:"limit"`
 	Shared       bool     `json:"shared"`
 	AtLeastMS    int64    `json:"at_least_ms"`
-	StopBeforeMS int64    `json:"stop_before_ms"`
+	StopBeforeMS *int64   `json:"stop_before_ms"`
 	Fixed        bool     `json:"fixed"`
 	Take         *int     `json:"take"`
 	HolderID     string   `json:"holder_id"`
@@ -46,7 +46,6 @@ var (
 
 // NextCommand reports false at the end of the input. Only one goroutine may call it.
 func NextCommand() (line Command, ok bool) {
-	line.StopBeforeMS = -1 // if it is absent
 	err := input.Decode(&line)
 	if err != io.EOF {
 		Must(err)

@@ -29,6 +29,9 @@ type Config struct {
 	// FreshAtFirst makes the challenge of the first connection offer nothing, like that of a member that has
 	// yet to apply an entry. It needs Secret.
 	FreshAtFirst bool
+	// ShowsStandalone passes on the ID in the challenge of a standalone server. Otherwise several fronts hide it, and
+	// so pass for the members of a cluster. That needs Secret.
+	ShowsStandalone bool
 	// Secret answers the server's own challenge where the client has got a changed one.
 	Secret string
 	// NoRelays turns each request for a relay into a plain probe. The client then meets followers

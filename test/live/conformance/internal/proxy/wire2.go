@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,9 +37,15 @@ type wire2 struct {
 	withoutJobs          bool          // see Proxy.WithholdJobs
 	limit                time.Duration // see Proxy.AnnounceLimit
 	challenged, answered bool
-	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.Secret
-	receipts             sync.Map               // the Kind of the receipt for each request number
+	changed              atomic.Pointer[changedNonce] // see Config.Secret
+	receipts             sync.Map                     // the Kind of the receipt for each request number
 }
+
+// changedNonce is a nonce as the server has sent it, and as the client has got it.
+type changedNonce struct{ sent, got []byte }
+
+// standaloneID finds the ID among the letters of a nonce.
+var standaloneID = regexp.MustCompile(`^([^.]*\.[a-z]*?)a\d+`)
 
 func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	if !w.answered {
@@ -47,8 +54,8 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 			return Frame{Kind: Other, bytes: line}, err
 		}
 		w.answered = true
-		if digest := w.realDigest.Load(); digest != nil {
-			line = *digest
+		if nonce, secret := w.changed.Load(), []byte(w.proxy.config.Secret); nonce != nil && bytes.HasPrefix(line, proto.Digest(secret, nonce.got)) {
+			line = append(proto.Digest(secret, nonce.sent), '\n')
 		}
 		if next, _ := in.Peek(min(in.Buffered(), 1)); string(next) == "\n" { // so does this, if it stays with the digest
 			line = append(line, '\n')
@@ -94,11 +101,10 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if !w.challenged {
 		line, err := in.ReadBytes('\n')
 		w.challenged = bytes.ContainsRune(line, ' ') // the challenge may follow a rejection
-		if w.fresh || w.withoutJobs || w.limit != 0 {
-			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
-			w.realDigest.Store(new(append(proto.Digest([]byte(w.proxy.config.Secret), nonce), '\n')))
-			plain, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte("."))
-			line = fmt.Appendf(nil, "%s%s\n", plain, w.nonceSuffix(&proto.Challenge{Nonce: nonce}))
+		if _, sent, isChallenge := bytes.Cut(bytes.TrimSpace(line), []byte(" ")); isChallenge {
+			got := w.nonceFor(sent)
+			w.changed.Store(&changedNonce{sent, got})
+			line = bytes.Replace(line, sent, got, 1)
 		}
 		return Frame{Kind: Challenge, bytes: line}, err
 	}
@@ -146,6 +152,18 @@ func (w *wire2) addressForClient(server string) string {
 		return server
 	}
 	return w.proxy.Addrs()[front]
+}
+
+// nonceFor returns the nonce that the client gets in place of the server's own.
+func (w *wire2) nonceFor(own []byte) []byte {
+	switch config := &w.proxy.config; {
+	case w.fresh || w.withoutJobs || w.limit != 0:
+		random, _, _ := bytes.Cut(own, []byte("."))
+		return slices.Concat(random, []byte(w.nonceSuffix(&proto.Challenge{Nonce: own})))
+	case len(config.Fronts) > 1 && !config.ShowsStandalone:
+		return standaloneID.ReplaceAll(own, []byte("$1"))
+	}
+	return own
 }
 
 // nonceSuffix returns what the proxy announces in place of the server's own challenge.

@@ -164,7 +164,7 @@ func describe(code int, lastLine string) adapter.Fields {
 		}
 	case code == exitNotAcquired && says("authentication failed"):
 		kinds = []string{"secret"}
-	case code == exitNotAcquired && says("no server answered"):
+	case code == exitNotAcquired && (says("no server answered") || says("in a waiting period") || says("is a standalone server")):
 		kinds = []string{"unavailable"}
 	case code == exitNotAcquired && says("ticket upgrade"):
 		kinds = []string{"unsupported"}

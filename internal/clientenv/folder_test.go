@@ -57,3 +57,10 @@ func TestAFolderThatCannotBeUsedIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressesInUTF16AreRefusedByName(t *testing.T) {
+	_, err := ReadFolder("--secrets-dir", folderWith(t, map[string]string{AddressesFile: "\xff\xfea\x00:\x001\x00"}))
+	if err == nil || !strings.Contains(err.Error(), "addresses is encoded as UTF-16") {
+		t.Error(err)
+	}
+}

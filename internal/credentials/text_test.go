@@ -56,9 +56,9 @@ func TestUTF16IsRefusedByName(t *testing.T) {
 }
 
 // The last line of UTF-16 without a byte order mark is a single zero byte, which anybody could send.
-func TestTextWithOtherLineEndsIsRefused(t *testing.T) {
+func TestTextWithControlCharactersIsRefused(t *testing.T) {
 	f := newFolder(t)
-	for _, text := range []string{"hunter2\rnext\r", "# old\rhunter2\nnext", "a\x00\n\x00", "\xe9\x00\n\x00", "\x00a\x00\n"} {
+	for _, text := range []string{"hunter2\rnext\r", "\x1b[2m# hunter2\nnext", "# old\rhunter2\nnext", "a\x00\n\x00", "\xe9\x00\n\x00", "\x00a\x00\n"} {
 		path := f.write("s", text)
 		_, server := Secrets("--secrets", path)
 		_, client := ClientSecret(path)

@@ -54,6 +54,7 @@ type serveFlags struct {
 	StayOnVersion bool           `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
 	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster. Without --members, the store must exist."`
+	Standalone        bool          `group:"cluster" help:"Let a server without --cluster start on a new store, although --secrets-dir was made for several hosts. Without it that is refused, because separate servers grant the same keys."`
 	Members           string        `group:"cluster" placeholder:"HOST,..." help:"All machines of the cluster, this one included. A machine without a store joins them, or takes back its place. If all three or five answer and belong to no cluster, they found one; with --memory, a majority is enough. Once there is a store, its list wins. For other ports than 5225, 5226 and 5280, give entries of the form CLIENT,PEER[,http=A][,tls=A][,wire3=A] with spaces between them (default: none)."`
 	Address           string        `group:"cluster" placeholder:"HOST" help:"This machine's entry in --members (default: the one that resolves to an address of this machine)."`
 	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`

@@ -6,9 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"ticketing/consensus"
 	"ticketing/internal/clientenv"
+	"ticketing/internal/secretsdir"
 	"ticketing/server"
 )
 
@@ -52,6 +54,23 @@ func (f *serveFlags) useSecretsDir(member bool) error {
 		} else if file.required {
 			return usage("--secrets-dir %s has no %s: name the directory that \"ticketd certs\" made for this host", f.SecretsDir, file.name)
 		}
+	}
+	return nil
+}
+
+// checkAlone keeps the hosts of a cluster from each becoming a standalone server, because --cluster was forgotten. Their
+// clients would take them for one. A store that exists is left alone: its hosts may be about to grow into a cluster.
+func (f *serveFlags) checkAlone(cfg *server.Config) error {
+	if f.SecretsDir == "" || f.Cluster != "" || f.Standalone || f.RequireStore || !f.Memory && !cfg.LacksStore() {
+		return nil
+	}
+	hosts, err := secretsdir.Hosts(f.SecretsDir)
+	if err != nil {
+		return usage("--secrets-dir: %w", err)
+	}
+	if list := strings.Join(hosts, ","); len(hosts) > 1 {
+		return usage("--secrets-dir %s was made for several hosts, and separate servers on them would grant the same keys: "+
+			"for a cluster, add --cluster NAME --members %s; if this is the only server, add --standalone", f.SecretsDir, list)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	if f.isMemberInMemory() {
 		return f.checkInMemory(cfg)
 	}
-	return nil
+	return f.checkAlone(cfg)
 }
 
 // configureAddresses completes cfg. A member takes its addresses from its store.

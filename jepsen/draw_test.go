@@ -156,7 +156,7 @@ func wrong(f Fault, nodes int) string {
 func TestNothingThatKeepsAStoreFromBeingReplacedIsInItsRound(t *testing.T) {
 	harmless := []Kind{KindClock, KindClient, KindClientPause, KindWallClock}
 	losesStore := func(f Fault) bool {
-		return slices.Contains([]Kind{KindWipe, KindCorrupt, KindRevert, KindMembers}, f.Kind)
+		return slices.Contains([]Kind{KindWipe, KindCorrupt, KindRevert, KindMembers, KindWipeAll, KindRestoreAll}, f.Kind)
 	}
 	wipes, company := 0, 0
 	eachPlan(t, func(t *testing.T, p Plan) {
@@ -193,7 +193,7 @@ func TestFaultsDoNotUndoEachOther(t *testing.T) {
 }
 
 func meddle(f, g Fault) bool {
-	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
+	stops := []Kind{KindWipeAll, KindRestoreAll, KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
 		KindUpgrade, KindScript, KindKillMajority, KindStop}
 	all := func(f Fault) bool { return len(f.Nodes) == 0 && !f.AtLeader }
 	common := f.AtLeader && g.AtLeader || all(f) || all(g) ||
@@ -261,7 +261,9 @@ func TestShortRunsHaveEachKind(t *testing.T) {
 	for _, c := range []struct {
 		length time.Duration
 		kinds  []Kind
-	}{{time.Minute, usual}, {90 * time.Second, usual}, {90 * time.Second, Kinds[:slices.Index(Kinds, KindUpgrade)]}, {9 * time.Minute, Kinds}} {
+	}{{time.Minute, usual}, {90 * time.Second, usual}, {90 * time.Second, Kinds[:slices.Index(Kinds, KindUpgrade)]},
+		{9 * time.Minute, Kinds[:slices.Index(Kinds, KindWipeAll)]}, {time.Minute, []Kind{KindWipeAll, KindRestoreAll, KindKill, KindClient}},
+	} {
 		for seed := range uint64(seeds()) {
 			p := Draw(seed, c.length, c.kinds, 3, 16, ordinary)
 			if got := kindsOf(p.Rounds); len(got) != len(c.kinds) {

@@ -18,6 +18,7 @@ type eventLog struct {
 	start  time.Time
 	log    io.Writer
 	leader atomic.Int64 // the node that was last seen to become it
+	losses atomic.Int64 // how often all stores have been replaced
 
 	mu      sync.Mutex
 	events  []record.Event

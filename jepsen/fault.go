@@ -145,7 +145,7 @@ func (f Fault) String() string {
 		return "corrupt a follower's store"
 	case KindMembers:
 		return fmt.Sprintf("members: %s%s", f.Change, sayIf(f.Interruption != Uninterrupted, ", interrupted by %s", f.Interruption))
-	case KindKillAll, KindClientPause, KindUpgrade, KindScript:
+	case KindKillAll, KindClientPause, KindUpgrade, KindScript, KindWipeAll, KindRestoreAll:
 		return string(f.Kind)
 	}
 	return fmt.Sprintf("%s %s", f.Kind, f.whom())

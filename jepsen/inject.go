@@ -50,6 +50,10 @@ func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
 		return m.startCopies(ctx, nodes)
 	case KindRevert:
 		return finished(m.revert(ctx, nodes[0]))
+	case KindWipeAll:
+		return finished(m.forget(ctx, m.cluster.Refound))
+	case KindRestoreAll:
+		return finished(m.restoreAll(ctx))
 	case KindUpgrade:
 		return finished(m.rollBackAndUpgrade(ctx, f, nodes), nil)
 	case KindClock:

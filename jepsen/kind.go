@@ -38,12 +38,16 @@ const (
 	KindStop         Kind = "stop"          // processes get SIGTERM at once, and each is started as soon as it has exited
 
 	KindLostPackets Kind = "lost-packets" // packets between all nodes are dropped at random: Fault.LossPercent
+
+	KindWipeAll    Kind = "wipe-all"    // all stores are lost, and the nodes found a new cluster
+	KindRestoreAll Kind = "restore-all" // all stores are copied, and later replaced by those copies
 )
 
 // Kinds lists every kind of fault.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
 	KindWipe, KindCorrupt, KindCopy, KindRevert, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks,
-	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock, KindKillMajority, KindStop, KindLostPackets}
+	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock, KindKillMajority, KindStop, KindLostPackets,
+	KindWipeAll, KindRestoreAll}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -76,7 +80,7 @@ func KindNames() string {
 func (k Kind) takesNode() bool {
 	switch k {
 	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
-		KindUpgrade, KindScript, KindKillMajority, KindStop:
+		KindUpgrade, KindScript, KindKillMajority, KindStop, KindWipeAll, KindRestoreAll:
 		return true
 	}
 	return false
@@ -92,7 +96,13 @@ func (k Kind) is(f Fault) bool { return f.Kind == k }
 func (k Kind) onDisk() bool { return slices.Contains(needs[k], NeedDisks) }
 
 // wipes reports whether a fault of this kind costs a node its store.
-func (k Kind) wipes() bool { return k == KindWipe || k == KindCorrupt || k == KindRevert }
+func (k Kind) wipes() bool {
+	return k == KindWipe || k == KindCorrupt || k == KindRevert || k.Forgets()
+}
+
+// Forgets reports whether a fault of this kind makes a cluster on disk forget locks. The nodes then need
+// their default waiting period, which each such fault has to wait out.
+func (k Kind) Forgets() bool { return k == KindWipeAll || k == KindRestoreAll }
 
 // needsAll reports whether a fault of this kind gives up stores, and so needs all other nodes.
 func (k Kind) needsAll() bool { return k.wipes() || k == KindMembers }

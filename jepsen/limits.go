@@ -144,6 +144,13 @@ var interruptionDelay = span{0, 20 * time.Millisecond}
 // to lose its power: they have elected and granted by then.
 const lastComesAfter = 1500 * time.Millisecond
 
+const (
+	// backupAge is for how long the clients work between a backup and its restore.
+	backupAge = 6 * time.Second
+	// restoredOutlast is by how much a restored lease may outlast the waiting period, since it stands still until there is a leader.
+	restoredOutlast = 3 * time.Second
+)
+
 // lengths of faults, by kind. Those that are to outlast an election and a lease
 // are in Limits.length.
 var lengths = map[Kind]span{
@@ -157,6 +164,8 @@ var lengths = map[Kind]span{
 	KindMembers:    {2 * time.Second, 2 * time.Second},
 	KindCorrupt:    {2 * time.Second, 2 * time.Second},
 	KindRevert:     {2 * time.Second, 2 * time.Second},
+	KindWipeAll:    {2 * time.Second, 2 * time.Second}, // these two last until the waiting period is over
+	KindRestoreAll: {2 * time.Second, 2 * time.Second},
 	KindCopy:       {3 * time.Second, 8 * time.Second},
 	KindUpgrade:    {6 * time.Second, 10 * time.Second},
 	KindScript:     {3 * time.Second, 6 * time.Second},

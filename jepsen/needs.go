@@ -50,6 +50,9 @@ var needs = map[Kind][]string{
 	KindStop:         {NeedNodes, NeedMemory},
 
 	KindLostPackets: {NeedNodes, NeedNamespaces, NeedNftables}, // a proxy sees bytes, and no packets
+
+	KindWipeAll:    {NeedNodes, NeedStores},
+	KindRestoreAll: {NeedNodes, NeedStores},
 }
 
 // Missing names the first unmet need of each kind. missing describes what a need

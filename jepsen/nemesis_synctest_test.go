@@ -135,6 +135,7 @@ func (f *fake) LosePackets(percent int, _ ...int) error { return f.did("lose %d"
 func (f *fake) LostPackets() (int64, error)             { return f.times("lose"), nil }
 
 func (f *fake) Snapshot(n int) error   { return f.did("snapshot %d", n) }
+func (f *fake) Refound(n int) error    { return f.did("refound %d", n) }
 func (f *fake) Revert(n int) error     { f.setDown(n, true); return f.did("revert %d", n) }
 func (f *fake) StartCopy(n int) error  { return f.did("copy %d", n) }
 func (f *fake) RemoveCopy(n int) error { return f.did("remove copy %d", n) }
@@ -163,7 +164,7 @@ func (f *fake) Status(_ context.Context, n int) (api.Status, error) {
 	}
 	s := api.Status{Role: "follower", Digests: []api.Digest{{Index: 1024, Hash: "h"}}}
 	s.Ready, s.Members = !f.numb, []api.Member{{Node: f.leading, Up: !f.felt("cut") && !(f.damaged && f.felt("copy"))}}
-	if n == f.leading && f.felt("revert") && !f.felt("wipe") {
+	if n == f.leading && f.times("revert") == 1 && !f.felt("wipe") {
 		s.Ready = f.gullible || f.stubborn && f.felt("start 1")
 	}
 	if !f.numb && !f.idle {

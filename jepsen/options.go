@@ -86,6 +86,7 @@ type Cluster interface {
 	WaitsForDisk(n int) bool
 	FlipByte(n int, seed uint64) (where string, err error)
 	Wipe(ctx context.Context, n int) error
+	Refound(n int) error
 	Snapshot(n int) error
 	Revert(n int) error
 	StartCopy(n int) error

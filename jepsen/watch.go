@@ -51,12 +51,12 @@ func (w *watch) look(ctx context.Context, n int) {
 	if n > w.cluster.Size() {
 		return
 	}
-	asked := w.eventLog.now()
+	asked, losses := w.eventLog.now(), w.eventLog.losses.Load()
 	s, err := w.cluster.Status(ctx, n)
-	if err != nil {
+	if err != nil || w.eventLog.losses.Load() != losses {
 		return // it is down, paused, cut off, or has just been started
 	}
-	var clusterID string // in memory, each new cluster begins its log and its ballots again
+	clusterID := sayIf(losses > 0, "%d", losses+1) // after a loss, the entries and ballots repeat
 	if w.memory != nil {
 		clusterID = s.ClusterID
 		w.memory.observe(n, asked, &s)

@@ -103,7 +103,7 @@ func TestWrongUsage(t *testing.T) {
 	for _, flag := range strings.Fields("--nodes=3 --memory --proxy --netns --bug=b --program=p --old-program=p --peer-tls --bank=p") {
 		expect(t, exitNoVerdict, "no effect with --attach", attach, flag)
 	}
-	for _, kind := range strings.Fields("power disk-full disk-freeze wipe corrupt copy revert upgrade members wall-clock") {
+	for _, kind := range strings.Fields("power disk-full disk-freeze wipe corrupt copy revert upgrade members wall-clock wipe-all restore-all") {
 		expect(t, exitNoVerdict, "the fault "+kind+" requires a cluster on disk (no --memory)", "--memory", "--faults", kind)
 	}
 	t.Setenv("TICKETJEPSEN_NODES", "5")

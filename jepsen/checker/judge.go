@@ -53,12 +53,14 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 		ops[i] = r.Ops[i].Op
 	}
 	var ofLosses []record.Verdict
+	explained := spansOf(r.Events, record.LossKind) // on disk, only a fault records one
 	if r.MaxLease > 0 {
-		verdict, explained := judgeLosses(r, o.Slack)
+		var verdict record.Verdict
+		verdict, explained = judgeLosses(r, o.Slack)
 		ofLosses = append(ofLosses, verdict)
-		forgetDenials(ops, explained, o.Slack)
-		forgetLogTimes(ops, explained)
 	}
+	forgetDenials(ops, explained, o.Slack)
+	forgetLogTimes(ops, explained)
 	rules := history.Rules{
 		Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: spansOf(r.Events, record.CalmKind),
 		TakeOverExpired: r.Standalone, Busy: r.Limits,

@@ -215,6 +215,7 @@ const (
 	// StallKind: the processors or the disk of the test machine stalled.
 	StallKind = "stall"
 	// LossKind lasts from when a new cluster in memory was first seen until it, or a later one, was seen to grant.
+	// On disk it lasts from when all stores were replaced until shortly after the waiting period.
 	LossKind = "loss"
 	// VoteKind: a node of a cluster in memory has its vote for the first time since it was started.
 	VoteKind = "vote"

@@ -38,6 +38,8 @@ type Options struct {
 	TLS     bool     // members use mutual TLS
 	// MaxLeaseInMemory, if not 0, makes it a cluster in memory with that --max-lease.
 	MaxLeaseInMemory time.Duration
+	// Waits gives the nodes their default waiting period, or that of TICKETD_GRANT_AFTER. Otherwise they have none.
+	Waits bool
 	// Names: the member list has host names instead of addresses. It requires proxies.
 	Names bool
 	// OldProgram is another ticketd that nodes can run; see UseOldProgram.
@@ -75,7 +77,7 @@ type Cluster struct {
 	links
 	disks  []*cluster.Disk // by number less one; nil: none
 	skewed bool
-	memory bool
+	waits  bool // its first start may begin a waiting period
 
 	commands   []cluster.Command // by number less one
 	oldProgram string
@@ -125,7 +127,7 @@ type links interface {
 // New makes everything and starts nothing. Close removes it again; after an error
 // nothing is left.
 func New(opt Options) (g *Cluster, err error) {
-	g = &Cluster{dir: opt.Dir, skewed: opt.Clocks, memory: opt.MaxLeaseInMemory != 0, oldProgram: opt.OldProgram}
+	g = &Cluster{dir: opt.Dir, skewed: opt.Clocks, waits: opt.Waits || opt.MaxLeaseInMemory != 0, oldProgram: opt.OldProgram}
 	defer func() {
 		if err != nil {
 			g, err = nil, errors.Join(err, g.Close())

@@ -32,6 +32,9 @@ func (g *Cluster) makeCommands(opt Options) error {
 		if opt.Bug != "" {
 			env = append(env, active.Variable+"="+opt.Bug)
 		}
+		if opt.Waits && os.Getenv("TICKETD_GRANT_AFTER") == "" {
+			env = append(env, cluster.DefaultWaitingPeriod)
+		}
 		if opt.VaryIOLoops {
 			env = append(env, fmt.Sprint(IOLoopsVariable, "=", 3-(n-1)%3))
 		}
@@ -70,20 +73,26 @@ func (g *Cluster) UseOldProgram(n int, old bool) {
 }
 
 // StartAll starts every node. If there is an old program, that founds the cluster
-// first: the new one might choose rules that the old one does not know. A cluster in
-// memory is waited for until it grants.
+// first: the new one might choose rules that the old one does not know. A cluster with a
+// waiting period is waited for until it grants.
 func (g *Cluster) StartAll() error {
 	if g.oldProgram != "" {
 		if err := g.foundWithOldProgram(); err != nil {
 			return fmt.Errorf("start the cluster with %s: %w", g.oldProgram, err)
 		}
 	}
-	if err := g.Cluster.StartAll(); err != nil || !g.memory {
+	if err := g.Cluster.StartAll(); err != nil || !g.waits {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), foundingTimeout)
 	defer cancel()
-	return g.AwaitSettled(ctx)
+	if err := g.AwaitSettled(ctx); err != nil {
+		return err
+	}
+	return cluster.Poll(ctx, func() bool {
+		s, err := g.Status(ctx, 1)
+		return err == nil && s.GrantsInS == 0
+	})
 }
 
 func (g *Cluster) foundWithOldProgram() error {

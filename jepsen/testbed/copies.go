@@ -13,22 +13,26 @@ import (
 func (g *Cluster) SnapshotDir(n int) string { return filepath.Join(g.dir, fmt.Sprint("snapshot", n)) }
 
 // Snapshot copies the store of node n as a snapshot of its disk would: all files at one
-// moment, while the process lives on. The node is paused meanwhile. StartCopy or Revert
+// moment, while the process lives on. A node that runs is paused meanwhile. StartCopy or Revert
 // uses the snapshot up, and the next Snapshot of the node replaces it.
 func (g *Cluster) Snapshot(n int) error {
 	if err := os.RemoveAll(g.SnapshotDir(n)); err != nil {
 		return err
 	}
+	copyStore := func() error { return os.CopyFS(g.SnapshotDir(n), os.DirFS(g.Dir(n))) }
+	if !g.Running(n) {
+		return copyStore()
+	}
 	err := g.suspend(n)
 	if err == nil {
-		err = os.CopyFS(g.SnapshotDir(n), os.DirFS(g.Dir(n)))
+		err = copyStore()
 	}
 	return errors.Join(err, g.Resume(n))
 }
 
 // Revert kills node n and puts its snapshot in the place of its store.
 func (g *Cluster) Revert(n int) error {
-	if err := g.Kill(n); err != nil {
+	if err := g.Kill(n); err != nil && g.Running(n) {
 		return err
 	}
 	if err := os.RemoveAll(g.Dir(n)); err != nil {

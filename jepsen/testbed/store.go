@@ -122,3 +122,11 @@ func (g *Cluster) Wipe(ctx context.Context, n int) error {
 	}
 	return nil
 }
+
+// Refound replaces the store of node n, which must not run, with that of a new cluster's founder.
+func (g *Cluster) Refound(n int) error {
+	if err := os.RemoveAll(g.Dir(n)); err != nil {
+		return err
+	}
+	return g.Init(n, false)
+}

@@ -6,7 +6,7 @@ name: ticketd
 # compose.tls.yaml replaces them all, so set MEMBERS and GRANT_AFTER in .env, and not here.
 x-environment: &environment
   TICKETD_MEMBERS: ${MEMBERS:-node1,node2,node3}
-  # It must cover the longest lease in use. If all volumes are lost, nothing else prevents two holders.
+  # The waiting period after the loss of all volumes. It must cover the longest lease in use.
   TICKETD_GRANT_AFTER: ${GRANT_AFTER:-1m}
   TICKETD_AUTH_TOKEN_FILE: /run/secrets/auth
   TICKETD_CLUSTER_SECRET_FILE: /run/secrets/cluster

@@ -152,6 +152,13 @@ func (r *rack) expectRefused(key string) {
 	}
 }
 
+func (r *rack) expectWaitingPeriod() {
+	r.t.Helper()
+	if err := r.tryLock("kept"); !errors.As(err, new(*lockclient.WaitingPeriodError)) {
+		r.t.Fatalf("an acquire ends with %v", err)
+	}
+}
+
 func TestAWaitingMachineIsAliveAndGrantsNothing(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()
@@ -252,14 +259,14 @@ func TestTheLossOfTwoStoresNeedsARecoveryAndOfAllAWaitingPeriod(t *testing.T) {
 	}
 	r.start(0, 1, 2)
 	r.awaitVoters()
-	r.expectRefused("kept")
+	r.expectWaitingPeriod()
 
 	r.wipe(0, 1, 2)
 	for i := range r.running {
 		r.launch(r.command(i, "--grant-after=1h"))
 	}
 	r.awaitVoters()
-	r.expectRefused("kept")
+	r.expectWaitingPeriod()
 }
 
 func TestAWaitingMachineServesFromADiskThatIsMountedLate(t *testing.T) {

@@ -43,7 +43,7 @@ func TestANewClusterHasTheSafeguardsOfAFounderThatDoesNotLead(t *testing.T) {
 	const floor = 1 << 60
 	waits := func(r *rack) {
 		r.until("the waiting period", func() bool { return r.status(1).GrantsInS > (30 * time.Minute).Seconds() })
-		r.expectRefused("key")
+		r.expectWaitingPeriod()
 	}
 	for flag, check := range map[string]func(*rack){
 		"--grant-after=1h": waits,

@@ -183,7 +183,7 @@ func TestAfterALossCallersHearWhenGrantsResumeIfTheyHaveTheRight(t *testing.T) {
 		return err
 	}
 	r.start(0, 1, 2)
-	r.until("the first cluster", func() bool { return errors.Is(try("a/key"), lockclient.ErrTimeout) })
+	r.until("the first cluster", func() bool { return errors.As(try("a/key"), new(*lockclient.WaitingPeriodError)) })
 	r.restart(0, 1)
 	r.until("an error that says when grants resume", func() bool {
 		period, ok := errors.AsType[*lockclient.WaitingPeriodError](try("a/key"))

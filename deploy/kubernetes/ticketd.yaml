@@ -10,7 +10,7 @@ data:
   TICKETD_CLUSTER: kubernetes
   # One for each replica. Only a pod without a store needs the list, so members need no restart after a change.
   TICKETD_MEMBERS: ticketd-1.ticketd.ticketd.svc.cluster.local,ticketd-2.ticketd.ticketd.svc.cluster.local,ticketd-3.ticketd.ticketd.svc.cluster.local
-  # It must cover the longest lease in use. If all volumes are lost, nothing else prevents two holders.
+  # The waiting period after the loss of all volumes. It must cover the longest lease in use.
   TICKETD_GRANT_AFTER: 1m
 ---
 apiVersion: v1

@@ -48,3 +48,20 @@ func TestTokensRiseWithoutAStoreFromTheReleaseAndBack(t *testing.T) {
 		})
 	}
 }
+
+// The release knows nothing of the record by which today's program tells a copy, and replaces the files that it describes.
+func TestNeitherAnUpgradeNorOneAfterARollbackWaits(t *testing.T) {
+	inBothModes(t, lastRelease, func(t *testing.T, d *deployment) {
+		d.startNew(lastRelease)
+		last := mustGrant(d)
+		for _, v := range []version{today, lastRelease, today} {
+			d.stopAll(syscall.SIGTERM)
+			d.startAll(v.server(t, "--grant-after=1h"))
+			if token := mustGrant(d); token <= last {
+				t.Errorf("%s issues token %d after %d", v, token, last)
+			} else {
+				last = token
+			}
+		}
+	})
+}

@@ -190,7 +190,7 @@ func TestAStandaloneServerKeepsItsLockAsItGrows(t *testing.T) {
 		}
 		r.follow([]string{
 			"a# chown -R ticketd: " + serviceSecrets,
-			`a# printf 'TICKETD_%s\n' ` + settings + " >>/etc/default/ticketd",
+			`a# printf 'TICKETD_%s\n' GRANT_AFTER=0 STANDALONE=true ` + settings + " >>/etc/default/ticketd",
 			"a# systemctl start ticketd",
 		})
 		r.share("a")
@@ -224,7 +224,7 @@ func TestStoresAreCreatedByHand(t *testing.T) {
 	blocks := readBlocks(t, cliPage)[byHandHeading]
 	checkBlocks(t, map[string][][]string{byHandHeading: blocks}, map[string]int{byHandHeading: 1})
 	eachSite(t, func(r *reader) {
-		r.follow([]string{"# Prepare a, b, c and d.", "a,b,c,d# sed -i /^TICKETD_GRANT_AFTER=/d /etc/default/ticketd; " + makeDataDir})
+		r.follow([]string{"# Prepare a, b, c and d.", "a,b,c,d# echo TICKETD_GRANT_AFTER=0 >>/etc/default/ticketd; " + makeDataDir})
 		r.share("a", "b", "c", "d")
 		r.follow(append(slices.Clone(blocks[0]), awaitThreeVoters))
 		h := r.hold()

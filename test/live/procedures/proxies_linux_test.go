@@ -59,7 +59,7 @@ func newBalanced(t *testing.T) *balanced {
 
 	for _, host := range memberHosts {
 		b.user.run(root, "ip route add blackhole %s", addressOf(host))
-		b.machine(host).run(root, `export TICKETD_SECRETS_DIR=%s%s.example TICKETD_DATA_DIR=/run/store TICKETD_CLUSTER=prod %s
+		b.machine(host).run(root, `export TICKETD_SECRETS_DIR=%s%s.example TICKETD_DATA_DIR=/run/store TICKETD_CLUSTER=prod TICKETD_GRANT_AFTER=0 %s
 			%s ticketd serve --members a.example,b.example,c.example >>$SITE/$MACHINE.log 2>&1 &`, secrets, host, strings.Join(prepare[1], " "), favoured)
 	}
 	b.leader()

@@ -61,7 +61,7 @@ func connectionsFull(s *api.Status) *api.Problem {
 }
 
 func waitingPeriod(s *api.Status) *api.Problem {
-	why := "the store is new, so any leases of an earlier cluster or store must end first."
+	why := "the store is new or may have forgotten locks, so any earlier leases must end first."
 	if s.Memory != nil {
 		why = "the cluster has just been founded, at its first start or because a majority had ended, so any earlier leases must end first."
 	}

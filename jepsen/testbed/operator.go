@@ -113,9 +113,10 @@ func (o *Operator) Lead(ctx context.Context, n int, takenUp func()) error {
 func (o *Operator) member(ctx context.Context, takenUp func(), args ...string) error {
 	var servers []string
 	for n := 1; n <= o.g.Size(); n++ {
-		servers = append(servers, o.g.HTTP(n))
+		servers = append(servers, "http://"+o.g.HTTP(n))
 	}
-	cmd := exec.Command(o.ticket, append([]string{"--http", strings.Join(servers, ","), "member"}, args...)...)
+	flags := []string{"--http", strings.Join(servers, ","), "--auth-token-file", filepath.Join(o.g.dir, "secret"), "member"}
+	cmd := exec.Command(o.ticket, append(flags, args...)...)
 	cmd.Env = []string{} // the user's settings of ticket are for another cluster
 	return o.run(ctx, cmd, func(int) {}, takenUp)
 }

@@ -95,7 +95,7 @@ func loopbackCluster(t *testing.T, maxLeaseInMemory time.Duration) *cluster.Clus
 	require.NoError(t, os.WriteFile(secret, []byte(testbed.Secret), 0o600))
 	return cluster.ForTest(t, cluster.Options{
 		Program: serverProgram(t), Nodes: 3, Dir: dir, Wire3: true, Args: append(electionFlags(), "--auth-token-file", secret),
-		MaxLeaseInMemory: maxLeaseInMemory,
+		MaxLeaseInMemory: maxLeaseInMemory, AdminSecret: testbed.Secret,
 	})
 }
 

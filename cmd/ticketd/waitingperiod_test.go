@@ -140,6 +140,18 @@ func TestABrokenLastRecordCostsAtMostTheDefaultPeriod(t *testing.T) {
 	m.serve("--data-dir", dir, "--grant-after=49d").expectWait(30 * time.Second)
 }
 
+func TestTheDefaultYieldsToWhatARecoveryWasTold(t *testing.T) {
+	m, dir := newOwnMachine(t), t.TempDir()
+	m.marks += "/missing"
+	address, _ := freeAddress(t)
+	wantOutcome(t, 0, "created", "init", "--data-dir", dir, "--cluster", "blue", "--address", address)
+	wantOutcome(t, 0, "only member", "recover", "--data-dir", dir, "--grant-after=2s", "--force")
+	s := m.serve("--data-dir", dir, "--cluster", "blue")
+	if s.stop(); !strings.Contains(s.Log.String(), "grant_after=2s") {
+		t.Errorf("not the period of the recovery:\n%s", &s.Log)
+	}
+}
+
 func TestAClusterOnOldCopiesWaitsAndRaisesItsTokens(t *testing.T) {
 	t.Parallel()
 	c := servingTrio(t)

@@ -79,7 +79,8 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
     /**
      * Tries once to get the lock.
      *
-     * @throws LockException if no server answers, or it refuses the secret, or has a {@code --max-lease} below {@code lockAtMostFor}
+     * @throws LockException if no server answers, or it is in its waiting period, refuses the secret, or has a {@code --max-lease} below
+     *     {@code lockAtMostFor}
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {

@@ -5,7 +5,6 @@ package installed
 import (
 	"bytes"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,14 +41,10 @@ func TestSpringBoot31HasTheFence(t *testing.T) {
 	app.useDatabase(t, database.PostgreSQLForSpring)
 	server := cluster.Serve(t, "--memory")
 
-	listing := exec.CommandContext(t.Context(), "../../../client/java/classpath",
-		"org.springframework.boot:spring-boot-starter-data-jpa:3.1.12", "org.postgresql:postgresql:42.7.8")
-	listing.Stderr = os.Stderr
-	libraries, err := listing.Output()
-	require.NoError(t, err)
-	classPath := dir + ":" + dir + "/*:" + strings.TrimSpace(string(libraries))
+	libraries := classPathOf(t, "org.springframework.boot:spring-boot-starter-data-jpa:3.1.12", "org.postgresql:postgresql:42.7.8")
+	classPath := dir + ":" + dir + "/*:" + libraries
 	run(t, ".", "javac", "-proc:none", "-cp", classPath, "-d", dir, "testdata/spring-boot-3.1/Shop.java")
-	_, err = app.database.Query(t.Context(), springDatabase, "CREATE TABLE refund AS SELECT 1::bigint AS id, 0::bigint AS version, 10::bigint AS amount")
+	_, err := app.database.Query(t.Context(), springDatabase, "CREATE TABLE refund AS SELECT 1::bigint AS id, 0::bigint AS version, 10::bigint AS amount")
 	require.NoError(t, err)
 
 	got := run(t, dir, "java", "-cp", classPath, "older.Shop", "--ticketlock.addresses="+server.Addr, "--logging.level.root=warn")

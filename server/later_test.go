@@ -48,7 +48,7 @@ func TestADoneHolderIsListedAndIsNotStuck(t *testing.T) {
 	if locks := getJSON[[]api.Lock](s, "/locks"); len(locks) != 1 || !locks[0].Done || locks[0].RemainingS < 3000 {
 		t.Errorf("listed as %+v", locks)
 	}
-	if _, metrics := s.get("/metrics"); !strings.Contains(metrics, "\nticketd_oldest_lock_age_seconds 0\n") {
+	if _, metrics := s.get("/metrics"); !strings.Contains(metrics, "\nticketd_oldest_lock_age_seconds{name=\"\"} 0\n") {
 		t.Errorf("it counts for the age of the oldest lock:\n%s", metrics)
 	}
 	s.lockCall(http.StatusOK, "/release"+held)

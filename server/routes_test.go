@@ -141,10 +141,10 @@ func TestALockShowsInTheMetricsWhileHeldAndAfterwards(t *testing.T) {
 	old := must(t)(conn.Ask(acquire(0, 600, 1, "old")))
 	must(t)(conn.Ask(acquire(1, 600, 2, "old"))) // times out after a second
 	young := must(t)(conn.Ask(acquire(0, 600, 3, "young")))
-	expect(`oldest_lock_age_seconds [1-9][0-9.]*`, `lock_hold_seconds_count 0`,
+	expect(`oldest_lock_age_seconds{name=""} [1-9][0-9.]*`, `lock_hold_seconds_count 0`,
 		`lock_wait_seconds_bucket{le="0.001"} 2`, `lock_wait_seconds_bucket{le="\+Inf"} 2`)
 	must(t)(conn.Ask(releaseFrame(old.Token, "old")))
 	expect(`lock_hold_seconds_bucket{le="0.5"} 0`, `lock_hold_seconds_bucket{le="600"} 1`, `lock_hold_seconds_sum [1-9][0-9.]*`)
 	must(t)(conn.Ask(releaseFrame(young.Token, "young")))
-	expect(`oldest_lock_age_seconds 0`, `lock_hold_seconds_count 2`)
+	expect(`oldest_lock_age_seconds{name=""} 0`, `lock_hold_seconds_count 2`)
 }

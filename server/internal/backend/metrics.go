@@ -135,7 +135,7 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 	if v, err := b.snapshot(ctx); err == nil {
 		writeNodeMetrics(w, &v.node, v.now)
 		metrics.WriteGaugeFloat64(w, "ticketd_waiting_period_seconds", v.grantsIn.Seconds())
-		v.table.write(w, v.node.Serving)
+		v.table.write(w)
 		b.writeUsageMetrics(ctx, w)
 		status := b.describe(&v)
 		writeInfo(w, &status, v.clusterID)
@@ -146,6 +146,9 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 			writeMemoryMetrics(w, status.Memory)
 		}
 		b.writeLimitMetrics(ctx, w, status)
+		if v.node.Serving {
+			b.writeOldestLocks(ctx, w) // last, because it may use up the time
+		}
 	} else if b.cfg.Memory != nil { // an applicant has no node, and may have just lost its cluster
 		writeMemoryMetrics(w, b.cfg.Memory.describe(new(api.Status)))
 	}

@@ -10,3 +10,7 @@ const ReserveHeader = "Ticketd-Reserve"
 
 // SecretsChallenge is the WWW-Authenticate header of a server that accepts client secrets.
 const SecretsChallenge = `Bearer realm="clients"`
+
+// StaleHeader, as 1 in a request for a list, accepts what a node that is cut off or far behind last knew.
+// In the response to such a request, it says why the list may be out of date, and is otherwise missing.
+const StaleHeader = "Ticketd-Stale"

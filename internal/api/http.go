@@ -38,6 +38,13 @@ func (e ResponseError) Error() string {
 	return fmt.Sprintf("%s: %s: %s", e.Host, e.Status, strings.TrimSpace(e.Body))
 }
 
+type staleKey struct{}
+
+// AcceptingStale returns a context whose requests have the StaleHeader.
+func AcceptingStale(ctx context.Context) context.Context {
+	return context.WithValue(ctx, staleKey{}, true)
+}
+
 // Open sends one request, and returns the body of the response, which the caller must
 // close. If the server answers with anything but 200, the error is a ResponseError.
 func (c HTTPClient) Open(ctx context.Context, method, url string) (io.ReadCloser, error) {
@@ -47,6 +54,9 @@ func (c HTTPClient) Open(ctx context.Context, method, url string) (io.ReadCloser
 	}
 	if method != http.MethodGet {
 		request.Header.Set(ChangeHeader, "1")
+	}
+	if ctx.Value(staleKey{}) != nil {
+		request.Header.Set(StaleHeader, "1")
 	}
 	if c.Secret != "" {
 		request.Header.Set("Authorization", "Bearer "+c.Secret)

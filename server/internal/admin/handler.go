@@ -57,18 +57,21 @@ func Handler(cfg Config) http.Handler {
 	page(mux)
 	private := func(pattern string, f http.HandlerFunc) { mux.Handle(pattern, h.auth.wrap(f)) }
 	operators := func(pattern string, f http.HandlerFunc) { private(pattern, requireOperator(f)) }
+	list := func(pattern string, p params, next queryHandler) {
+		private(pattern, aboutKeys(credentials.Read, p, h.ifFresh(next)))
+	}
 	private("GET /rights", ignoringParams(ownRights))
 	private("GET /metrics", ignoringParams(h.metrics))
 	private("GET /status", ignoringParams(h.status))
 	private("GET /status/rates", ignoringParams(h.rates))
-	private("GET /locks", aboutKeys(credentials.Read, locksParams, listOf(h.slots, h.locks, locksTimeout)))
-	private("GET /locks/waiters", aboutKeys(credentials.Read, waitersParams, listOf(h.slots, h.source.Waiters, answerTimeout)))
-	private("GET /locks/waiting", aboutKeys(credentials.Read, waitingParams, serveRows(h.slots, locksTimeout, h.waiting, waitingRows, writeWaiting)))
-	private("GET /locks/reserved", aboutKeys(credentials.Read, reservedParams, listOf(h.slots, h.reservedKeys, locksTimeout)))
-	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.slots, h.source.History, answerTimeout)))
-	private("GET /locks/story", aboutKeys(credentials.Read, historyParams, serveRows(h.slots, answerTimeout, h.story, storyRows, writeStory)))
+	list("GET /locks", locksParams, listOf(h.slots, h.locks, locksTimeout))
+	list("GET /locks/waiters", waitersParams, listOf(h.slots, h.source.Waiters, answerTimeout))
+	list("GET /locks/waiting", waitingParams, serveRows(h.slots, locksTimeout, h.waiting, waitingRows, writeWaiting))
+	list("GET /locks/reserved", reservedParams, listOf(h.slots, h.reservedKeys, locksTimeout))
+	list("GET /locks/history", historyParams, listOf(h.slots, h.source.History, answerTimeout))
+	list("GET /locks/story", historyParams, serveRows(h.slots, answerTimeout, h.story, storyRows, writeStory))
 	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
-	private("GET /usage", aboutKeys(credentials.Read, usageParams, serveRows(h.slots, locksTimeout, h.usage, usageRows, writeUsage)))
+	list("GET /usage", usageParams, serveRows(h.slots, locksTimeout, h.usage, usageRows, writeUsage))
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
 	private("GET /locks/bulk-release", aboutSelection(previewParams, h.previewBulk))
 	private("POST /locks/bulk-release", requireSameOrigin(cfg.Hosts, aboutSelection(bulkParams, h.releaseBulk)))

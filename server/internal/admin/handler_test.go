@@ -30,7 +30,7 @@ func (f *fakeSource) source() Source {
 		Ready:   func(context.Context) error { return f.err },
 		Metrics: func(_ context.Context, w io.Writer) { _, _ = io.WriteString(w, "ticketd_x 1\n") },
 		Status: func(context.Context) (api.Status, error) {
-			return api.Status{Mode: "single", Vitals: new(api.Vitals)}, f.err
+			return api.Status{Mode: "single", Ready: true, Vitals: new(api.Vitals)}, f.err
 		},
 		Locks: func(_ context.Context, q Query) ([]api.Lock, error) {
 			f.asked = q
@@ -85,6 +85,29 @@ func TestServerThatDoesNotAnswer(t *testing.T) {
 	}
 }
 
+func TestAnOldListIsGivenOnlyToThoseWhoAcceptIt(t *testing.T) {
+	behind := clusterStatus("uuu")
+	behind.Members[0].Lag = new(uint64(api.LagMaxEntries + 1))
+	source := sourceOf(1)
+	source.Waiting = func(context.Context, Query) (api.Waiting, error) { return api.Waiting{}, nil }
+	source.ReservedKeys = func(context.Context, Query) ([]api.ReservedKey, error) { return nil, nil }
+	source.Usage = func(context.Context, Query) (api.Usage, error) { return api.Usage{}, nil }
+	for why, status := range map[string]api.Status{"": clusterStatus("uuu"), "no leader": clusterStatus("ddd"), "this node is catching up with the leader": behind} {
+		source.Status = func(context.Context) (api.Status, error) { return status, nil }
+		h := Handler(Config{Source: source})
+		for _, path := range []string{"/locks", "/locks?key=k", "/locks/waiters?key=k", "/locks/waiting", "/locks/reserved", "/locks/history", "/locks/story", "/usage"} {
+			if code, body := get(t, h, path); (code == http.StatusOK) != (why == "") || !strings.Contains(body, why) {
+				t.Errorf("%s with %q: %d, %s", path, why, code, body)
+			}
+			r := request("GET", path)
+			r.Header.Set(api.StaleHeader, "1")
+			if got := load(h, r); got.StatusCode != http.StatusOK || got.Header.Get(api.StaleHeader) != why {
+				t.Errorf("%s with %q, and the header: %d, %v", path, why, got.StatusCode, got.Header)
+			}
+		}
+	}
+}
+
 func TestSourcesGetATimeLimit(t *testing.T) {
 	var limits []time.Duration
 	note := func(ctx context.Context) {
@@ -99,7 +122,7 @@ func TestSourcesGetATimeLimit(t *testing.T) {
 		Metrics: func(ctx context.Context, _ io.Writer) { note(ctx) },
 		Status: func(ctx context.Context) (api.Status, error) {
 			note(ctx)
-			return api.Status{Vitals: new(api.Vitals)}, nil
+			return api.Status{Ready: true, Vitals: new(api.Vitals)}, nil
 		},
 		Locks:   func(ctx context.Context, _ Query) ([]api.Lock, error) { note(ctx); return nil, nil },
 		Waiters: func(ctx context.Context, _ Query) ([]api.Waiter, error) { note(ctx); return nil, nil },
@@ -107,7 +130,7 @@ func TestSourcesGetATimeLimit(t *testing.T) {
 	for _, path := range []string{"/readyz", "/metrics", "/status", "/locks", "/locks/waiters?key=k"} {
 		get(t, h, path)
 	}
-	if len(limits) != 5 {
+	if len(limits) != 7 {
 		t.Fatalf("%d sources were asked", len(limits))
 	}
 	for _, d := range limits {
@@ -167,7 +190,7 @@ func TestQueries(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"limit=0", "limit=10001", "limit=1e3", "limit=-1", "held_for=soon", "held_for=-1s",
-		"held_for=-1", "held_for=99999999999", "waited=yes", "after=7", "after=x:k", "key=", "token=1", "sort=age", "sort=-", "sort=key&after=7:k"} {
+		"held_for=-1", "held_for=99999999999", "waited=yes", "after=7", "after=x:k", "key=", "token=0", "search=a&after=1:a", "sort=age", "sort=-", "sort=key&after=7:k"} {
 		if code, body := get(t, Handler(Config{Source: (&fakeSource{}).source()}), "/locks?"+query); code != 400 {
 			t.Errorf("%q: %d, %q", query, code, body)
 		}

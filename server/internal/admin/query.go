@@ -21,6 +21,7 @@ type Query struct {
 	Key      string
 	Prefix   string
 	Contains string
+	Search   Search
 	Token    uint64
 	HeldFor  time.Duration // at least
 	Waited   bool          // only keys with waiters
@@ -39,6 +40,25 @@ type Query struct {
 // Matches reports whether the response may contain key.
 func (q *Query) Matches(key string) bool {
 	return (q.Key == "" || key == q.Key) && strings.HasPrefix(key, q.Prefix) && strings.Contains(key, q.Contains) && q.MayRead(key)
+}
+
+// Finds is Matches for the row of a client with that note.
+func (q *Query) Finds(key, note string) bool {
+	s := &q.Search
+	return q.Matches(key) && (strings.Contains(key, s.inKey) || key == s.key || strings.Contains(note, s.text))
+}
+
+// Search is what a person has typed or pasted to find a lock. The zero value finds all.
+type Search struct {
+	text  string
+	inKey string // text as it is spelled in the key of a name
+	key   string // of the lock whose whole name is text
+}
+
+func newSearch(text string) Search {
+	text = strings.TrimSpace(text)
+	key, _ := proto.KeyFor(text) // empty if no lock can have that name
+	return Search{text, strings.ReplaceAll(text, " ", "_"), key}
 }
 
 // MayRead reports whether the caller may learn anything about key.
@@ -84,8 +104,8 @@ type params struct {
 }
 
 var (
-	locksParams   = params{names: []string{"key", "name", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
-	historyParams = params{names: []string{"key", "name", "prefix", "contains", "since", "until", "limit"}, limitMax: api.RowsMax}
+	locksParams   = params{names: []string{"key", "name", "prefix", "contains", "search", "token", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
+	historyParams = params{names: []string{"key", "name", "prefix", "contains", "search", "since", "until", "limit"}, limitMax: api.RowsMax}
 	waitersParams = params{names: []string{"key", "name", "limit"}, needsKey: true, limitMax: api.WaitersMax}
 	watchParams   = params{names: []string{"key", "name"}, needsKey: true}
 	usageParams   = params{names: []string{"sort", "limit"}, limitMax: api.RowsMax, orders: api.UsageOrders}
@@ -93,7 +113,7 @@ var (
 
 	reservedParams = params{names: []string{"prefix", "limit"}, limitMax: api.RowsMax}
 	// One row can have 64 keys, so this list is kept short.
-	waitingParams = params{names: []string{"prefix", "contains", "limit"}, limitMax: rowsDefault}
+	waitingParams = params{names: []string{"prefix", "contains", "search", "limit"}, limitMax: rowsDefault}
 )
 
 func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
@@ -101,7 +121,7 @@ func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
 	if err != nil {
 		return Query{}, err
 	}
-	q := Query{Key: v.Get("key"), Prefix: v.Get("prefix"), Contains: v.Get("contains"), Limit: rowsDefault}
+	q := Query{Key: v.Get("key"), Prefix: v.Get("prefix"), Contains: v.Get("contains"), Search: newSearch(v.Get("search")), Limit: rowsDefault}
 	if v.Has("name") {
 		if v.Has("key") {
 			return Query{}, errors.New("key and name are mutually exclusive")
@@ -122,8 +142,8 @@ func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
 	switch {
 	case q.Key == "" && (p.needsKey || v.Has("key")):
 		return Query{}, errors.New("missing required parameter: key or name")
-	case q.Sort != "" && q.AfterKey != "":
-		return Query{}, errors.New("after cannot be combined with sort")
+	case (q.Sort != "" || q.Search.text != "") && q.AfterKey != "":
+		return Query{}, errors.New("after cannot be combined with sort or search")
 	case !q.Until.IsZero() && q.Until.Before(q.Since):
 		return Query{}, errors.New("until is before since")
 	}

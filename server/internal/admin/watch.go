@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -66,7 +65,7 @@ func (s *stream) run(ctx context.Context) {
 // follow sends the current holders, then each change, until changes have been missed
 // or, with an error, until this node's table cannot be trusted.
 func (s *stream) follow(ctx context.Context) error {
-	if err := s.checkFresh(ctx); err != nil {
+	if err := s.checkFresh(ctx, answerTimeout); err != nil {
 		return err
 	}
 	changes, stop, err := s.sendState(ctx)
@@ -83,7 +82,7 @@ func (s *stream) follow(ctx context.Context) error {
 			s.send(e)
 		case <-s.ticks:
 			s.heartbeat()
-			err = s.checkFresh(ctx)
+			err = s.checkFresh(ctx, answerTimeout)
 		case <-ctx.Done():
 		}
 	}
@@ -110,21 +109,6 @@ func (s *stream) sendState(ctx context.Context) (changes *backlog, stop func(), 
 	s.stale = ""
 	s.send(api.Event{Kind: api.EventState, Holders: notNil(holders)})
 	return changes, stop, nil
-}
-
-func (s *stream) checkFresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	status, err := s.source.Status(ctx)
-	switch {
-	case err != nil:
-		return err
-	case !status.Ready:
-		return errors.New(status.NotReady)
-	case status.CatchingUp():
-		return errors.New("this node is catching up with the leader")
-	}
-	return nil
 }
 
 // heartbeat lets the watcher tell a quiet key from a dead connection.

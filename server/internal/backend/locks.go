@@ -118,6 +118,9 @@ func (l *listing) visit(n *node.Node) {
 
 func (l *listing) begin(table node.TableReader, now lock.Time) {
 	l.scan, l.nextToken = lock.NewScan(l.query.AfterToken, l.query.AfterKey), l.query.AfterToken
+	if l.query.Token != 0 {
+		l.scan, l.nextToken = lock.NewScan(l.query.Token, ""), l.query.Token
+	}
 	l.lastOldToken, l.newLeft = table.LastToken(), max(table.Keys(), visitLocks)
 	if l.query.Key == "" && l.query.Sort == admin.ContendedFirst {
 		l.addContended(table, now)
@@ -166,7 +169,8 @@ func (l *listing) examine(h *lock.LockInfo, now lock.Time) bool {
 	if h.Token > l.lastOldToken {
 		l.newLeft--
 	}
-	l.done = l.newLeft < 0 || !l.contended[hold{h.Key, h.Token}] && !l.add(h, now)
+	isPastToken := l.query.Token != 0 && h.Token > l.query.Token
+	l.done = l.newLeft < 0 || isPastToken || !l.contended[hold{h.Key, h.Token}] && !l.add(h, now)
 	return !l.done
 }
 
@@ -177,7 +181,7 @@ func (p hold) precedes(h *lock.LockInfo) bool {
 
 func wanted(h *lock.LockInfo, now lock.Time, q *admin.Query) bool {
 	return (h.Waiters > 0 || !q.Waited) && held(h, now) >= q.HeldFor && hold{q.AfterKey, q.AfterToken}.precedes(h) &&
-		q.Matches(h.Key)
+		(q.Token == 0 || h.Token == q.Token) && q.Finds(h.Key, h.Note)
 }
 
 func held(h *lock.LockInfo, now lock.Time) time.Duration { return time.Duration(now - h.Granted) }

@@ -63,6 +63,8 @@ func (b *Backend) checkRelease(n *node.Node, r admin.Release) (lock.LockInfo, er
 	switch {
 	case !held:
 		return h, &admin.ConflictError{Why: fmt.Errorf("%q is not held", r.Key)}
+	case h.Holders > 1 && r.Token != 0:
+		return h, &admin.ConflictError{Why: fmt.Errorf("%q is not held with token %d any more, but has %d other holders", r.Key, r.Token, h.Holders)}
 	case h.Holders > 1:
 		return h, &admin.ConflictError{Why: fmt.Errorf("%q has %d holders: give the token of one of them", r.Key, h.Holders)}
 	case r.Token != 0:

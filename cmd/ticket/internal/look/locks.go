@@ -68,37 +68,54 @@ func (f *LocksFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 type lockRow interface{ cursor() string }
 
 func listLocks[Row lockRow](f *LocksFlags, a *remote.AdminClient, out *output.Streams, show func([]Row) error) error {
-	server, stale, err := lister(a)
+	from, err := findLister(a)
 	if err != nil {
 		return a.Explain(err)
 	}
-	locks, err := fetchLocks[Row](a, server, f.filter(), f.Limit)
+	locks, err := fetchLocks[Row](from, f.filter(), f.Limit)
 	if err != nil {
 		return a.Explain(err)
 	}
-	announceList(a, out, server, stale)
+	from.announce(out)
 	return show(locks)
 }
 
-// announceList is Announce for the results of lister.
-func announceList(a *remote.AdminClient, out *output.Streams, server url.URL, stale bool) {
-	if stale {
-		out.Warnf("answered by %s, whose list may be out of date: no leader could be reached", remote.ShowServer(server))
+// lister is the leader, or else a server whose list may be stale.
+type lister struct {
+	admin  *remote.AdminClient
+	server url.URL
+	stale  bool
+}
+
+// get accepts a stale list only if announce will say so.
+func (l lister) get(path string, query url.Values, into any) (body []byte, err error) {
+	ctx := context.Background()
+	if l.stale {
+		ctx = api.AcceptingStale(ctx)
+	}
+	if body, err = l.admin.Ask(ctx, l.server, http.MethodGet, path, query); err != nil {
+		return nil, err
+	}
+	return body, remote.Decode(l.server, body, into)
+}
+
+func (l lister) announce(out *output.Streams) {
+	if l.stale {
+		out.Warnf("answered by %s, whose list may be out of date: no leader could be reached", remote.ShowServer(l.server))
 	} else {
-		a.Announce(out, server)
+		l.admin.Announce(out, l.server)
 	}
 }
 
-// lister returns the leader, or else a server whose list may be stale.
-func lister(a *remote.AdminClient) (server url.URL, stale bool, err error) {
+func findLister(a *remote.AdminClient) (lister, error) {
 	s, err := a.FindLeader()
 	if response, ok := errors.AsType[api.ResponseError](err); ok && response.Code != http.StatusUnauthorized && a.HasOneMachine() {
-		return a.Servers[0], false, nil // /locks waits longer for a busy server than /status
+		return lister{a, a.Servers[0], false}, nil // /locks waits longer for a busy server than /status
 	}
 	if err != nil {
-		return server, false, err
+		return lister{}, err
 	}
-	return s.Server, !s.Leads(), nil
+	return lister{a, s.Server, !s.Leads()}, nil
 }
 
 // filter is the query for the locks that the command line selects.
@@ -111,7 +128,7 @@ func (f *LocksFlags) filter() url.Values {
 }
 
 // fetchLocks reads page after page, up to atMost rows unless that is nil. It changes query.
-func fetchLocks[Row lockRow](a *remote.AdminClient, server url.URL, query url.Values, atMost *int) ([]Row, error) {
+func fetchLocks[Row lockRow](from lister, query url.Values, atMost *int) ([]Row, error) {
 	limit := math.MaxInt
 	if atMost != nil {
 		limit = *atMost
@@ -119,10 +136,7 @@ func fetchLocks[Row lockRow](a *remote.AdminClient, server url.URL, query url.Va
 	for locks := []Row{}; ; {
 		query.Set("limit", strconv.Itoa(min(limit-len(locks), locksPerPage)))
 		var page []Row
-		body, err := a.Ask(context.Background(), server, http.MethodGet, "/locks", query)
-		if err == nil {
-			err = remote.Decode(server, body, &page)
-		}
+		_, err := from.get("/locks", query, &page)
 		locks = append(locks, page...)
 		if err != nil || len(page) < locksPerPage || len(locks) >= limit {
 			return locks, err

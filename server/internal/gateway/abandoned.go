@@ -84,7 +84,7 @@ func (c *call) lookUpAbandoned(ctx context.Context) (keysByToken map[uint64][]st
 	if len(c.abandoned) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, abandonedLookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	keysByToken = map[uint64][]string{}
 	for _, key := range c.allKeys() {

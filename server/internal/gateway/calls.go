@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/renewal"
 	"ticketing/internal/sleep"
 	"ticketing/server/internal/admin"
 )
@@ -145,6 +146,11 @@ func (c *call) renew(ctx context.Context) error {
 	if err := c.client.Keep(ctx, c.key, c.token, c.lease); err != nil {
 		return err
 	}
+	if !c.hasLease {
+		if err := c.checkDefaultLease(ctx); err != nil {
+			return err
+		}
+	}
 	elapsed := max(time.Since(sent), time.Since(sent.Round(0))) // only the wall clock counts a suspend
 	drift := c.lease / (1e6 / (2 * client.DriftPPM))
 	left := seconds(c.lease - drift - elapsed)
@@ -153,6 +159,20 @@ func (c *call) renew(ctx context.Context) error {
 	}
 	// The server has seen only the first key. To echo the others could tell a caller that it holds a whole pool.
 	c.respond(http.StatusOK, grant{Key: c.key, Token: c.token, LeaseS: left})
+	return nil
+}
+
+// checkDefaultLease reads this node's copy of the table, since a gateway's connection has no frame to inspect a key.
+// A copy that lags can miss a longer lease, but never shows one that the lock has not had.
+func (c *call) checkDefaultLease(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	locks, _ := c.g.cfg.Node.Locks(ctx, admin.Query{Key: c.key, Token: c.token, Limit: 1}) // the renewal stands in any case
+	for _, l := range locks {
+		if err := renewal.Check(time.Duration(l.RemainingS * float64(time.Second))); err != nil {
+			return badRequest.errorf("%v: send the lease that you gave to /acquire", err)
+		}
+	}
 	return nil
 }
 

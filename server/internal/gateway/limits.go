@@ -7,8 +7,8 @@ const (
 
 	// abandonedMax is how many abandoned calls an acquire may name.
 	abandonedMax = 64
-	// abandonedLookupTimeout keeps a stalled node from using up the lease of a new grant.
-	abandonedLookupTimeout = time.Second
+	// lookupTimeout keeps a stalled node from using up a lease that was just granted or renewed.
+	lookupTimeout = time.Second
 
 	// transferTimeout bounds reading a body, and writing a response.
 	transferTimeout = 10 * time.Second

@@ -73,15 +73,15 @@ func TestOpenAPIDescribesTheParameters(t *testing.T) {
 		defaults, _ := rt.parse(post("/", ""))
 		for _, name := range got {
 			p, field := defaults, schema.at("properties", name)
-			value, isDefault := field["default"]
-			if !isDefault {
-				value = field["example"]
+			if field["default"] != nil { // a generated client would send it, as if its user had chosen it
+				t.Errorf("%s: %s declares a default", rt.name, name)
 			}
+			value := field["example"]
 			if list, isList := value.([]any); isList {
 				value = list[0]
 			}
-			if _, ok := p.set(name, fmt.Sprint(value)); !ok || isDefault != reflect.DeepEqual(p, defaults) {
-				t.Errorf("%s: wrong default or example for %s: %v", rt.name, name, value)
+			if _, ok := p.set(name, fmt.Sprint(value)); !ok || reflect.DeepEqual(p, defaults) {
+				t.Errorf("%s: wrong example for %s: %v", rt.name, name, value)
 			}
 		}
 	}

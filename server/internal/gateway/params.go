@@ -38,8 +38,9 @@ type params struct {
 	token       uint64
 	holderID    string // empty: not given
 	wait, lease time.Duration
-	limit       int // 0: not given
-	take        int // 0: not given
+	hasLease    bool // false: lease is the default
+	limit       int  // 0: not given
+	take        int  // 0: not given
 	shared      bool
 	after       time.Duration // 0: release at once
 	id          CallID
@@ -95,6 +96,7 @@ func (rt *route) parse(r *http.Request) (params, error) {
 		p.keys = slices.Compact(p.keys)
 		p.key = p.keys[0]
 	}
+	p.hasLease = values.Has("lease")
 	if !values.Has("note") {
 		p.note = typos.NoteFor(p.holderID)
 	}
@@ -103,10 +105,12 @@ func (rt *route) parse(r *http.Request) (params, error) {
 
 // checkPresence checks which parameters a call has.
 func (rt *route) checkPresence(values url.Values) error {
-	given := slices.DeleteFunc(slices.Clone(keyParameters), func(name string) bool { return !values.Has(name) })
+	// Generated clients send an empty array for each list that their user has not set.
+	has := func(name string) bool { return values.Get(name) != "" }
+	given := slices.DeleteFunc(slices.Clone(keyParameters), func(name string) bool { return !has(name) })
 	switch {
 	case len(given) == 0:
-		return badRequest.errorf("missing required parameter: key or name, or for several, keys or names")
+		return badRequest.errorf("missing required parameter: key or name, or for several, keys or names that are not empty")
 	case len(given) > 1:
 		return badRequest.errorf("%s and %s are mutually exclusive", given[0], given[1])
 	case !rt.acquires() && !values.Has("token") && !values.Has("holder_id"):
@@ -115,7 +119,7 @@ func (rt *route) checkPresence(values url.Values) error {
 		return badRequest.errorf("missing required parameter: lease, which has no default with holder_id")
 	}
 	for _, pair := range exclusiveParameters {
-		if values.Has(pair[0]) && values.Has(pair[1]) {
+		if has(pair[0]) && has(pair[1]) {
 			return badRequest.errorf("%s and %s are mutually exclusive", pair[0], pair[1])
 		}
 	}
@@ -141,8 +145,6 @@ func (rt *route) checkKeyCount(p *params) error {
 	count := len(p.allKeys())
 	mayNameAPool := p.take != 0 || p.holderID != "" && !rt.acquires()
 	switch {
-	case p.key == "":
-		return badRequest.errorf("the list of keys is empty")
 	case count > client.PoolKeysMax && mayNameAPool:
 		return badRequest.errorf("%d keys: a pool has at most %d", count, client.PoolKeysMax)
 	case count > client.SetKeysMax && !mayNameAPool:

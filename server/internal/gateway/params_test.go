@@ -16,7 +16,7 @@ const asJSON = "Content-Type: application/json; charset=utf-8"
 
 func TestAllEncodingsMeanTheSame(t *testing.T) {
 	const token = "18446744073709551615"
-	want := params{key: "a/ü", token: math.MaxUint64, lease: 1500 * time.Millisecond}
+	want := params{key: "a/ü", token: math.MaxUint64, lease: 1500 * time.Millisecond, hasLease: true}
 	for i, req := range []*http.Request{
 		post("/?key=a/%C3%BC&lease=1.5&token="+token, "", "Content-Type: "),
 		post("/?lease=1500ms", "key=a/ü&token="+token),
@@ -41,8 +41,24 @@ func TestValuesAsLibrariesWriteThem(t *testing.T) {
 		`{"key":"\\udc80","lease":1}`:              {key: `\udc80`, lease: time.Second},
 		`{"key":"k","note":"cut\ud83d","lease":1}`: {key: "k", note: "cut\ufffd", lease: time.Second},
 	} {
+		want.hasLease = true
 		if got, err := routes[0].parse(post("/", body)); !reflect.DeepEqual(got, want) || err != nil {
 			t.Errorf("%s: %+v, %v", body, got, err)
+		}
+	}
+}
+
+// OpenAPI Generator's client for Java sends these.
+func TestAnEmptyArrayIsNoParameter(t *testing.T) {
+	for i, bodies := range [][]string{
+		{`"key":"k","keys":[],"names":[]`, `"keys":["k"],"names":[],"take":1`, `"name":"a b","keys":[],"holder_id":"j","lease":1,"abandoned":[]`},
+		{`"key":"k","keys":[],"names":[],"token":"7"`},
+		{`"names":["k"],"keys":[],"holder_id":"j"`},
+	} {
+		for _, body := range bodies {
+			if p, err := routes[i].parse(post("/", "{"+body+"}")); err != nil || len(p.allKeys()) != 1 || p.key == "" {
+				t.Errorf("%s {%s}: %+v, %v", routes[i].name, body, p, err)
+			}
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestThePageOfAServerInABrowser(t *testing.T) {
 	p.Wait(fmt.Sprintf("document.querySelector('#locks tbody .key')?.innerText === %q && document.querySelector('.pill')?.innerText === '1'", key))
 	p.Eval("document.querySelector('.pill').click()", nil)
 	p.Wait("document.querySelector('#queue td')?.checkVisibility()")
-	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-yes').click()", nil)
+	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-sure').click(); document.querySelector('#ask-yes').click()", nil)
 	got := must(t)(next.Next())
 	if got.Op != 'A' || got.Token <= held.Token || got.Text != key {
 		t.Errorf("the next waiter got %+v", got)
@@ -137,7 +137,7 @@ func TestThePageOverHTTPSInABrowser(t *testing.T) {
 	p.Type(strings.TrimSpace(string(secret)))
 	p.Press(browser.Enter)
 	p.Wait("document.querySelector('#locks tbody .key')?.innerText === 'report'")
-	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-yes').click()", nil)
+	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-sure').click(); document.querySelector('#ask-yes').click()", nil)
 	p.Wait("!document.querySelector('#locks tbody .key')")
 	mustHold(t, c, "report")
 	for _, request := range p.Requests() {

@@ -36,6 +36,7 @@ type fakeServer struct {
 	asked    Query
 	released []Release
 	refusal  error // of a release
+	secrets  [][]byte
 }
 
 // serve starts the HTTP server.
@@ -43,17 +44,22 @@ func (s *fakeServer) serve(t *testing.T, tokens ...string) *httptest.Server {
 	t.Helper()
 	cfg := Config{Source: Source{
 		Ready: func(context.Context) error { return nil }, Status: s.getStatus, Locks: s.list,
-		Waiters: func(context.Context, Query) ([]api.Waiter, error) { return s.queue, nil },
+		Waiters: func(_ context.Context, q Query) ([]api.Waiter, error) {
+			return s.queue[:min(len(s.queue), q.Limit)], nil
+		},
 		Waiting: func(context.Context, Query) (api.Waiting, error) { return api.Waiting{}, nil },
 		Story:   func(context.Context, Query) (api.Story, error) { return s.story, nil },
 		Rates:   func() []Rate { return s.rates },
 		Release: s.release, Usage: s.topUsage,
 	}}
-	var list [][]byte
 	for _, token := range tokens {
-		list = append(list, []byte(token))
+		s.secrets = append(s.secrets, []byte(token))
 	}
-	cfg.Secrets, cfg.Refused = func() [][]byte { return list }, func(*http.Request) {}
+	cfg.Refused = func(*http.Request) {}
+	cfg.Secrets = func() (list [][]byte) {
+		s.change(func() { list = s.secrets })
+		return list
+	}
 	server := httptest.NewServer(Handler(cfg))
 	t.Cleanup(server.Close)
 	return server
@@ -70,10 +76,12 @@ func (s *fakeServer) getStatus(context.Context) (api.Status, error) {
 func (s *fakeServer) list(_ context.Context, q Query) ([]api.Lock, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked = q
+	if q.Key == "" {
+		s.asked = q
+	}
 	found := slices.Clone(s.held)
 	found = slices.DeleteFunc(found, func(l api.Lock) bool {
-		return !q.Matches(l.Key) || q.Waited && l.Waiters == 0
+		return !q.Finds(l.Key, l.Note) || q.Token != 0 && q.Token != l.Token || q.Waited && l.Waiters == 0
 	})
 	slices.SortFunc(found, q.Compare)
 	return found[:min(len(found), q.Limit)], s.err
@@ -138,6 +146,12 @@ func text(p *browser.Page, selector string) (s string) {
 
 func click(p *browser.Page, selector string) {
 	p.Eval(fmt.Sprintf("document.querySelector(%q).click()", selector), nil)
+}
+
+// confirm says yes in the dialog.
+func confirm(p *browser.Page) {
+	click(p, "#ask-sure")
+	click(p, "#ask-yes")
 }
 
 // awaitText waits until an element is visible and contains a text.
@@ -222,7 +236,7 @@ func TestANastyKeyInABrowser(t *testing.T) {
 	if got := text(p, "#ask-key"); got != shown {
 		t.Errorf("asked for as %q", got)
 	}
-	click(p, "#ask-yes")
+	confirm(p)
 	p.Wait("!document.querySelector('#ask').open")
 	awaitText(p, "#toast", shown+" was released.")
 	rows(p, 0)
@@ -263,16 +277,16 @@ func TestSortingAndFilteringInABrowser(t *testing.T) {
 	p.Press("/")
 	p.Type("job/07")
 	rows(p, 100)
-	awaitText(p, "#count", "100 match")
+	awaitText(p, "#count", "100 matches")
 	click(p, "#waited")
 	rows(p, 50)
 	s.change(func() {
-		if s.asked != (Query{Contains: "job/07", Waited: true, Limit: 1000, Sort: "-key"}) {
+		if s.asked != (Query{Search: newSearch("job/07"), Waited: true, Limit: 1000, Sort: "-key"}) {
 			t.Errorf("asked %+v", s.asked)
 		}
 	})
 	p.Type("<nothing>")
-	awaitText(p, "#empty", "No held key contains “job/07<nothing>” and has waiters.")
+	awaitText(p, "#empty", "No lock with waiters has “job/07<nothing>” in its key or note.")
 	p.Eval("document.querySelector('#filter').value = ''; document.querySelector('#filter').dispatchEvent(new Event('input'))", nil)
 	rows(p, 750)
 	quiet(t, p, server, "")
@@ -317,8 +331,10 @@ func TestAReleaseByKeyboardInABrowser(t *testing.T) {
 	s.change(func() { s.refusal = &ConflictError{errors.New("“b/two” has changed hands")} })
 	p.Press(browser.Enter)
 	p.Wait("document.querySelector('#ask').open")
-	p.Press(browser.Tab)
-	p.Press(" ")
+	p.Eval("document.querySelector('#ask-sure').focus()", nil)
+	for _, key := range []string{" ", browser.Tab, browser.Tab, " "} {
+		p.Press(key)
+	}
 	awaitText(p, "#ask-error", "has changed hands")
 	s.change(func() {
 		if len(s.released) != 1 || s.released[0].Key != "b/two" || s.released[0].Token != 9 {
@@ -331,6 +347,7 @@ func TestAReleaseByKeyboardInABrowser(t *testing.T) {
 	p.Press(browser.Enter)
 	p.Wait("!document.querySelector('#ask').open")
 	rows(p, 1)
+	p.Wait("document.activeElement.id === 'h-locks'") // its row has gone
 	quiet(t, p, server, "409")
 }
 
@@ -347,17 +364,24 @@ func TestTheAdminSecretInABrowser(t *testing.T) {
 	p.Press(browser.Enter)
 	awaitText(p, "#login-error", "Wrong admin secret")
 	picture(p, "locked")
-	p.Type(token)
+	p.Type(" " + token + " ") // as it was pasted
 	p.Press(browser.Enter)
 	rows(p, 3)
 	click(p, "#locks .release")
-	click(p, "#ask-yes")
+	confirm(p)
 	rows(p, 2)
 	var kept []any
-	p.Eval("[localStorage.length, sessionStorage.length, document.cookie, location.href, document.querySelector('#token').value]", &kept)
+	p.Eval("[localStorage.length, sessionStorage.length, document.cookie, location.href, document.querySelector('#secret').value]", &kept)
 	if !slices.Equal(kept, []any{0.0, 0.0, "", server.URL + "/", ""}) {
 		t.Errorf("kept: %q", kept)
 	}
+	click(p, "#locks .release")
+	s.change(func() { s.secrets = [][]byte{[]byte("rotated")} })
+	p.Wait("!document.querySelector('#ask').open && document.activeElement.id === 'secret'")
+	if said := text(p, "body"); strings.Contains(strings.ToLower(said), "token") {
+		t.Errorf("a secret is called a token in %q", said)
+	}
+	s.change(func() { s.secrets = [][]byte{[]byte(token)} })
 	p.Open(server.URL)
 	awaitText(p, "#login", "Admin secret required")
 	quiet(t, p, server, "401")

@@ -65,7 +65,7 @@ func TestALinkToAKeyInABrowser(t *testing.T) {
 	awaitText(p, "#reach", "; refusals since")
 	picture(p, "shared")
 	click(p, "#locks tr:nth-child(2) .release")
-	click(p, "#ask-yes")
+	confirm(p)
 	rows(p, 1)
 	awaitText(p, "#locks", "place 0")
 	click(p, "a[href='#']")
@@ -144,8 +144,7 @@ func TestAThumbCannotReleaseInABrowser(t *testing.T) {
 			if v.Height > v.Width {
 				picture(p, "phone-question")
 			}
-			click(p, "#ask-sure")
-			click(p, "#ask-yes")
+			confirm(p)
 			rows(p, left)
 		}
 		quiet(t, p, server, "")
@@ -220,7 +219,7 @@ func TestASemaphoreIsOneKeyWithOneQueueInABrowser(t *testing.T) {
 	rows(p, 2)
 	p.Wait(oneWaiter)
 	click(p, "#locks .release") // of the holder whose row shows the waiter
-	click(p, "#ask-yes")
+	confirm(p)
 	rows(p, 1)
 	p.Wait(oneWaiter)
 	quiet(t, p, server, "")

@@ -23,7 +23,7 @@ func TestThePageUnderAProxysPrefixInABrowser(t *testing.T) {
 	click(p, "#locks .key a")
 	awaitText(p, "#locks .release", "Release")
 	click(p, "#locks .release")
-	click(p, "#ask-yes")
+	confirm(p)
 	rows(p, 0)
 	quiet(t, p, proxy, "")
 	for _, url := range p.Requests() {

@@ -23,8 +23,8 @@ function showProblem(kind, problem, remark = "") {
   showPulse(kind, problem.title);
 }
 
-// showHealth shows the server's own diagnosis.
-export function showHealth(status) {
+// showHealth shows the server's own diagnosis. doubt is what keeps the page from being live, or "".
+export function showHealth(status, doubt) {
   failedAt = null;
   const { problem } = status;
   if (problem) {
@@ -32,7 +32,7 @@ export function showHealth(status) {
     showProblem(status.ready ? "warn" : "bad", problem, early ? ", when this node started, or earlier" : "");
   } else {
     one("#notice").hidden = true;
-    showPulse("good", "live");
+    showPulse(doubt ? "warn" : "good", doubt || "live");
   }
   showLeader(status);
 }

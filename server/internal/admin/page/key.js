@@ -1,8 +1,11 @@
 // The view of one key, which has a link of its own: #key=KEY.
 import { ask } from "./api.js";
-import { cell, client, count, duration, keyText, kindOf, make, one, put, row, setChildren } from "./show.js";
+import { bookmark, cell, client, count, duration, keyText, kindOf, make, one, put, row, setChildren } from "./show.js";
 
-const waitersMax = 100;
+const few = 100, many = 1000; // waiters
+
+let limit = few;
+let place = null; // where the reader has left the overview
 
 // selectedKey returns the key in the page's address, or "".
 export const selectedKey = () => new URLSearchParams(location.hash.slice(1)).get("key") ?? "";
@@ -29,11 +32,30 @@ export function showSelectedKey() {
   put(one("#h-locks"), key ? "Holders" : "Held locks");
 }
 
+// switchView follows a change of the page's address.
+export function switchView() {
+  if (!document.body.classList.contains("one-key")) place = { top: scrollY, refocus: bookmark(document.activeElement) };
+  limit = few;
+  showSelectedKey();
+  scrollTo(0, 0);
+  if (selectedKey()) one("#h-key").focus({ preventScroll: true });
+}
+
+// restorePlace takes the reader back to where they were, once the overview has its rows again.
+export function restorePlace() {
+  if (!place || selectedKey()) return;
+  scrollTo(0, place.top);
+  place.refocus();
+  place = null;
+}
+
 export async function loadQueue(key, signal) {
-  const waiters = await ask("locks/waiters", { query: { key, limit: waitersMax }, signal });
+  const waiters = await ask("locks/waiters", { query: { key, limit }, signal });
   one("#queue").hidden = waiters.length === 0;
   one("#no-queue").hidden = waiters.length > 0;
-  put(one("#queue-count"), waiters.length === waitersMax ? "the first " + count(waitersMax) : "");
+  one("#reserved").hidden = !waiters.some((w) => w.reserves);
+  one("#queue-more").hidden = waiters.length < limit || limit === many;
+  put(one("#queue-count"), waiters.length === limit ? "the first " + count(limit) : "");
   setChildren(one("#queue tbody"), waiters.map((w, i) => row(...waiterCells(w, i))));
 }
 
@@ -43,8 +65,13 @@ export const waiterCells = (w, i) => [
   cell("num", "waiting for", duration(w.waited_s)),
   cell("num", "times out in", w.remaining_s === null ? "never" : duration(w.remaining_s))];
 
-one("#copy").addEventListener("click", () => {
-  one("#link").select();
-  // navigator.clipboard does not exist on pages served over plain HTTP.
-  if (document.execCommand("copy")) put(one("#copy"), "Copied");
-});
+// start connects the buttons. reload is called when more waiters are wanted.
+export function start(reload) {
+  history.scrollRestoration = "manual"; // the browser would try before the rows are there
+  one("#queue-more").addEventListener("click", () => { limit = many; reload(); });
+  one("#copy").addEventListener("click", () => {
+    one("#link").select();
+    // navigator.clipboard does not exist on pages served over plain HTTP.
+    if (document.execCommand("copy")) put(one("#copy"), "Copied");
+  });
+}

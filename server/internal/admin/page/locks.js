@@ -3,7 +3,7 @@ import { ask } from "./api.js";
 import { keyLink } from "./key.js";
 import { askToRelease } from "./release.js";
 import { mayWrite, seesAllKeys } from "./rights.js";
-import { cell, client, count, duration, keyText, kindOf, make, one, plural, put, row, setChildren } from "./show.js";
+import { cell, client, count, duration, keepingFocus, keyText, kindOf, make, one, plural, put, row, setChildren } from "./show.js";
 
 const few = 100, many = 1000; // rows
 const timeoutMs = 15000; // longer than the server's own limit
@@ -48,7 +48,7 @@ function update(r, lock, isFirstOfKey) {
   return r;
 }
 
-// showRows leaves rows in place where it can, because one may have the focus.
+// showRows leaves rows in place where it can, so that a selection in them lasts.
 function showRows(locks) {
   const seen = new Set();
   rows = new Map(locks.map((lock) => {
@@ -65,14 +65,14 @@ function caption(locks, query) {
   const n = locks.length, keys = new Set(locks.map((lock) => lock.key)).size;
   const shown = (n === limit ? "the first " : "") + count(n);
   if (n === 0 || query.key) return n > 1 ? shown : "";
-  const of = query.contains || query.waited ? (n === 1 ? " matches" : " match") : n === limit && total > n && seesAllKeys() ? " of " + count(total) : "";
+  const of = query.search || query.waited ? (n === 1 ? " match" : " matches") : n === limit && total > n && seesAllKeys() ? " of " + count(total) : "";
   const on = keys < n && n < limit ? " on " + plural(keys, "key") : "";
-  return shown + on + of + (n > 1 && orders[sort] ? ", " + orders[sort] : "");
+  return shown + of + on + (n > 1 && orders[sort] ? ", " + orders[sort] : "");
 }
 
 function emptyText(query) {
   if (query.key) return ["Nobody holds this key."];
-  if (query.contains) return ["No held key contains “", keyText(query.contains), query.waited ? "” and has waiters." : "”."];
+  if (query.search) return [query.waited ? "No lock with waiters has “" : "No held lock has “", keyText(query.search), "” in its key or note."];
   if (query.waited) return ["No key has waiters."];
   if (!seesAllKeys()) return ["None of your keys is held."];
   return ["No key is held. To see one here: ", make("code", "", "ticket run demo -- sleep 30")];
@@ -80,8 +80,8 @@ function emptyText(query) {
 
 export async function load(filter, signal) {
   const query = { ...filter, sort, limit, waited: Number(!filter.key && one("#waited").checked) };
-  const locks = await ask("locks", { query, timeoutMs, signal });
-  showRows(locks);
+  const locks = await ask("locks", { query, timeoutMs, signal, onStale: (why) => { one("#frozen").hidden = why === null; } });
+  keepingFocus(() => showRows(locks));
   one("#locks").hidden = locks.length === 0;
   one("#empty").hidden = locks.length > 0;
   one("#more").hidden = locks.length < limit || limit === many;

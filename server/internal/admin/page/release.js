@@ -1,6 +1,6 @@
 // Forces a release, after confirmation.
 import { ask, Failure } from "./api.js";
-import { client, count, duration, keyText, kindOf, one } from "./show.js";
+import { client, count, duration, keyText, kindOf, one, plural } from "./show.js";
 
 const toastMs = 8000; // how long an outcome is shown
 let lock = null, timer = 0;
@@ -19,7 +19,17 @@ export function askToRelease(l) {
   one("#ask-error").textContent = "";
   one("#ask-sure").checked = false;
   one("#ask").showModal();
-  one("#ask-yes").disabled = one("#ask-sure").checkVisibility(); // only on touch screens
+  one("#ask-yes").disabled = true; // the second half of a double click may land on it
+  if (l.keys > 1) nameOtherKeys(l);
+}
+
+async function nameOtherKeys(l) {
+  const list = one("#ask-others");
+  list.replaceChildren(plural(l.keys - 1, "other key"));
+  const set = await ask("locks", { query: { token: l.token } }).catch(() => []); // the number is still true
+  const others = set.filter((other) => other.key !== l.key), hidden = l.keys - 1 - others.length;
+  if (!isAsked(l) || others.length === 0) return;
+  list.replaceChildren(...others.flatMap((other) => [", ", keyText(other.key)]).slice(1), hidden ? `, and ${count(hidden)} more` : "");
 }
 
 // isAsked reports whether the dialog is still open for l.
@@ -44,11 +54,8 @@ async function release(done, refused) {
     const unknown = error.status === 0 ? "No response from the server: the key may or may not have been released. Check the list." : error.message;
     if (isAsked(mine)) one("#ask-error").textContent = unknown;
     else showToast(unknown);
-    one("#ask-yes").disabled = false;
-    if (error.status === 401) {
-      one("#ask").close();
-      refused(error);
-    }
+    one("#ask-yes").disabled = !one("#ask-sure").checked;
+    if (error.status === 401) refused(error);
   }
 }
 

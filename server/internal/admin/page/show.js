@@ -84,12 +84,32 @@ export function cell(kind, label, ...children) {
   return e;
 }
 
+// bookmark returns a function that gives the focus back to an element. If that has gone, the focus
+// goes to the same link in its section, or else to the section's heading.
+export function bookmark(element) {
+  const section = element.closest("section");
+  const isSame = (link) => link.href === element.href && link.ariaLabel === element.ariaLabel;
+  return (options) => {
+    const heir = element.isConnected ? element : [...section?.querySelectorAll("a") ?? []].find(isSame) ?? section?.querySelector("h2");
+    heir?.focus(options);
+  };
+}
+
+// keepingFocus runs change, which may move or replace the element that has the focus.
+export function keepingFocus(change) {
+  const focused = document.activeElement, refocus = bookmark(focused);
+  change();
+  if (document.activeElement !== focused) refocus({ preventScroll: true });
+}
+
 // setChildren is put for child elements. It compares rows cell by cell.
-export function setChildren(parent, children) {
+export const setChildren = (parent, children) => keepingFocus(() => replaceChanged(parent, children));
+
+function replaceChanged(parent, children) {
   if (parent.children.length !== children.length) return parent.replaceChildren(...children);
   children.forEach((child, i) => {
     const old = parent.children[i];
-    if (child.matches("tr")) setChildren(old, [...child.children]);
+    if (child.matches("tr")) replaceChanged(old, [...child.children]);
     else if (!old.isEqualNode(child)) old.replaceWith(child);
   });
 }

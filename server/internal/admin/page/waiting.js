@@ -22,7 +22,7 @@ function keyLinks(keys, total) {
 }
 
 /**
- * @param {{contains: string}} filter
+ * @param {{search: string}} filter
  * @param {AbortSignal} signal
  */
 export async function load(filter, signal) {

@@ -73,20 +73,6 @@ func TestDoctorSaysNothingAboutAHealthyServer(t *testing.T) {
 	}
 }
 
-func TestDoctorMentionsAMissingWaitingPeriodAndSucceeds(t *testing.T) {
-	t.Parallel()
-	s := stageCluster(t, unchanged)
-	s.wantSilence("from cron")
-	cmd := ticket(t, nil, append([]string{"doctor", "--settle", patience.String()}, s.flags...)...)
-	if shown := onTerminal(t, cmd); !cmd.ProcessState.Success() || !hasPieces(shown, "all disks…no waiting period…--grant-after") {
-		t.Errorf("on a terminal: %v, and\n%s", cmd.ProcessState, shown)
-	}
-	code, stdout, stderr := s.ticket("doctor", "--json", "--settle", patience.String())
-	if code != 0 || stderr != "" || !hasPieces(stdout, `"findings":[],…"notes":[{"check":"no_waiting_period"`) {
-		t.Errorf("with --json: exit code %d, and\n%s%s", code, stdout, stderr)
-	}
-}
-
 func TestDoctorFindsAMemberThatIsNotAtItsListedAddresses(t *testing.T) {
 	need.Slow(t)
 	t.Parallel()

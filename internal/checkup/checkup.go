@@ -44,7 +44,6 @@ const (
 	RepairBlocked   = "repair_blocked"
 	LocksLost       = "locks_lost"
 	TokensAhead     = "tokens_ahead"
-	NoWaitingPeriod = "no_waiting_period"
 )
 
 // Examine returns the findings in the statuses of some members of one cluster, worst first. The

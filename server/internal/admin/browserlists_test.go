@@ -29,7 +29,7 @@ func TestAnOldListIsNotCalledLiveInABrowser(t *testing.T) {
 	p.Wait("window.answer")
 	s.change(func() { s.held = s.held[:2] })
 	p.Eval("skippedMs += 60000", nil)
-	awaitText(p, "#pulse", "lists are 1 m")
+	awaitText(p, "#pulse", "lists are out of date")
 	awaitText(p, "#age", "as of 1 m")
 	picture(p, "old-lists")
 	p.Eval("holdBack = false; answer()", nil)

@@ -28,8 +28,7 @@ type ResponseError struct {
 	Code   int
 	Status string // such as "404 Not Found"
 	Body   string
-	// TakesClientSecrets marks a 401 from a server with a rights file, which would accept
-	// a client secret as well as the admin secret.
+	// TakesClientSecrets marks a 401 from a server that would accept a client secret for the request.
 	TakesClientSecrets bool
 }
 

@@ -59,7 +59,7 @@ type Status struct {
 	Members []Member `json:"members"`
 	// Change is nil unless this node knows that the members are being changed.
 	Change *Change `json:"change"`
-	// GrantsInS is what is left of the waiting period of a new store, in which nothing is granted.
+	// GrantsInS is what is left of the waiting period, in which nothing is granted.
 	GrantsInS float64 `json:"grants_in_s"`
 	// MaxLeaseS is this node's --max-lease, or 0 if it has none.
 	MaxLeaseS float64 `json:"max_lease_s"`

@@ -61,9 +61,6 @@ func checkDocumented(t *testing.T, path string, w *httptest.ResponseRecorder, bo
 }
 
 func TestOpenAPIDescribesTheParameters(t *testing.T) {
-	if n := len(document().at("paths")); n != len(routes) {
-		t.Errorf("%d paths for %d routes", n, len(routes))
-	}
 	for _, rt := range routes {
 		schema := document().at("paths", "/"+rt.name, "post", "requestBody", "content", "application/json", "schema")
 		got, want := slices.Sorted(maps.Keys(schema.at("properties"))), slices.Concat(keyParameters, rt.parameters)

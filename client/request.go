@@ -118,10 +118,6 @@ func (c *Client) nowFor(r *request) time.Duration {
 	return c.now()
 }
 
-// explains reports whether the server is asked to say why it refuses the acquire r. The
-// HTTP gateway does not ask if it has the choice: it looks up the holder itself, within the rights of its own caller.
-func explains(r *request) bool { return r.caller == nil || r.isJobRequest() }
-
 // replyKey is the number that an answer echoes of its request. Requests with the same replyKey
 // and the same key, such as a renewal and a release of one lock, are answered in order.
 type replyKey struct {

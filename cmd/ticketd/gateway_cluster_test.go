@@ -55,7 +55,7 @@ func TestFollowersPassOnHTTPCalls(t *testing.T) {
 			waiting := h.start("/acquire key=k&wait=1h")
 			c.awaitWaiters(1)
 			c.must(c.Kill(leader))
-			h.want(200, "/renew key=k&token="+token)
+			h.want(200, "/renew key=k&lease=1h&token="+token)
 			h.want(200, "/release key=k&after=100ms&token="+token)
 			waiting(200)
 		})

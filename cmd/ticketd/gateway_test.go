@@ -178,7 +178,7 @@ func TestManyWaitingHTTPCalls(t *testing.T) {
 	t.Logf("%d waiting calls, %s bytes resident", count, s.metric("process_resident_memory_bytes"))
 	h.want(429, "/acquire key=k&wait=1h")
 	h.want(200, "/acquire key=other")
-	h.want(200, "/renew key=k&token="+token)
+	h.want(200, "/renew key=k&lease=1h&token="+token)
 	if got := must(t)(s.connect().Ask(acquire(0, 60, 1, "binary"))); got.Op != 'A' {
 		t.Errorf("a client of the lock port got %+v", got)
 	}

@@ -46,7 +46,9 @@ function post(string $path, array $params): array
     ]]));
     restore_error_handler();
     $answer = json_decode((string) $text, true);
-    if (is_array($answer) && !in_array($answer['error'] ?? '', ['busy', 'unavailable'])) {
+    // In a waiting period, no other node would grant either.
+    $tryAnother = in_array($answer['error'] ?? '', ['busy', 'unavailable']) && !isset($answer['waiting_period_s']);
+    if (is_array($answer) && !$tryAnother) {
         return $answer + ['sent' => $sent, 'text' => trim($text), 'error' => null];
     }
     $nodes[] = array_shift($nodes);
@@ -80,7 +82,7 @@ function acquire(): string
             return $answer['token'];
         } elseif ($answer['error'] === 'failed' && now() < $waitEnds + PATIENCE) {
             [$wait, $abandoned] = [0, array_slice([$id, ...$abandoned], 0, 64)];
-        } elseif ($answer['error'] === 'held' && (now() < $waitEnds || $leftovers)) {
+        } elseif (in_array($answer['error'], ['held', 'unavailable']) && (now() < $waitEnds || $leftovers)) {
             [$wait, $abandoned] = [round(max($waitEnds - now(), 0), 3), []];
         } else {
             throw new RuntimeException("not acquired: $answer[text]");

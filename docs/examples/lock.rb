@@ -36,7 +36,8 @@ def post(path, **params)
       http.post(path, { key: KEY, **params }.to_json, HEADERS)
     end
   end
-  raise IOError, response.body if response.code.start_with?("429", "5")
+  # In a waiting period, no other node would grant either.
+  raise IOError, response.body if response.code.start_with?("429", "5") && !response.body.include?('"waiting_period_s"')
 
   JSON.parse(response.body, symbolize_names: true).merge(sent:, text: response.body)
 rescue IOError, SystemCallError, SocketError, Timeout::Error, OpenSSL::SSL::SSLError, JSON::ParserError => e
@@ -64,7 +65,7 @@ def acquire
 
     if answer[:failed] && now < wait_ends + PATIENCE
       wait, abandoned = 0, [call_id, *abandoned].first(64)
-    elsif answer[:error] == "held" && (now < wait_ends || leftovers.any?)
+    elsif (answer[:error] == "held" || answer[:waiting_period_s]) && (now < wait_ends || leftovers.any?)
       wait, abandoned = [wait_ends - now, 0].max.round(3), []
     else
       abort "not acquired: #{answer[:text]}"

@@ -45,6 +45,7 @@ post() {
       --data-urlencode "key=$key" "$@" "$url" 2>&1); then
     status=${body#"${body%???}"} body=${body%???}
     case $status in 429 | 5??) ;; *) return 0 ;; esac
+    case $body in *'"waiting_period_s"'*) return 0 ;; esac # no other node would grant either
   fi
   status=failed body="no answer: $body" nodes="${nodes#* }${nodes%% *} "
   sleep 0.3
@@ -71,11 +72,11 @@ acquire() {
       wait=0 abandoned=$(echo "$id${abandoned:+,$abandoned}" | cut -d, -f1-64)
       continue
     fi
-    case $status in 200 | 409) ;; *) fail "not acquired: $body" ;; esac
+    case $status in 200 | 409 | 503) ;; *) fail "not acquired: $body" ;; esac
     # A call whose answer was lost may have been granted, and would block the key for a lease.
     leftovers=${abandoned:+$(field '.abandoned_tokens[]?')}
     for leftover in $leftovers; do (release "$leftover"); done
-    [ "$status" = 409 ] || break
+    [ "$status" != 200 ] || break
     before $wait_ends || [ -n "$leftovers" ] || fail "not acquired: $body"
     wait=$((wait_ends > now ? wait_ends - now : 0)) abandoned=
   done

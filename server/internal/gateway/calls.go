@@ -107,11 +107,6 @@ func (c *call) explainRefusal(ctx context.Context, refusal error) error {
 	if !errors.Is(refusal, client.ErrTimeout) {
 		return refusal
 	}
-	if state, _ := c.g.cfg.Node.State(ctx); state.WaitingPeriod > 0 {
-		err := held.errorf("%v", &client.WaitingPeriodError{Remaining: state.WaitingPeriod.Round(time.Second)})
-		err.WaitingPeriodS = state.WaitingPeriod.Seconds()
-		return err
-	}
 	err := held.errorf("the key is held, or others are waiting for it")
 	suspects := c.allKeys()
 	if named, ok := errors.AsType[*client.HeldError](refusal); ok {

@@ -1,6 +1,7 @@
 """`async with lock(...)` against a real server."""
 
 import asyncio
+import gc
 import os
 import threading
 import unittest
@@ -8,7 +9,7 @@ from unittest import mock
 
 from support import PATIENCE, SHORT_LEASE, ServerCase, until
 
-from ticketlock import LockLost, _keeper
+from ticketlock import LockLost, _hold, _keeper
 
 
 class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
@@ -51,6 +52,32 @@ class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
         for reader in readers:
             reader.cancel()
         await asyncio.wait(readers)
+
+    async def test_a_keeper_that_is_awake_is_not_rung_for(self):
+        keeper, is_busy, go_on = _keeper.current_keeper(), threading.Event(), threading.Event()
+        await self.hold()
+        keeper.post(lambda: is_busy.set() or go_on.wait())
+        is_busy.wait()
+        with mock.patch.object(keeper, "_ringing") as bell:
+            readers = asyncio.gather(*(self.hold(shared=True) for _ in range(100)))
+            await asyncio.sleep(0)
+        go_on.set()
+        await readers
+        self.assertEqual(bell.send.call_count, 0)
+
+    async def test_neither_a_block_nor_a_refused_try_leaves_a_cycle(self):
+        gc.collect()
+        gc.disable()
+        self.addCleanup(gc.enable)
+        async with self.lock():
+            self.assertIsNone(await self.client.try_acquire_async(self.key))
+            self.assertIsNone(self.client.try_acquire(self.key))
+        await self.client.ping_async()  # the keeper is done with them
+        gc.set_debug(gc.DEBUG_SAVEALL)
+        self.addCleanup(gc.garbage.clear)
+        gc.collect()
+        gc.set_debug(0)
+        self.assertEqual([each for each in gc.garbage if isinstance(each, _hold.Hold)], [])
 
     async def test_cancellation_at_any_step_frees_the_key(self):
         for steps in range(100):

@@ -297,6 +297,22 @@ class ByToken(SimulatedCase):
         self.assertTrue(call._done.is_set and not call._error)
 
 
+class ManyLocks(SimulatedCase):
+    def test_answered_renewals_leave_nothing_for_the_garbage_collector(self):
+        def requests():
+            return sum(isinstance(each, copy._request.Request) for each in gc.get_objects())
+
+        holds = [copy._hold.Hold(copy._claim.make_claim((f"k{n}",), None, note=""), self.router) for n in range(200)]
+        for hold in holds:
+            hold.start(False)
+        self.wait(9)
+        gc.collect()
+        before = requests()
+        self.wait(1.5)
+        self.assertEqual(len(self.world.sent("P")), len(holds))
+        self.assertLess(requests() - before, 10)
+
+
 class TimeToStop(SimulatedCase):
     def test_it_never_comes_while_renewals_are_answered(self):
         hold = self.hold(stop_before=15)

@@ -1,7 +1,6 @@
 """When each lock is next renewed, or each request next looked at. One heap serves any number of them."""
 
 import heapq
-import itertools
 import math
 from collections.abc import Iterator
 from typing import Generic, Protocol, TypeVar
@@ -17,24 +16,30 @@ T = TypeVar("T", bound=Timed)
 
 
 class Alarms(Generic[T]):
-    """Whoever changes an item's due_at adds it to `changed`, which any thread may do. The methods run on the keeper."""
+    """Whoever changes an item's due_at adds it to `changed`, and sees to a tick by that time. Any thread may do so.
+
+    The methods run on the keeper. Renewals share their times, so the heap has only those, and a renewal leaves no
+    object of its own for the garbage collector to go through.
+    """
 
     def __init__(self) -> None:
         self.changed: set[T] = set()  # most items are done before the next tick, and never enter the heap
-        self._heap: list[tuple[float, int, T]] = []
-        self._order = itertools.count()
-        self._tidy_size = 0
+        self._heap: list[float] = []
+        self._items: dict[float, dict[T, None]] = {}
+        self._size = self._tidy_size = 0
 
     def pop_due(self, time: float) -> Iterator[T]:
         self._schedule()
-        while self._heap and self._heap[0][0] <= time:
-            due_at, _, item = heapq.heappop(self._heap)
-            if due_at == item.due_at:
-                yield item
+        while self._heap and self._heap[0] <= time:
+            items = self._items.pop(due_at := heapq.heappop(self._heap))
+            self._size -= len(items)
+            for item in items:
+                if due_at == item.due_at:
+                    yield item
 
     def next_due(self) -> float:
-        self._schedule()
-        return self._heap[0][0] if self._heap else math.inf
+        """Return the first time of those that pop_due has seen."""
+        return self._heap[0] if self._heap else math.inf
 
     def on_cancelled(self) -> None:
         """Note that an entry is outdated. Otherwise the heap would be tidied only when it grows."""
@@ -43,8 +48,19 @@ class Alarms(Generic[T]):
     def _schedule(self) -> None:
         for item in self.changed.copy():
             self.changed.discard(item)
-            if (due_at := item.due_at) < math.inf:
-                heapq.heappush(self._heap, (due_at, next(self._order), item))
-        if len(self._heap) > 2 * self._tidy_size:  # or outdated entries with distant times would pile up
-            self._heap = sorted({entry[2]: entry for entry in self._heap if entry[0] == entry[2].due_at}.values())
-            self._tidy_size = len(self._heap)
+            self._add(item)
+        if self._size > 2 * self._tidy_size:  # or outdated entries with distant times would pile up
+            kept = [item for due_at, items in self._items.items() for item in items if due_at == item.due_at]
+            self._heap, self._items, self._size = [], {}, 0
+            for item in kept:
+                self._add(item)
+            self._tidy_size = self._size
+
+    def _add(self, item: T) -> None:
+        if (due_at := item.due_at) == math.inf:
+            return
+        if (items := self._items.get(due_at)) is None:
+            items = self._items[due_at] = {}
+            heapq.heappush(self._heap, due_at)
+        self._size += item not in items
+        items[item] = None

@@ -38,12 +38,14 @@ class Cleanup(asyncio.Future[None]):
     So nothing has to catch CancelledError, and asyncio.timeout and AnyIO each still recognise their own.
     """
 
+    _timer: asyncio.TimerHandle | None = None
+    _ends_at = math.inf
+
     def __init__(self, timeout: float, time_after_cancellation: float) -> None:
         super().__init__()
         self._time_after_cancellation = time_after_cancellation
-        self._timer: asyncio.TimerHandle | None = None
-        self._ends_at = math.inf
-        self._end_within(timeout)
+        if timeout < math.inf:
+            self._end_within(timeout)
 
     def cancel(self, msg: object = None) -> bool:
         if not self.done():

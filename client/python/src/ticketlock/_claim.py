@@ -103,7 +103,7 @@ def make_claim(
         raise ValueError("limit and shared cannot be combined: a shared lock has no limit")
     follows_limit = renew and isinstance(lease, _DefaultLease)
     keys = sorted_keys(names, wire.MAX_KEYS if take is None else wire.MAX_POOL_KEYS)
-    lease = bounded_seconds("lease", lease, wire.MIN_LEASE)
+    lease = float(DEFAULT_LEASE) if lease is DEFAULT_LEASE else bounded_seconds("lease", lease, wire.MIN_LEASE)
     return Claim(
         keys,
         wait,

@@ -86,12 +86,12 @@ class Doubts:
         return connection.ask_at
 
     def probe_within_burst(self, connection: Connection, request: Request) -> None:
-        """Put a probe behind an acquire that has just been sent, if the unanswered requests name many keys by now.
+        """Put a probe behind a waiter that has just been sent, if the unanswered requests name many keys by now.
 
         An overloaded server may take minutes for a burst of waiters, and answers none of them. A single probe behind
         them all would be late, and again on each connection that they are repeated on. These probes show the progress.
         """
-        if request.wait and request.serial - connection.checked_up_to >= KEYS_PER_PROBE:
+        if request.serial - connection.checked_up_to >= KEYS_PER_PROBE:
             self._router.probe(connection, ANSWER_TIME)
 
     def check_waiters(self, connection: Connection) -> None:

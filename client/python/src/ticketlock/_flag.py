@@ -3,10 +3,15 @@
 import contextlib
 import functools
 import math
+import operator
 from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from ._green import current_hub
 from ._system import ThreadLocal, new_mutex, now
+
+if TYPE_CHECKING:
+    import asyncio
 
 # An exception that another thread raises in a waiting one, as Dramatiq's time limit does, arrives only when that wakes.
 # Among greenlets it may strike the very callback that was to wake the waiter.
@@ -16,6 +21,15 @@ HURRIED_EXIT_TIME = 1.0
 
 Callback = Callable[[], object]
 Scheduler = Callable[[Callback], object]  # has an event loop run a callback; any thread may call it
+_AT_ONCE: Scheduler = operator.call
+
+
+@functools.cache
+def for_asyncio() -> Any:
+    """Return the module _cancelling. It imports asyncio, and so ssl. An import statement in each call would be slow."""
+    from . import _cancelling
+
+    return _cancelling
 
 
 class Wakeups(ThreadLocal):
@@ -54,7 +68,7 @@ class Flag:
 
     def __init__(self) -> None:
         self.is_set = False
-        self._callbacks: dict[Callable[[], object], bool] = {}
+        self._callbacks: dict[Callback, Scheduler] = {}
 
     @property
     def has_callbacks(self) -> bool:
@@ -65,16 +79,19 @@ class Flag:
         if self._callbacks:
             self._run_callbacks()
 
-    def then(self, callback: Callable[[], object]) -> None:
+    def then(self, callback: Callback) -> None:
         """Call back, on any thread, once the flag is set. The callback must not block."""
-        self._callbacks[callback] = True
+        self._callbacks[callback] = _AT_ONCE
         if self.is_set:
             self._run_callbacks()
 
-    def then_on_this_loop(self, callback: Callable[[], object]) -> None:
-        import asyncio
+    def then_on(self, loop: "asyncio.AbstractEventLoop", callback: Callback) -> None:
+        self._callbacks[callback] = loop.call_soon_threadsafe
+        if self.is_set:
+            self._run_callbacks()
 
-        self.then(functools.partial(wakeups.add, asyncio.get_running_loop().call_soon_threadsafe, callback))
+    def forget_callbacks(self) -> None:
+        self._callbacks.clear()
 
     def wait(self, timeout: float = math.inf) -> None:
         """Block the calling thread, or under gevent and eventlet the calling greenlet."""
@@ -87,14 +104,13 @@ class Flag:
             while not self.is_set and (left := end - now()) > 0:
                 sleep(min(left, LONGEST_SLEEP))
         finally:
-            self._callbacks.pop(wake, False)
+            self._callbacks.pop(wake, None)
 
     async def wait_async(self) -> None:
-        import asyncio
-
         if not self.is_set:
-            done = asyncio.get_running_loop().create_future()
-            self.then_on_this_loop(lambda: None if done.done() else done.set_result(None))
+            loop = for_asyncio().asyncio.get_running_loop()
+            done = loop.create_future()
+            self.then_on(loop, lambda: None if done.done() else done.set_result(None))
             await done
 
     async def wait_for_cleanup(self, timeout: float = math.inf) -> None:
@@ -103,19 +119,20 @@ class Flag:
         AnyIO cancels every `await` of a cancelled scope. A program that then exits at once would leave its key held.
         """
         if not self.is_set:
-            from ._cancelling import Cleanup
-
-            cleanup = Cleanup(timeout, HURRIED_EXIT_TIME)
-            self.then_on_this_loop(cleanup.end)
+            cleanup = for_asyncio().Cleanup(timeout, HURRIED_EXIT_TIME)
+            self.then_on(cleanup.get_loop(), cleanup.end)
             await cleanup
 
     def _run_callbacks(self) -> None:
         for callback in self._callbacks.copy():
-            if self._callbacks.pop(callback, False):  # or another thread has taken it
+            if scheduler := self._callbacks.pop(callback, None):  # or another thread has taken it
                 try:
-                    callback()
+                    if scheduler is _AT_ONCE:
+                        callback()
+                    else:
+                        wakeups.add(scheduler, callback)
                 except MemoryError:
-                    self._callbacks[callback] = True  # the keeper sets the flag again
+                    self._callbacks[callback] = scheduler  # the keeper sets the flag again
                     raise
 
 
@@ -125,9 +142,13 @@ def _schedule(scheduler: Scheduler, callback: Callback) -> None:
 
 
 def _run_all(callbacks: list[Callback]) -> None:
-    with contextlib.ExitStack() as stack:  # an exception in one, such as KeyboardInterrupt, must not cost the others
-        for callback in reversed(callbacks):
-            stack.callback(callback)
+    rest = iter(callbacks)
+    try:
+        for callback in rest:
+            callback()
+    except BaseException:  # an exception in one, such as KeyboardInterrupt, must not cost the others
+        _run_all(list(rest))
+        raise
 
 
 def _alarm() -> tuple[Callable[[], object], Callable[[float], object]]:

@@ -51,6 +51,7 @@ class Keeper:
         self.ended = Flag()  # set when the latest thread has ended
         self._inbox: collections.deque[tuple[Callable[..., object], tuple[Any, ...]]] = collections.deque()
         self._running = new_mutex()
+        self._will_look = False  # the keeper looks at the inbox again before it sleeps, so a post need not ring
         self._failure: Exception | None = None  # what has ended the last turn, at any point
         self._thread_ids: set[int] = set()  # one, except while a thread starts or ends
         self._poller = new_poller()
@@ -66,8 +67,8 @@ class Keeper:
         """
         self._inbox.append((function, args))
         if self._running.locked():
-            with contextlib.suppress(BlockingIOError):  # it is ringing already
-                self._ringing.send(b"\0")
+            if not self._will_look:
+                self._ring()
             return
         if sys.is_finalizing():  # a new thread would never run, so waiting for it would hang the exit
             return
@@ -76,6 +77,21 @@ class Keeper:
         started.acquire()
         start_thread(self._run, (started.release,))
         started.acquire()  # or a burst of calls would start a thread each
+
+    def _ring(self) -> None:
+        """A send gives up the GIL. So only the first post of a burst rings, and the keeper gets them all together.
+
+        The danger is a lost wake-up. The keeper clears _will_look before its last look at the inbox, and a post reads
+        it after filling the inbox. So either that look finds the post, or it or another post rings afterwards.
+        """
+        try:
+            self._will_look = True
+            self._ringing.send(b"\0")
+        except BlockingIOError:  # it is ringing already
+            pass
+        except BaseException:  # from a signal handler; the caller goes on to post the end of its call
+            self._will_look = False
+            raise
 
     def can_serve_caller(self) -> bool:
         """Report whether the caller may wait for the keeper. A finalizer may not, in two cases.
@@ -154,10 +170,15 @@ class Keeper:
         # The time is read before the sockets. After a pause of the process, an answer that is waiting is not overdue.
         time = now()
         next_tick = min(map(_NEXT_TICK, self.ticking), default=time + LONGEST_SLEEP)
-        for fd, _ in self._poller.poll(0 if self._inbox else math.ceil(max(next_tick - time, 0) * 1000)):
+        self._will_look = False
+        events = self._poller.poll(0 if self._inbox else math.ceil(max(next_tick - time, 0) * 1000))
+        self._will_look = True
+        for fd, _ in events:
             if handler := self._handlers.get(fd):
                 self._call(handler, ())
         if self._inbox:
+            self._empty_inbox()
+        if self._inbox:  # the writes that those calls have left
             self._empty_inbox()
         if next_tick <= time:
             for each in [each for each in self.ticking if each.next_tick <= time]:

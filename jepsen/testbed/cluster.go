@@ -149,7 +149,7 @@ func New(opt Options) (g *Cluster, err error) {
 		return g, err
 	}
 	g.Cluster, err = cluster.New(cluster.Options{
-		Commands: g.commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
+		Commands: g.commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir, AdminSecret: Secret,
 		ProxyAddrs: g.proxyAddrs(), Hosts: g.hosts(), MaxLeaseInMemory: opt.MaxLeaseInMemory,
 	})
 	if err != nil {

@@ -68,7 +68,10 @@ func withSecretFiles(m *machine) {
 
 // forSecretFiles makes the changes of "Secret files one by one" in docs/SECURITY.md.
 var forSecretFiles = strings.NewReplacer(
-	"TICKET_SECRETS_DIR=ticketd-secrets/@operators", "TICKET_ADDR="+sharedName+":5225 TICKET_ADMIN_TOKEN_FILE=/etc/ticketd/admin",
+	"TICKET_SECRETS_DIR=ticketd-secrets/@operators",
+	"TICKET_ADDR="+sharedName+":5225 TICKET_HTTP=http://"+sharedName+":5280 TICKET_ADMIN_TOKEN_FILE=/etc/ticketd/admin",
+	" --http ", " --http http://",
+	"TICKET_HTTP=", "TICKET_HTTP=http://",
 	"# Copy ticketd-secrets/HOST", "$ true", // withSecretFiles has done that
 	"chown -R ticketd: "+serviceSecrets, "true",
 	"TICKETD_SECRETS_DIR="+serviceSecrets,

@@ -16,6 +16,7 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/server"
 	"ticketing/test/kit/rawclient"
+	"ticketing/test/kit/require"
 )
 
 // until waits until cond holds.
@@ -279,5 +280,19 @@ func TestTheWrongPort(t *testing.T) {
 	defer r.Body.Close()
 	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "TLS port for lock clients") {
 		t.Errorf("%d, %s", r.StatusCode, body)
+	}
+}
+
+// The third-party clients back off only after a refusal in place of the challenge.
+func TestAFullServerWithOneSecretRefusesBeforeTheChallenge(t *testing.T) {
+	t.Parallel()
+	s := serve(t, "--memory", "--max-conns=3", "--auth-token-file", fileMaker(t, t.TempDir())("secret", "word"))
+	for range 3 {
+		s.askAs("word", release(1, "idle"))
+	}
+	c := rawclient.New(require.Value(net.Dial("tcp", s.Addr)), rawclient.V2)
+	defer c.Close()
+	if line, err := c.In.ReadString('\n'); line != "too_many_connections\n" {
+		t.Errorf("got %q, %v", line, err)
 	}
 }

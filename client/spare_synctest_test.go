@@ -127,7 +127,8 @@ func (c *playedCluster) wantDials(want ...int) {
 
 // holdInBackground keeps a lock until the test ends, and fails the test if it is lost before.
 func (env *testEnv) holdInBackground() (stop func()) {
-	lock, ended := env.mustAcquire(), make(chan error)
+	// The search aims at the time to stop, and the tests count on a whole lease.
+	lock, ended := env.mustAcquireFixed(WithWait(10*time.Second), WithStopBefore(0)), make(chan error)
 	ctx, cancel := context.WithCancel(env.t.Context())
 	go func() { ended <- lock.Hold(ctx, func(ctx context.Context) error { <-ctx.Done(); return nil }) }()
 	return func() {

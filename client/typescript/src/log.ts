@@ -44,7 +44,7 @@ export class Log {
   }
 
   warnOnceIfMistypedPool(names: string | readonly string[]): void {
-    this.warnOnceOfTypo("pool", typoInPool([names].flat()));
+    this.warnOnceOfTypo("pool", typoInPool(typeof names === "string" ? [names] : names));
   }
 
   warnOnceIfMistypedId(id: string): void {

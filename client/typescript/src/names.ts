@@ -8,6 +8,7 @@ import { cutToBytes, type Terms } from "./wire.js";
 
 const HASH_DIGITS = 32;
 const PREFIX_BYTES = MAX_KEY_BYTES - "#".length - HASH_DIGITS;
+const PRINTABLE_ASCII = /^[!-~]+$/;
 const FORBIDDEN_IN_KEY = /[ \r\n\p{Surrogate}]/u;
 
 /**
@@ -18,6 +19,9 @@ const FORBIDDEN_IN_KEY = /[ \r\n\p{Surrogate}]/u;
 export function keyFor(name: string): string {
   if (typeof name !== "string") {
     throw new TypeError(`a lock's name must be a string, not ${escapeUnprintable(inspect(name))}`);
+  }
+  if (name.length <= MAX_KEY_BYTES && PRINTABLE_ASCII.test(name)) {
+    return name; // the usual case, in which no bytes need counting
   }
   const bytes = Buffer.byteLength(name);
   if (bytes === 0 || bytes > MAX_NAME_BYTES) {
@@ -57,12 +61,13 @@ export function keysFor(names: string | readonly string[], most: number = MAX_KE
   if (!Array.isArray(names)) {
     return [keyFor(names as string)];
   }
-  const distinct = [...new Set(Array.from(names, keyFor))];
+  const keys = [...(names as string[])].map(keyFor);
   // That is the order of bytes. JavaScript's order of UTF-16 units differs from it only for surrogates.
-  const hasSurrogates = /[\ud800-\udfff]/.test(distinct.join(""));
-  const [first, ...rest] = distinct.sort(hasSurrogates ? (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)) : undefined);
-  if (first === undefined || distinct.length > most) {
+  const hasSurrogates = /[\ud800-\udfff]/.test(keys.join(""));
+  keys.sort(hasSurrogates ? (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)) : (a, b) => (a < b ? -1 : 1));
+  const distinct = keys.filter((key, i) => i === 0 || key !== keys[i - 1]);
+  if (distinct.length === 0 || distinct.length > most) {
     throw new RangeError(`${most > MAX_KEYS ? "a pool" : "a key set"} must have 1 to ${most} keys, not ${distinct.length}`);
   }
-  return [first, ...rest];
+  return distinct as [string, ...string[]];
 }

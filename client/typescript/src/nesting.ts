@@ -7,20 +7,27 @@ import { keysToTake, type Terms } from "./wire.js";
 /** A check goes through all locks and calls, so thousands of them must share one. */
 const MIN_PAUSE = 1000;
 
-/** The async function that runs the work of one `withLock`, and awaits it. */
+/** The function that awaits the work of one `withLock`. */
 export type Block = () => Promise<unknown>;
 
 /** A call that waits for keys, or a lock that has them. */
 export interface Claim {
-  readonly terms: Terms & { readonly wait?: number; readonly signal?: unknown };
+  readonly terms: Terms & { readonly wait?: number; readonly signal?: unknown; readonly renews?: boolean };
   readonly isGranted: boolean;
   /** When the call began, or when the grant arrived. */
   readonly since: number;
-  /** Set for the lock of a `withLock` that renews itself, and so lasts until its work returns. */
-  readonly block?: Block | undefined;
+  /** Set for the lock of a `withLock` whose work has gone on asynchronously. */
+  block?: Block | undefined;
   /** Only for a call without a holder ID. Calls `visit` in a microtask, at the end of the chain of those who await the call. */
   fromCaller?(visit: () => void): void;
   aborted(reason: unknown): void;
+}
+
+/** Awaits the work in a function that belongs to this lock alone, so that a stack trace can tell it from the others. */
+export function awaitInBlock<Result>(lock: Claim, work: PromiseLike<Result>): Promise<Result> {
+  const block = async (): Promise<Result> => await work;
+  lock.block = block;
+  return block();
 }
 
 let blocksNamed = 0;
@@ -81,9 +88,9 @@ export class Nesting {
   }
 
   private refuseNested(calls: readonly Claim[], grants: readonly Claim[]): void {
-    // A signal may be a limit on the wait.
+    // A signal may be a limit on the wait, and a fixed lease ends by itself.
     const untraced = calls.filter((call) => call.terms.wait === Infinity && !call.terms.signal && !this.traced.has(call));
-    const blocks = this.byKey(grants.filter(({ block }) => block));
+    const blocks = this.byKey(grants.filter(({ block, terms }) => block && terms.renews));
     for (const call of untraced) {
       this.traced.add(call);
       const suspects = [...inTheWay(call.terms, blocks).values()].flatMap((holding) => holding.grants);

@@ -3,11 +3,16 @@
 import { escapeUnit, quote } from "./quoting.js";
 
 const INVISIBLE = /[\p{Control}\u00a0\u200b\u2028\u2029\u2060\ufeff]|^ | $/gu;
+/** Most names need no closer look. */
+const PLAIN = /^[\w/.:-]+$/;
 const SHORT_ESCAPES: Partial<Record<string, string>> = { "\t": "\\t", "\n": "\\n", "\r": "\\r" };
 
 /** Returns a warning about the first of a pool's names that looks mistyped. */
 export function typoInPool(names: readonly string[]): string | undefined {
   for (const name of names) {
+    if (PLAIN.test(name)) {
+      continue;
+    }
     const problem = problemOf(name, names.length === 1);
     if (problem) {
       return `the pool may be mistyped: ${quote(name)} counts as a device of its own, because ${problem}`;

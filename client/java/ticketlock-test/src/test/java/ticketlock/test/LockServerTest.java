@@ -115,7 +115,7 @@ class LockServerTest {
             }
             try (var server = LockServer.start(naming(running))) {
                 server.client().lock(key).tryOnce().acquire().close();
-                Held held = server.client().lock("report").lease(Duration.ofSeconds(1)).acquire();
+                Held held = server.client().lock("report").lease(Duration.ofSeconds(1)).stopBefore(Duration.ZERO).acquire();
                 assertEquals(1, direct.inspect("report").holders());
                 server.stop();
                 awaitLoss(held);

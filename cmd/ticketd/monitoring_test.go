@@ -33,9 +33,9 @@ func metricsOfEachKindOfServer(t *testing.T) []string {
 	inMemory := newMemoryRack(t, time.Second)
 	inMemory.start(0, 1)                           // first, because a founding takes seconds
 	secret := filepath.Join(t.TempDir(), "secret") // so that its age is there
-	write(t, secret, "alpha\n")
+	write(t, secret, "right\n")
 	byTLS := append(issue(t, authority(), certtest.Options{}).args(), "--listen-tls", "127.0.0.1:0")
-	rights := fileMaker(t, t.TempDir())("rights.toml", teams+"max_keys = 1\n")
+	rights := fileMaker(t, t.TempDir())("rights.toml", teams+"max_keys = 1\n[monitoring]\nsecrets = ['right']\nread = ['']\n")
 	s := serve(t, append(byTLS, "--data-dir", t.TempDir(), "--auth-token-file", secret, "--rights-file", rights)...)
 	if !acceptsSecret(t, s.Addr, "alpha") { // a write, so that its time is there
 		t.Fatal("the secret is not known")

@@ -167,7 +167,7 @@ func TestAServerWithoutAStoreCanWaitAtEachStart(t *testing.T) {
 	if got := must(t)(s.connect().Ask(acquire(0, 60, 1, "k"))); got.Op != 'T' {
 		t.Errorf("got %+v", got)
 	}
-	if code, body := s.answer(http.PostForm("http://"+s.HTTP+"/acquire", url.Values{"key": {"k"}, "wait": {"0"}})); code != http.StatusConflict ||
+	if code, body := s.answer(http.PostForm("http://"+s.HTTP+"/acquire", url.Values{"key": {"k"}, "wait": {"0"}})); code != http.StatusServiceUnavailable ||
 		!strings.Contains(body, "waiting_period_s") {
 		t.Errorf("over HTTP: %d %s", code, body)
 	}

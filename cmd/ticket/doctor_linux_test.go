@@ -280,6 +280,9 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 	if e := s.awaitFindings(settings...); len(e.Unchecked) != 1 || !strings.Contains(e.Unchecked[0], "takes the admin secret") {
 		t.Errorf("with a client secret, unchecked: %q", e.Unchecked)
 	}
+	s.restart(1, func(cfg *server.Config) {
+		cfg.Credentials.Clients = &credentials.Clients{Rights: rightsOf(t, fmt.Sprintf(rights, "x", `"a/"`))}
+	})
 	s.flags[3] = tempdir.PrivateFile(t, "x")
 	s.awaitFindings("secrets_differ: Node 2 refuses this command", "secrets_differ: Node 3 refuses this command")
 }
@@ -462,7 +465,7 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		t.Errorf("onto an existing file: exit code %d, and %s", code, stderr)
 	}
 	for _, route := range []string{"/goroutines", "/settings", "/settings/secrets"} {
-		for secret, want := range map[string]int{"": http.StatusUnauthorized, secrets[3]: http.StatusForbidden, secrets[4]: http.StatusForbidden} {
+		for secret, want := range map[string]int{"": http.StatusUnauthorized, secrets[3]: http.StatusUnauthorized, secrets[4]: http.StatusForbidden} {
 			web.Secret = secret
 			if _, err := web.Ask(t.Context(), http.MethodGet, s.flags[1]+route); remote.ResponseCode(err) != want {
 				t.Errorf("%s with %q: %v", route, secret, err)

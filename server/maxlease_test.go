@@ -110,7 +110,7 @@ func TestTheWaitingPeriodIsTheLongerOfGrantAfterAndMaxLease(t *testing.T) {
 		cfg := inMemory()
 		cfg.GrantAfter, cfg.MaxLease = flags[0], flags[1]
 		s := startServing(t, cfg)
-		s.lockCall(http.StatusConflict, "/acquire?key=k&lease=1")
+		s.lockCall(http.StatusServiceUnavailable, "/acquire?key=k&lease=1")
 		if left := s.status().GrantsInS; left < 3000 || left > 3600 {
 			t.Errorf("with %v it waits for %v s", flags, left)
 		}

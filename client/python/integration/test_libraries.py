@@ -4,8 +4,12 @@ import pathlib
 import subprocess
 import sys
 import time
+from unittest import mock
 
 import anyio
+import celery
+import dramatiq
+import dramatiq.brokers.stub
 import joblib
 import pytest
 from helpers import PATIENCE
@@ -128,3 +132,15 @@ def test_pyfakefs(tmp_path: pathlib.Path, tests: str) -> None:
     """In a process of its own, so that the package can be imported and first used under the fake file system."""
     (tmp_path / "test_app.py").write_text(UNDER_PYFAKEFS)
     subprocess.run([sys.executable, "-m", "pytest", "-q", "-k", tests], cwd=tmp_path, check=True, timeout=PATIENCE)
+
+
+def test_a_task_that_would_be_run_without_the_lock_is_refused(lock_server: LockServer) -> None:
+    def holders() -> int:
+        return ticketlock.inspect("job").holders
+
+    broker = dramatiq.brokers.stub.StubBroker
+    for register in lambda job: celery.Celery().task(job), lambda job: dramatiq.actor(job, broker=broker()):
+        with pytest.raises(TypeError, match="put @lock below"):
+            ticketlock.lock("job")(register(holders))
+        assert register(ticketlock.lock("job")(holders))() == 1
+    assert ticketlock.lock("job")(mock.Mock(side_effect=holders))() == 1

@@ -190,7 +190,7 @@ ci: test-programs ## what CI runs for each change
 # Go's fuzz targets get a time each, and would search less of it beside another lane.
 nightly: ## search for bugs with a new seed: simulations, walks, races, fuzzing, conformance, compatibility and faults
 	@echo 'Repeat this search with: make nightly SEED=$(SEED)'
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,jepsen jepsen-members jepsen-memory schedules walks sim client-sim) \
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,jepsen jepsen-members jepsen-memory jepsen-stores schedules walks sim client-sim) \
 	  --then $(call lanes,compat race test-unprivileged) --then $(call lanes,fuzz-go fuzz-clients)
 
 check-scale: ## before a release: the tests at their largest sizes, the large exploration, and races in the tools
@@ -499,6 +499,12 @@ jepsen-memory: build mutants ## the faults against clusters in memory of 3 and 5
 	  bin/ticketjepsen clean $$out && rm -rf $$out && \
 	  bin/ticketjepsen --memory --proxy --program bin/mutant/ticketd --nodes $$nodes --for 90s --seed $(SEED) --out $$out || exit; \
 	done
+
+.PHONY: jepsen-stores
+jepsen-stores: build ## all stores are lost, or restored from old copies; the report is in .cache/jepsen-stores
+	bin/ticketjepsen clean .cache/jepsen-stores
+	rm -rf .cache/jepsen-stores
+	bin/ticketjepsen --proxy --faults wipe-all,restore-all --for 60s --seed $(SEED) --out .cache/jepsen-stores
 
 .PHONY: bank
 bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m)

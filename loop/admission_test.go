@@ -514,7 +514,6 @@ func TestARejectedClientGetsAChallengeOnlyIfItAsksForTheReserve(t *testing.T) {
 	}
 }
 
-// Without a rights file, the connections of a replaced secret go on renewing their locks.
 func TestARotationCostsNoLock(t *testing.T) {
 	s := startSite(t, 4, func(cfg *Config) { cfg.Rights = nil })
 	s.reload("a", Account{})

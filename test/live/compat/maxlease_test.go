@@ -12,7 +12,7 @@ import (
 )
 
 // announcedLimit finds the milliseconds of --max-lease in a challenge.
-var announcedLimit = regexp.MustCompile(`\.[a-z]*m(\d+)[a-z]*\.d\.q\n$`)
+var announcedLimit = regexp.MustCompile(`\.[a-z0-9]*m(\d+)[a-z]*\.d\.q\n$`)
 
 // serveWithMaxLease starts a server with the given limit. Its store is from before the limit, so there is no
 // waiting period. The key "old" is held from that time, with the first token and for an hour.

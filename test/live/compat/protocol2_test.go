@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -46,10 +47,13 @@ func observeProtocol2(t *testing.T, v version, f *facts) {
 	f.add("one connection too many", fmt.Sprintf("%q", dialWire(t, s.Addr, nil).readLine()))
 }
 
+// storeInNonce finds a standalone server's ID. Clients must ignore the letters that they do not know.
+var storeInNonce = regexp.MustCompile(`(\.[a-z]*)a\d+`)
+
 func connect2(t *testing.T, addr, secret string) *wire {
 	w := dialWire(t, addr, readFrame2)
 	hash, nonce, _ := strings.Cut(strings.TrimSuffix(w.readLine(), "\n"), " ")
-	w.greeting = fmt.Sprintf("%q and a nonce of %d characters", hash, len(nonce))
+	w.greeting = fmt.Sprintf("%q and a nonce of %d characters", hash, len(storeInNonce.ReplaceAllString(nonce, "$1")))
 	w.send(digest2(secret, nonce))
 	return w
 }

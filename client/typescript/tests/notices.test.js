@@ -139,13 +139,18 @@ describe("The default time to stop", () => {
     assert.equal(await world.within(100_000, world.client().withLock("k", work)), "done");
   });
 
-  test("the search aims at it", async (t) => {
-    const { world, held, leader } = await holder(t, 1);
-    const { signal } = held;
-    await outage(world, held, 5050);
-    leader.state = "up";
-    await world.pass(1000);
-    assert.equal(signal.aborted, false);
+  test("the search aims at it, and then at the deadline", async (t) => {
+    const { world, held } = await holder(t, 1);
+    const dialsWithin = async (ms) => {
+      const earlier = world.links.length;
+      await world.pass(ms);
+      return world.links.length - earlier;
+    };
+    await outage(world, held, 5100);
+    const before = await dialsWithin(100);
+    await world.pass(50);
+    const after = await dialsWithin(100);
+    assert.ok(before >= 5 && after <= 1, `${before} dials before the time to stop, and ${after} after it`);
   });
 });
 

@@ -1,4 +1,4 @@
-# docs/ANSIBLE.md explains the variables.
+# deploy/ansible/roles/ticketd/defaults/main.yaml explains the variables.
 ticketd:
   hosts:
     a.example:

@@ -1,4 +1,16 @@
 # Installs, upgrades and repairs a cluster, and renews its certificates. See docs/ANSIBLE.md.
+#
+# A run has three stages:
+#  1. It tries the new files on every machine with "ticketd check". Ansible's check mode skips that, and does not show
+#     which certificates would be renewed.
+#  2. It sets up the machines that are not serving yet, and starts them together.
+#  3. It updates the running members one at a time, in the order of the inventory, but with the leader last. Before and
+#     after each restart it waits until all are healthy, so it restarts none during a waiting period or while a disk is
+#     full. A cluster that has only reached a limit counts as healthy, so that a run can raise that limit.
+#
+# It never deletes a store or its marker, and refuses an inventory that lacks a member. It takes over a cluster that
+# was set up by hand if that has the default ports and no tls= or wire3= addresses, and if the inventory has every
+# setting of /etc/default/ticketd.
 
 # A new cluster needs all its founders, so these machines cannot take turns.
 - name: Distribute the secrets, and start the machines that do not serve

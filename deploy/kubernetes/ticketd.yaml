@@ -96,6 +96,7 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 15
       # A local volume is created where its pod first runs, so this keeps the volumes apart too.
+      # For that, its storage class needs volumeBindingMode: WaitForFirstConsumer.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

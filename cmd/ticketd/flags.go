@@ -38,7 +38,7 @@ type serveFlags struct {
 	ListenHTTPS string  `group:"addresses" name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew, /release and the probes over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
 
 	SecretsDir     string `group:"security" type:"path" placeholder:"DIR" help:"This host's directory from \"ticketd certs\", with which all ports speak only TLS, and a standalone server listens on all interfaces. It stands in for the flags that name certificates and secrets, and --http serves HTTPS (default: none)."`
-	AuthTokenFile  string `group:"security" type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
+	AuthTokenFile  string `group:"security" type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment. This or --rights-file is required unless bound to loopback (default: none)."`
 	AdminTokenFile string `group:"security" type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
 	RightsFile     string `group:"security" type:"path" placeholder:"FILE" help:"TOML file of named client secrets, the key prefixes that each may read or write, and its quotas. With it, every port requires a secret, on loopback too (default: none)."`
 	TLSCert        string `group:"security" type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`

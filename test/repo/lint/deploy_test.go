@@ -107,7 +107,7 @@ func TestRunbookRule(t *testing.T) {
 	}
 }
 
-// docs/OPERATIONS.md tells those whose locks last long to cut the file off at this group.
+// The file tells those whose locks last long that only this group needs other thresholds.
 func TestTheLastGroupHasExactlyTheAlertsThatAssumeShortHolds(t *testing.T) {
 	kept, dropped, _ := strings.Cut(string(mustProject(t).files["deploy/monitoring/alerts.yaml"]), "- name: ticketd-locks\n")
 	metrics := []string{"ticketd_oldest_lock_age_seconds", "ticketd_lock_hold_seconds", "ticketd_lock_wait_seconds"}

@@ -265,6 +265,34 @@ describe("A burst of acquires", () => {
   }
 });
 
+describe("A short lease", () => {
+  for (const leaseMs of [3000, 5000, 12_000, 18_000]) {
+    test(`of ${leaseMs} ms leaves the search a third before the default stop`, async (t) => {
+      const { world, held, first, leader } = await holder(t, 1, { leaseMs });
+      const { signal } = held;
+      first.deaf = true;
+      leader.answerMs = 0.32 * leaseMs;
+      await world.pass(leaseMs);
+      signal.throwIfAborted();
+    });
+  }
+
+  for (const leaseMs of [1000, 5000, 9000]) {
+    test(`of ${leaseMs} ms pays little for a stall of under a third`, async (t) => {
+      const scene = await holder(t, 1, { leaseMs });
+      const { world, held: { signal }, first, leader } = scene;
+      await addWaiter(scene);
+      const renewals = world.sent("renew").length;
+      leader.answerMs = 0.32 * leaseMs;
+      await world.pass(leaseMs, () => world.sent("renew").length > renewals);
+      [world.stalledUntil, leader.answerMs] = [world.time + leader.answerMs, 1];
+      await world.pass(2 * leaseMs);
+      signal.throwIfAborted();
+      assert.deepEqual([first.closedAt, world.sent("acquire").length, world.links.length], [undefined, 2, 2]);
+    });
+  }
+});
+
 describe("After a late answer", () => {
   /** Returns a holder whose first connection has stayed open after a late renewal, beside the current one. */
   async function holderWithOldConnection(t, leaseMs, members = 1) {
@@ -272,10 +300,10 @@ describe("After a late answer", () => {
     const { leader } = world;
     const client = world.client();
     const held = await world.within(100, client.acquire("k", { leaseMs }));
-    leader.answerMs = leaseMs / 3 + 100;
+    leader.answerMs = leaseMs / 6 + 100;
     await world.pass(leaseMs, () => world.sent("renew").length > 0);
     leader.answerMs = 1;
-    await world.pass(leaseMs / 3 + 200);
+    await world.pass(leaseMs / 6 + 200);
     const [first, second, ...more] = world.open.filter(({ member }) => member === leader);
     assert.ok(second && more.length === 0);
     return { world, client, held, first, second };
@@ -338,10 +366,10 @@ describe("After a late answer", () => {
 
   test("a connection that has shown progress since the late request gets the requests at once", async (t) => {
     const { world, client, first, leader } = await holder(t, 1, { leaseMs: 9000 });
-    leader.answerMs = 4000;
+    leader.answerMs = 2500;
     await world.pass(9000, () => world.sent("renew").length > 0);
     leader.answerMs = 1;
-    await world.pass(3500);
+    await world.pass(2000);
     world.links[1].deaf = true;
     await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
     assert.deepEqual(operations(first.requests.slice(0, 3)), ["acquire", "renew", "renew"]);

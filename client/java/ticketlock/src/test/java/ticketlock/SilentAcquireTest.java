@@ -188,21 +188,21 @@ class SilentAcquireTest extends Scene {
     /** That one is never late, so it would not notice a cut. */
     @Test
     void theProbeOfASearchDoesNotEither() throws Exception {
-        long third = 400 * MILLISECOND;
-        hold(request().lease(Duration.ofNanos(3 * third)), a);
-        pass(third);
+        long sixth = 300 * MILLISECOND;
+        hold(request().lease(Duration.ofNanos(6 * sixth)), a);
+        pass(2 * sixth);
         Frame late = a.expect('P');
-        pass(third - MILLISECOND);
+        pass(sixth - MILLISECOND);
         startWaiter();
         pass(MILLISECOND);
         FakeServer second = a.another();
         second.answer(second.expect('P'), 'K');
         settle();
         a.answer(late, 'K');
-        pass(third);
-        pass(third); // the renewal on the second connection is late too
+        pass(2 * sixth);
+        pass(sixth); // the renewal on the second connection is late too
         a.expect('R');
-        expectProbeAfter(Timers.ASK_AFTER - MILLISECOND - 2 * third);
+        expectProbeAfter(Timers.ASK_AFTER - MILLISECOND - 3 * sixth);
     }
 
     /** The probe for an announcement is late after 200 ms, and leaves no grace. */

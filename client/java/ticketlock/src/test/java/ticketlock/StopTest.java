@@ -69,6 +69,40 @@ class StopTest extends Scene {
         assertEquals(Reason.NO_ANSWER, assertThrows(LockLostException.class, held::check).reason());
     }
 
+    @ParameterizedTest
+    @ValueSource(longs = {3, 5, 12, 18})
+    void aShortLeaseLeavesTheSearchAThirdBeforeTheDefaultStop(long seconds) throws Exception {
+        long lease = seconds * SECOND;
+        Held held = hold(request().lease(Duration.ofNanos(lease)), a);
+        pass(lease / 3);
+        a.expect('P');
+        expectDialAfter(lease / 6);
+        a.another().expect('P');
+        pass(lease * 32 / 100);
+        held.check();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {6, 9})
+    void aShortLeasePaysLittleForAStallOfUnderAThird(long seconds) throws Exception {
+        long lease = seconds * SECOND;
+        Held held = hold(request().lease(Duration.ofNanos(lease)), a);
+        Caller<Held> waiting = new Caller<>(request()::acquire);
+        Frame waiter = a.expect('X');
+        passWaiting(lease / 3);
+        Frame late = a.expect('P');
+        pass(lease / 6);
+        FakeServer second = a.another();
+        second.expect('P');
+        pass(lease * 15 / 100);
+        a.answer(late, 'K');
+        pass(Timers.ANSWER_TIME_AFTER_STALL);
+        a.answer(waiter, 'A');
+        assertTrue(waiting.get().isValid());
+        held.check();
+        assertEquals(2, count("dial"));
+    }
+
     @Test
     void itDoesNotComeWhileRenewalsAreAnswered() throws Exception {
         Held held = hold(stopping(), a);

@@ -28,8 +28,6 @@ const (
 	noWay Excuse = "no-way"
 	// faultsInARow: some way was open all the time, but the ways changed again before the client could have found it.
 	faultsInARow Excuse = "faults-in-a-row"
-	// shortLease: a way broke, and the lease leaves no time for a search between a late renewal and the default time to stop.
-	shortLease Excuse = "short-lease"
 	// staleTry: the network kept back a try of an acquire until the client had given up its connection.
 	staleTry Excuse = "stale-try"
 	// killedHolder: the process was killed, and the key was granted before the leader could know.
@@ -65,17 +63,6 @@ func (j *judge) violate(p Property, victim *call, format string, args ...any) {
 
 func (j *judge) find(p Property, excuse Excuse, victim *call, format string, args ...any) {
 	j.findings = append(j.findings, Finding{p, excuse, fmt.Sprintf(format, args...), j.w.now(), j.w.now(), victim})
-}
-
-// excuseForStop is for a call that has just been told to stop. A client notices a silent cut only once a renewal is due.
-func (j *judge) excuseForStop(c *call) Excuse {
-	bound := j.w.plan.renewalBound(c.lease)
-	excuse := j.excuseByWays(c.user.client, bound)
-	isShort := c.stopBefore() > 0 && c.lease/3+bound > c.lease-c.stopBefore()
-	if excuse == noExcuse && isShort && j.waysOf(c.user.client).lostAt[0] > j.w.now()-c.lease {
-		return shortLease
-	}
-	return excuse
 }
 
 // excuseByWays returns an excuse unless the client's ways have been open and steady for so long.

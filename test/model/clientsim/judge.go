@@ -157,7 +157,7 @@ func (j *judge) loses(c *call, why error) {
 	if errors.Is(why, client.ErrNotHeld) {
 		j.violate(lockIsKept, c, "%v: %v", c, why)
 	} else {
-		j.find(lockIsKept, j.excuseForStop(c), c, "%v: %v", c, why)
+		j.find(lockIsKept, j.excuseByWays(c.user.client, j.w.plan.renewalBound(c.lease)), c, "%v: %v", c, why)
 	}
 }
 

@@ -142,31 +142,6 @@ func TestAGrantThatEndsEarlyOnAnOpenConnectionHasNoExcuse(t *testing.T) {
 	}
 }
 
-func TestOnlyAShortLeaseWithATimeToStopIsExcusedAfterOneCut(t *testing.T) {
-	const withDefault, withZero = 0, 2
-	for name, tc := range map[string]struct {
-		lease, sinceCut time.Duration
-		seed            uint64
-		want            Excuse
-	}{
-		"a short lease":         {5 * second, 4 * second, withDefault, shortLease},
-		"long after the cut":    {5 * second, 6 * second, withDefault, noExcuse},
-		"without time to stop":  {5 * second, 4 * second, withZero, noExcuse},
-		"a lease that has room": {10 * second, 8 * second, withDefault, noExcuse},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			j := newWorld(planOf(nil)).judge
-			c := &call{user: user{client: clientMachine(0), seed: tc.seed}, lease: tc.lease}
-			time.Sleep(time.Minute)
-			j.breakWay(c.user.client)
-			time.Sleep(tc.sinceCut)
-			if got := j.excuseForStop(c); got != tc.want {
-				t.Errorf("%s: the excuse is %q", name, got)
-			}
-		})
-	}
-}
-
 // These clients have no users, so they have no connections and hear nothing.
 func TestAClientGainsNoTimeAfterAnElectionByBeingDeaf(t *testing.T) {
 	victim := clientMachine(0)

@@ -127,9 +127,6 @@ func (c *call) run(work time.Duration) {
 	if c.renewsItself() {
 		options = append(options, client.AutoRenew())
 	}
-	if c.stopBefore() == 0 {
-		options = append(options, client.WithStopBefore(0))
-	}
 	lock, err := p.client.AcquireSet(ctx, c.keys, options...)
 	if cancel(); err != nil {
 		p.report(func(j *judge) { j.fails(c, err) })
@@ -147,7 +144,7 @@ func (c *call) run(work time.Duration) {
 	}
 }
 
-// stop winds the work down, for which it needs all of its time to stop.
+// stop winds the work down, for which it needs all of the default time to stop.
 func (c *call) stop(why error) {
 	p := c.process
 	p.report(func(j *judge) {
@@ -157,15 +154,7 @@ func (c *call) stop(why error) {
 			p.host.onStop()
 		}
 	})
-	p.sleep(c.stopBefore(), nil)
-}
-
-// stopBefore is the default, unless the user does without it. Half of them do where the excuse shortLease would apply.
-func (c *call) stopBefore() time.Duration {
-	if c.lease <= 5*second && c.user.seed/2%2 == 1 {
-		return 0
-	}
-	return c.lease / 6
+	p.sleep(c.lease/6, nil)
 }
 
 // runJob is run with a holder ID, whose lock the client neither renews nor releases by itself.

@@ -128,6 +128,12 @@ final class Pool {
         return open.offersRelay && !open.wasCurrent && !open.isRelayed() && search.needsRelayFrom(open.endpoint, now);
     }
 
+    /** A request for a relay is never late, so the search would go on dialling such a server, and leave each connection open. */
+    private boolean mayBeStalledLeader(Endpoint endpoint) {
+        return !search.hasNamedLeader()
+                && connections.stream().anyMatch(each -> each.endpoint.equals(endpoint) && (each.isInDoubt() || each.awaitsRelay()));
+    }
+
     /** Records that a spare's probe was refused, and reports whether the spare stays open. */
     boolean keepsSpare(Connection spare, Exception refusal, long now) {
         if (spare.isRelayed() || current == null && search.needsNewDial(refusal, now)) { // a relay to a former leader is of no use
@@ -209,7 +215,8 @@ final class Pool {
         dials.remove(dial);
         connection.watch();
         dials.stream().filter(other -> other.endpoint.equals(dial.endpoint)).toList().forEach(this::cancel);
-        boolean needsProbe = isOnlyOne && search.isSaidToFollow(dial.endpoint) || asksForRelay(connection, now);
+        boolean needsProbe = isOnlyOne && search.isSaidToFollow(dial.endpoint)
+                || asksForRelay(connection, now) && !mayBeStalledLeader(dial.endpoint);
         if (current == null && router.hasWaiting() && needsProbe) {
             probe(connection, now); // a redirect would close it, and each round would need another handshake
         } else if (upgraded || current == null && search.isUnderWay()) {

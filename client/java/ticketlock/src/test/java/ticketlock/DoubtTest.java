@@ -178,7 +178,6 @@ class DoubtTest extends Scene {
 
     @Test
     void aServerThatStallsCollectsOnlyAFewConnections() throws Exception {
-        a.nonceSuffix = FakeServer.NO_RELAYS;
         Held held = hold(request().lease(Duration.ofSeconds(90)), a);
         List<FakeServer> open = new ArrayList<>(List.of(a));
         passAlive(30 * SECOND, a);

@@ -22,8 +22,6 @@ final class FakeServer implements AutoCloseable {
     static final String TODAY = ".ijsr.d.q";
     /** The same for a cluster that stays on rules 4. */
     static final String RULES_4 = ".ir.d.q";
-    /** The same for one that offers no relay, and so is not asked for one after a late answer. */
-    static final String NO_RELAYS = ".ijs.d.q";
     /** The same for a member that has yet to apply its first log entry. */
     static final String BARE = "";
     private static final int DIGEST_LINE_BYTES = 44;

@@ -97,7 +97,6 @@ class ProgressTest extends Scene {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void eachGrantOfAnOverloadedServerProlongsItsGrace(boolean catchesUp) throws Exception {
-        a.nonceSuffix = FakeServer.NO_RELAYS;
         List<Frame> earlier = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             earlier.add(send(request()));
@@ -162,7 +161,6 @@ class ProgressTest extends Scene {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void aConnectionThatOnceWorkedGetsOnlyAProbeInASecondCut(boolean hasKeepAlive) throws Exception {
-        a.nonceSuffix = FakeServer.NO_RELAYS;
         hold(shortLease(), a);
         renewOnASecondConnection();
         if (hasKeepAlive) {

@@ -180,6 +180,16 @@ class RelayTest extends Scene {
         assertEquals('Y', used.firstOp);
     }
 
+    @Test
+    void aStallOfAllMembersPilesUpNoRequestsForARelay() throws Exception {
+        held = take("k", Duration.ofMinutes(5), 2 * SECOND);
+        run(99 * SECOND);
+        cluster.stalls = true;
+        call(client.lock("held")::acquire);
+        run(MINUTE);
+        assertTrue(cluster.open().size() <= 15, cluster.open().size() + " connections are open");
+    }
+
     @ParameterizedTest
     @ValueSource(longs = {SECOND, ALL_CONNECTED})
     void aHolderThatIsCutFromTheLeaderIsRelayedUntilTheRepair(long age) throws Exception {

@@ -135,7 +135,7 @@ final class RelayingCluster implements AutoCloseable {
                 input = input.substring(end + 1);
                 if (hasDigest && !frame.isEmpty()) {
                     firstOp = requests++ == 0 ? frame.charAt(0) : firstOp;
-                    send(answer(frame));
+                    send(stalls ? "" : answer(frame));
                 }
                 hasDigest = true;
             }
@@ -194,6 +194,8 @@ final class RelayingCluster implements AutoCloseable {
     /** Unless this is null, it comes through a new relay in place of the leader's answer. */
     String answerAfterRelay;
     boolean sendsKeepAlives = true;
+    /** Whether all members greet, but answer no request. */
+    boolean stalls;
     int grants;
 
     private final TestClock clock;

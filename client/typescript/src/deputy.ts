@@ -113,10 +113,11 @@ class Deputy {
     this.order({ client });
   });
   private readonly unused: Slot[] = [];
-  private inUse = 0;
+  /** The slots that are in use, each with the tick that its lock needs. */
+  private readonly inUse = new Map<Slot, number>();
   private timer: NodeJS.Timeout | undefined;
   private tick = Infinity;
-  /** The shortest tick that a lock has asked for since `reviewedAt`. Each asks again at each renewal. */
+  /** The shortest tick that any lock has needed since `reviewedAt`. */
   private wantedTick = Infinity;
   private reviewedAt = now();
 
@@ -153,6 +154,7 @@ class Deputy {
       throw client.failure;
     }
     const slot = this.takeSlot();
+    this.inUse.set(slot, tick);
     slot.fill(client.number, entry);
     return new Charge(this, slot, client.number);
   }
@@ -173,7 +175,6 @@ class Deputy {
     for (;;) {
       const slot = this.unused.pop();
       if (slot) {
-        this.inUse++;
         return slot;
       }
       const page = newPage();
@@ -185,7 +186,7 @@ class Deputy {
   free(slot: Slot): void {
     slot.free();
     this.unused.push(slot);
-    this.inUse--;
+    this.inUse.delete(slot);
   }
 
   /** Needs no turn of the event loop, which may still be blocked. */
@@ -220,13 +221,12 @@ class Deputy {
 
   /** Slows down after short leases, and ends an idle thread: Jest and hot reloading load the package again and again. */
   private review(): void {
-    const tick = Math.min(this.wantedTick, LONGEST_TICK);
-    if (this.inUse === 0 && this.wantedTick === Infinity) {
+    if (this.wantedTick === Infinity) {
       this.retire();
-    } else if (tick > this.tick) {
-      this.setTick(tick);
+    } else if (this.wantedTick > this.tick) {
+      this.setTick(this.wantedTick);
     }
-    this.wantedTick = Infinity;
+    this.wantedTick = [...this.inUse.values()].reduce((a, b) => Math.min(a, b), Infinity);
   }
 
   private order(order: Order): void {

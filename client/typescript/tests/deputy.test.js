@@ -73,6 +73,24 @@ describe("While the event loop is blocked", { concurrency: true }, () => {
     assert.match(error.message, /told to stop.*no server answered .127/);
     await hurried.close();`));
 
+  test("a short lease keeps the thread's pace, even if only the thread renews it", () => run(`
+    require("../dist/timers.js").IDLE_TIME = 100;
+    const ticks = [], { postMessage } = MessagePort.prototype;
+    MessagePort.prototype.postMessage = function (order, ...rest) {
+      if (order?.tick) ticks.push(order.tick);
+      postMessage.call(this, order, ...rest);
+    };
+    await client.withLock("long", async () => {
+      await client.withLock("short", { leaseMs }, async () => {
+        for (let i = 0; i < 4; i++) {
+          block(leaseMs / 20);
+          await new Promise(setImmediate);
+        }
+        assert.deepEqual(ticks, [1000, 100]);
+      });
+      await until(() => ticks[2] === 1000);
+    });`));
+
   test("a loop that runs needs no second connection, and an idle thread ends", () => run(`
     require("../dist/timers.js").IDLE_TIME = 100;
     const exits = [];

@@ -25,6 +25,14 @@ LEASE = 3  # as in apps/jobs.py
 JOBS = 3
 FASTAPI_THREADS = 40
 HANDOVER_TIME = 15  # half of the default lease
+# A worker misses a SIGTERM that comes while it boots, so a test must not stop gunicorn before.
+NOTE_BOOT = """
+init_of_the_manual = post_worker_init
+
+def post_worker_init(worker):
+    init_of_the_manual(worker)
+    open(f"booted-{worker.ppid}-{worker.pid}", "w").close()
+"""
 
 
 class Trial:
@@ -167,7 +175,7 @@ def test_dramatiqs_time_limit_ends_a_wait(trial: Trial, actor: str) -> None:
 def test_one_of_gunicorns_workers_runs_the_scheduler(trial: Trial, worker: str) -> None:
     """The settings are the manual's. In the journal, each job has the worker's process ID and the token."""
     [(_, code)] = documents.examples("python", "gunicorn")
-    (trial.folder / "gunicorn.conf.py").write_text(code)
+    (trial.folder / "gunicorn.conf.py").write_text(code + NOTE_BOOT)
     command = f"gunicorn --bind=unix:socket --workers=3 --worker-class={worker} myapp".split()
 
     def leader() -> int:
@@ -198,7 +206,8 @@ def test_one_of_gunicorns_workers_runs_the_scheduler(trial: Trial, worker: str) 
             os.kill(leader(), signal.SIGSEGV)
     assert ticketlock.inspect("scheduler").holders == 0
     with contextlib.ExitStack() as restarted, handing_over(HANDOVER_TIME):
-        restarted.enter_context(trial.running(command))
+        master = restarted.enter_context(trial.running(command))
+        until(lambda: len(list(trial.folder.glob(f"booted-{master.pid}-*"))) == 3)
     assert ticketlock.inspect("scheduler").holders == 0
 
     tokens = [token for _, token in trial.journal()]

@@ -298,6 +298,15 @@ class ByToken(SimulatedCase):
 
 
 class ManyLocks(SimulatedCase):
+    def test_a_burst_that_outlasts_the_leader_timeout_is_served_as_it_goes(self):
+        self.enterContext(mock.patch.object(copy._keeper, "CALLS_PER_TURN", 10))
+        holds = [self.ask(f"k{number}", lease=600) for number in range(200)]
+        for hold in holds:
+            hold.stop()
+            self.keeper.post(lambda: self.freeze(0.05))
+        self.wait(20)
+        self.assertEqual((self.world.holders, self.world.warnings), ({}, []))
+
     def test_answered_renewals_leave_nothing_for_the_garbage_collector(self):
         def requests():
             return sum(isinstance(each, copy._request.Request) for each in gc.get_objects())

@@ -34,6 +34,8 @@ from ._threads import Threads
 # Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
 THREAD_STAYS = sys.version_info[:2] == (3, 12)
 PAUSE_AFTER_ERROR = 0.02
+# Of the inbox. Behind a longer burst, its first requests would time out unsent, and renewals would wait.
+CALLS_PER_TURN = 1000
 LONGEST_SLEEP = 3600.0  # no platform refuses this
 
 _NEXT_TICK = operator.attrgetter("next_tick")
@@ -50,6 +52,7 @@ class Keeper:
         self.log = Log(self.threads.start_daemon)
         self.ended = Flag()  # set when the latest thread has ended
         self._inbox: collections.deque[tuple[Callable[..., object], tuple[Any, ...]]] = collections.deque()
+        self._last_calls: collections.deque[Callable[[], object]] = collections.deque()  # of this turn
         self._running = new_mutex()
         self._will_look = False  # the keeper looks at the inbox again before it sleeps, so a post need not ring
         self._failure: Exception | None = None  # what has ended the last turn, at any point
@@ -104,6 +107,9 @@ class Keeper:
     def soon(self, function: Callable[..., object], *args: Any) -> None:
         """Like post, for the keeper's own thread."""
         self._inbox.append((function, args))
+
+    def at_end_of_turn(self, function: Callable[[], object]) -> None:
+        self._last_calls.append(function)
 
     def own(self, sock: Socket) -> Socket:
         """Note a socket that a forked child has to close."""
@@ -161,8 +167,8 @@ class Keeper:
                 each.start_over()
             self.log.warn(f"the client repeats its requests after {self._failure!r}")
             self._failure = None
-            self._empty_inbox()
-            wakeups.deliver()
+            self._work_on_inbox()
+            self._end_turn()
         while self._inbox or self.ticking or (THREAD_STAYS and not in_uwsgi_master()):
             self._turn()
 
@@ -177,17 +183,21 @@ class Keeper:
             if handler := self._handlers.get(fd):
                 self._call(handler, ())
         if self._inbox:
-            self._empty_inbox()
-        if self._inbox:  # the writes that those calls have left
-            self._empty_inbox()
+            self._work_on_inbox()
         if next_tick <= time:
             for each in [each for each in self.ticking if each.next_tick <= time]:
                 self._call(each.tick, (time,))
+        self._end_turn()
+
+    def _end_turn(self) -> None:
+        while self._last_calls:
+            self._call(self._last_calls[0], ())
+            self._last_calls.popleft()
         if wakeups.collected:
             wakeups.deliver()
 
-    def _empty_inbox(self) -> None:
-        for _ in range(len(self._inbox)):
+    def _work_on_inbox(self) -> None:
+        for _ in range(min(len(self._inbox), CALLS_PER_TURN)):
             self._call(*self._inbox[0])
             self._inbox.popleft()
 

@@ -37,8 +37,12 @@ func buildPython(t *testing.T, dir string) []string {
 	if !strings.Contains(code, briefly) {
 		t.Fatalf("the example has no %q", briefly)
 	}
+	return savePython(t, dir, strings.Replace(code, briefly, "while True:", 1))
+}
+
+func savePython(t *testing.T, dir, code string) []string {
 	require.NoError(t, os.Symlink(filepath.Join(root, "client/python/src/ticketlock"), filepath.Join(dir, "ticketlock")))
-	return []string{"python3", "-B", "-u", write(t, dir, "scheduler.py", strings.Replace(code, briefly, "while True:", 1))}
+	return []string{"python3", "-B", "-u", write(t, dir, "scheduler.py", code)}
 }
 
 func buildTypeScript(t *testing.T, dir string) []string {

@@ -65,6 +65,25 @@ func TestTheManualsServicesHandOver(t *testing.T) {
 	}
 }
 
+// In Python, a signal's handler runs in the midst of the work, so an exception from it would end the wait for the threads.
+func TestNoSignalCutsShortTheStopOfPythonsLeader(t *testing.T) {
+	const stopping = "time.sleep(0.5)  # stands for stopping"
+	code := example(t, "LOCKING.md", "python", "run")
+	if !strings.Contains(code, stopping) {
+		t.Fatalf("the example has no %q", stopping)
+	}
+	for _, signal := range []string{"SIGTERM", "SIGINT"} {
+		t.Run(signal, func(t *testing.T) {
+			t.Parallel()
+			signalled := strings.Replace(code, stopping, "signal.raise_signal(signal."+signal+"); "+stopping, 1)
+			s := newService(t, savePython(t, t.TempDir(), signalled))
+			leader := s.start()
+			require.Eventually(t, "the exit", func() bool { return !leader.Running() })
+			s.checkTerms(1)
+		})
+	}
+}
+
 // service is the instances of an example. They all append to one journal, which therefore has the order of their work.
 type service struct {
 	t       *testing.T

@@ -17,11 +17,11 @@ type edit = pagefiles.Edit
 // pageFile is the page itself among the saved files, for the test of its table.
 const pageFile = "RECIPES.md"
 
-// save writes the page's files, with edits, into a new directory that also has the drivers and the packages for Node.
+// save writes the recipes, with edits, into a new directory that also has the drivers and the packages for Node.
 func save(t *testing.T, edits ...edit) (dir string) {
 	t.Helper()
-	files := require.Result[pagefiles.Files](t)(pagefiles.Read(pagePath, mark))
-	files[pageFile] = string(require.Result[[]byte](t)(os.ReadFile(pagePath)))
+	files := require.Result[pagefiles.Files](t)(readRecipes())
+	files[pageFile] = string(require.Result[[]byte](t)(os.ReadFile("../../../docs/" + pageFile)))
 	dir = t.TempDir()
 	require.NoError(t, pagefiles.Save(dir, pagefiles.Edited(t, files, edits...)))
 	modules := require.Value(filepath.Abs("../../../.cache/recipes/node_modules"))
@@ -42,11 +42,11 @@ func runTests(t *testing.T, dir string, env []string, args ...string) error {
 	return err
 }
 
-// A new block needs a test. This list says that somebody has written one.
-func TestEveryFileOfThePageIsKnown(t *testing.T) {
-	want := []string{"importer.py", "oauth.py", "once.py", "reentry.mjs", "reentry.py", "schedule.go", "schedule.mjs"}
-	files := require.Result[pagefiles.Files](t)(pagefiles.Read(pagePath, mark))
+// A new file needs a test. This list says that somebody has written one.
+func TestEveryRecipeIsKnown(t *testing.T) {
+	want := []string{"importer.py", "oauth.py", "once.py", partitionsFile, "reentry.mjs", "reentry.py", "schedule.go", "schedule.mjs"}
+	files := require.Result[pagefiles.Files](t)(readRecipes())
 	if got := slices.Sorted(maps.Keys(files)); !slices.Equal(got, want) {
-		t.Errorf("the page has %q, want %q", got, want)
+		t.Errorf("the folder has %q, want %q", got, want)
 	}
 }

@@ -113,9 +113,11 @@ func TestAScheduledJobReportsErrors(t *testing.T) {
 			if !strings.Contains(out, "out of paper") {
 				t.Errorf("the job's error is not reported:\n%s", out)
 			}
-			out = hosts[0].fire(t, dir, command, pagefiles.StartLocks(t, "--max-lease", "30s"), firstTick, "succeed")
-			if strings.Contains(out, jobRan) || !strings.Contains(out, "ERROR") {
-				t.Errorf("want an error and no job, since the server refuses the lease:\n%s", out)
+			for _, refusal := range []string{"--max-lease=30s", "--grant-after=1h"} {
+				out = hosts[0].fire(t, dir, command, pagefiles.StartLocks(t, refusal), firstTick, "succeed")
+				if strings.Contains(out, jobRan) || !strings.Contains(out, "ERROR") {
+					t.Errorf("want an error and no job from a server with %s:\n%s", refusal, out)
+				}
 			}
 		})
 	}

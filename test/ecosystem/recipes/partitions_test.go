@@ -1,0 +1,191 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"ticketing/test/kit/cluster"
+	"ticketing/test/kit/pagefiles"
+	"ticketing/test/kit/require"
+)
+
+const (
+	partitionsFile = "partitions/main.go"
+	partitions     = 2000             // as in the recipe
+	fleetLease     = 12 * time.Second // the servers' limit, which the recipe's default lease follows
+	// margin is less than what a lease has left at any time, so a partition that is not released comes too late.
+	margin = 7 * time.Second
+)
+
+// A fleet is the recipe's workers, and who works on which partition according to their output. All write into one pipe,
+// so the order of the lines is that of the events, whatever the servers and the clocks say.
+type fleet struct {
+	t       *testing.T
+	command func() *exec.Cmd
+	pipe    *os.File
+	workers int
+
+	mu     sync.Mutex
+	owners map[int]int // from partition to process
+	broken error
+}
+
+func newFleet(t *testing.T, command func() *exec.Cmd) *fleet {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	f := &fleet{t: t, command: command, pipe: w, owners: map[int]int{}}
+	var reader sync.WaitGroup
+	reader.Go(func() {
+		for lines := bufio.NewScanner(r); lines.Scan(); {
+			f.observe(lines.Text())
+		}
+	})
+	t.Cleanup(func() {
+		w.Close()
+		reader.Wait()
+		r.Close()
+	})
+	return f
+}
+
+func (f *fleet) observe(line string) {
+	var process, partition int
+	var event string
+	if _, err := fmt.Sscanf(line, "process %d %s partition %d", &process, &event, &partition); err != nil || partition >= partitions {
+		f.t.Errorf("a worker has printed %q", line)
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	owner, owned := f.owners[partition]
+	switch {
+	case event == "starts" && owned:
+		f.broken = fmt.Errorf("partition %d has two owners: %d and %d", partition, owner, process)
+	case event == "starts":
+		f.owners[partition] = process
+	case owner == process:
+		delete(f.owners, partition)
+	}
+}
+
+func (f *fleet) join() *exec.Cmd {
+	worker := f.command()
+	worker.Stdout, worker.Stderr = f.pipe, f.t.Output()
+	require.NoError(f.t, worker.Start())
+	f.t.Cleanup(func() {
+		worker.Process.Kill()
+		worker.Wait()
+	})
+	f.workers++
+	return worker
+}
+
+func (f *fleet) terminate(worker *exec.Cmd) {
+	require.NoError(f.t, worker.Process.Signal(syscall.SIGTERM))
+	require.NoError(f.t, worker.Wait())
+	f.workers--
+}
+
+// kill says on the dead worker's behalf that it has stopped, behind whatever it has printed.
+func (f *fleet) kill(worker *exec.Cmd) {
+	require.NoError(f.t, worker.Process.Kill())
+	worker.Wait()
+	f.workers--
+	for partition := range partitions {
+		fmt.Fprintln(f.pipe, "process", worker.Process.Pid, "stops partition", partition)
+	}
+}
+
+func (f *fleet) awaitIdle(within time.Duration) {
+	ctx, cancel := context.WithTimeout(f.t.Context(), within)
+	defer cancel()
+	require.NoError(f.t, cluster.Poll(ctx, func() bool {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		return len(f.owners) == 0
+	}))
+}
+
+// settles waits until every partition has an owner, and all workers have their shares.
+func (f *fleet) settles(within time.Duration) error {
+	ctx, cancel := context.WithTimeout(f.t.Context(), within)
+	defer cancel()
+	var shares map[int]int
+	late := cluster.Poll(ctx, func() bool {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		shares = map[int]int{}
+		even := true
+		for _, process := range f.owners {
+			shares[process]++
+			even = even && shares[process] <= (partitions+f.workers-1)/f.workers
+		}
+		return f.broken != nil || even && len(shares) == f.workers && len(f.owners) == partitions
+	})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.broken == nil && late != nil {
+		return fmt.Errorf("after %v, %d workers own %d partitions: %v", within, f.workers, len(f.owners), shares)
+	}
+	return f.broken
+}
+
+func TestPartitionsHaveOneOwnerWhileWorkersComeAndGo(t *testing.T) {
+	pagefiles.CheckTwice(t, func(t *testing.T, edits ...edit) error {
+		dir := save(t, edits...)
+		program := require.Result[string](t)(cluster.Compile(filepath.Join(dir, partitionsFile)))
+		servers := cluster.ForTest(t, cluster.Options{Program: "ticketd", Nodes: 3, Args: []string{"--max-lease", fleetLease.String()}})
+		require.NoError(t, servers.StartAll())
+		require.NoError(t, servers.AwaitSettled(t.Context()))
+		f := newFleet(t, func() *exec.Cmd {
+			return pagefiles.Command(dir, []string{"TICKET_ADDR=" + strings.Join(servers.Addrs(), ",")}, program)
+		})
+
+		var first, second *exec.Cmd
+		for _, step := range []struct {
+			name   string
+			do     func()
+			within time.Duration
+		}{
+			{"the start in a waiting period", func() { first, second = f.join(), f.join() }, fleetLease + margin},
+			{"a join", func() { f.join() }, margin},
+			{"a SIGTERM", func() { f.terminate(first) }, margin},
+			{"a join while the leader dies", func() {
+				f.join()
+				require.NoError(t, servers.Kill(require.Result[int](t)(servers.Leader(t.Context()))))
+			}, fleetLease + margin},
+			{"a kill", func() { f.kill(second) }, fleetLease + margin},
+			{"an outage", func() {
+				for _, number := range servers.Numbers() {
+					if servers.Running(number) {
+						require.NoError(t, servers.Kill(number))
+					}
+				}
+				f.awaitIdle(fleetLease + margin)
+				require.NoError(t, servers.StartAll())
+			}, fleetLease + margin},
+		} {
+			began := time.Now()
+			step.do()
+			if err := f.settles(step.within); err != nil {
+				return fmt.Errorf("%s: %w", step.name, err)
+			}
+			t.Logf("%s took %.1f s", step.name, time.Since(began).Seconds())
+		}
+		return nil
+	},
+		// The work outlives its lock, one partition is left over, and nobody makes room for a newcomer.
+		edit{partitionsFile, "partitionsKey, work,", "partitionsKey, func(ctx context.Context, l *client.Lock) error { go work(ctx, l); <-ctx.Done(); return nil },"},
+		edit{partitionsFile, "(partitions + workers - 1) / workers", "partitions / workers"},
+		edit{partitionsFile, "\tstop()\n", "\t_ = stop\n"},
+	)
+}

@@ -272,6 +272,34 @@ class SignsOfLife(DoubtCase):
         self.assertFalse(self.world.links[0].is_open)
 
 
+class AShortLease(DoubtCase):
+    def test_leaves_the_search_a_third_before_the_default_stop(self) -> None:
+        for lease in 3, 5, 12, 18:
+            with self.subTest(lease=lease):
+                self.setUp()
+                hold = self.hold(lease=lease)
+                self.lose_requests()
+                self.world.members[A].answer_time = 0.32 * lease
+                for _ in range(100):
+                    self.wait(lease / 100)
+                    self.assertFalse(hold.must_stop())
+
+    def test_pays_little_for_a_stall_of_under_a_third(self) -> None:
+        for lease in 1, 5, 9:
+            with self.subTest(lease=lease):
+                self.setUp()
+                hold, first = self.hold(lease=lease), self.world.links[0]
+                self.queue_up()
+                self.wait(hold.due_at - self.world.time - 0.001)
+                self.world.stalled_until = self.world.time + 0.32 * lease
+                for _ in range(200):
+                    self.wait(lease / 100)
+                    self.assertFalse(hold.must_stop())
+                self.assertTrue(first.is_open)
+                self.assertEqual(len(self.world.sent("X")), 2)
+                self.assertLessEqual(len(self.world.links), 2)
+
+
 class AfterALateAnswer(DoubtCase):
     def test_a_connection_that_once_worked_costs_no_lock_in_a_second_cut(self) -> None:
         for keeps_alive in False, True:

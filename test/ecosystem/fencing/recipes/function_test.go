@@ -241,6 +241,33 @@ func TestTheIdleTimeoutIsLoweredForOneTransaction(t *testing.T) {
 	}, edit{sqlFile, "idle_now = '0' OR", ""}, edit{sqlFile, "idle_now > stall_limit", "true"}, edit{sqlFile, "::text, true)", "::text, false)"})
 }
 
+// keyLimit is how many keys a transaction can fence.
+const keyLimit = 1024
+
+// Subtransactions and advisory locks are what a large transaction would take from all other sessions.
+func TestABatchTakesNoSubtransactionsAndBoundedLocks(t *testing.T) {
+	t.Parallel()
+	s := newPostgreSQL(t, page(t))
+	const claim = "SELECT count(ticket_fence(n::text::bytea, $1)) FROM generate_series($2::int, $3::int) AS n"
+	for token, rows := range []string{"new rows", "existing rows"} {
+		tx := s.begin(t, sql.LevelDefault)
+		for _, from := range []int{1, keyLimit - 1} { // a key that comes again does not count
+			_, err := tx.Exec(claim, token+1, from, keyLimit)
+			require.NoError(t, err)
+		}
+		var writers, locks int
+		require.NoError(t, tx.QueryRow(`SELECT (SELECT count(DISTINCT xmin::text) FROM ticket_fences), count(*)
+			FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()`).Scan(&writers, &locks))
+		if writers != 1 || locks != keyLimit+2 {
+			t.Errorf("%s took %d transaction IDs and %d advisory locks", rows, writers, locks)
+		}
+		require.NoError(t, tx.Commit())
+	}
+	if _, err := s.db.Exec(claim, 3, 1, keyLimit+1); sqlState(err) != "54000" {
+		t.Errorf("one key too many: got %v", err)
+	}
+}
+
 func TestTheProceduresRefuseAutocommit(t *testing.T) {
 	t.Parallel()
 	check := func(newStore func(*testing.T, files) *store) func(*testing.T, files) error {

@@ -124,6 +124,10 @@ func TestOnlyAFormerHolderIsTerminated(t *testing.T) {
 	t.Parallel()
 	writer, reader := call{token: realToken}, call{token: realToken, shared: true}
 	newer := call{token: realToken + 1}
+	var batch []call
+	for i := range keyLimit - 1 {
+		batch = append(batch, call{key: fmt.Sprint(i), token: 1})
+	}
 	for name, c := range map[string]struct {
 		how        stall
 		frozen     []call
@@ -139,6 +143,7 @@ func TestOnlyAFormerHolderIsTerminated(t *testing.T) {
 		"a writer before a reader": {inCopy, []call{writer}, call{token: realToken + 1, shared: true}, true, pg("(shared AND its_shared)", "shared")},
 		"a place of a semaphore":   {inCopy, []call{{token: 1, place: 2}}, call{token: 2, place: 2}, true, nil},
 		"the last key of a set":    {inCopy, []call{{key: "a", token: 1}, {token: 1}}, call{token: 2}, true, nil},
+		"the last key of a batch":  {inCopy, append(batch, call{token: 1}), call{token: 2}, true, nil},
 		"beside a newer lock":      {inCopy, []call{{key: "a", token: 9}, {token: 1}}, call{token: 2}, true, nil},
 		"a lower high half":        {inCopy, []call{{token: 1<<32 - 1}}, call{token: 1 << 32}, true, nil},
 
@@ -195,20 +200,17 @@ func TestAFormerHolderOfAnotherRoleNeedsTheGrant(t *testing.T) {
 	require.NoError(t, s.newRole(t, "pg_signal_backend").try(t, call{token: 2}))
 }
 
-func TestATransactionThatAnnouncesNoTokenIsNotTerminated(t *testing.T) {
+func TestATransactionThatBypassesTheFunctionIsNotTerminated(t *testing.T) {
 	t.Parallel()
 	s := newImpatient(t, page(t))
-	var calls []call
-	for i := range 100 {
-		calls = append(calls, call{key: fmt.Sprint(i), token: 1})
-	}
-	isAlive := s.freeze(t, inCopy, calls...)
-	if n := s.number(t, "SELECT count(*) FROM pg_locks JOIN pg_database d ON d.oid = database WHERE locktype = 'advisory' AND datname = current_database()"); n != 128 {
-		t.Errorf("the transaction has %d advisory locks, want 128", n)
-	}
-	if err := s.try(t, call{key: "99", token: 2}); sqlState(err) != blocked || !isAlive() {
+	require.NoError(t, s.play(t, call{token: 1}))
+	other := s.begin(t, sql.LevelDefault)
+	_, err := other.Exec("DELETE FROM ticket_fences")
+	require.NoError(t, err)
+	if err := s.try(t, call{token: 2}); sqlState(err) != blocked {
 		t.Errorf("got %v", err)
 	}
+	require.NoError(t, other.Commit())
 }
 
 func TestAReaderWaitsForAFellowReadersLongStatement(t *testing.T) {

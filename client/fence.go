@@ -3,8 +3,12 @@ package client
 import (
 	"context"
 	"database/sql"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
+	"strings"
 )
 
 // The SQLSTATE codes that the fence acts on.
@@ -13,7 +17,13 @@ const (
 	serializationFailure = "40001"
 )
 
-// Held is a *Lock, a *Set or a Receipt. That of KeepAs is fenced as a writer's, so fence a shared lock with that of AcquireAs.
+// claimKeys claims all keys in one round trip, and returns the transaction's ID. It takes them in byte order, so two sets
+// cannot deadlock. They are sent in hexadecimal, because drivers share no way to send an array.
+const claimKeys = `SELECT txid_current(), count(ticket_fence(key, $1, $2, $3))
+FROM (SELECT decode(unnest(string_to_array($4, ' ')), 'hex') AS key ORDER BY key) AS keys`
+
+// Held is a *Lock, a *Set, a Receipt, or the result of Covering. The receipt of KeepAs is fenced as a writer's, so fence
+// a shared lock with that of AcquireAs.
 type Held interface{ granted() *grant }
 
 func (l *Lock) granted() *grant {
@@ -44,6 +54,26 @@ func (r Receipt) granted() *grant {
 	return l
 }
 
+// Covering returns what a batch job gives to the fence in place of its lock on a parent key. The fence then also claims
+// the keys of names, with that lock's token. It locks nothing: whoever locks one of the names must share the parent.
+// The database refuses more than 1,024 keys in one transaction.
+//
+// The error is ErrArgument unless parent is exclusive. See docs/FENCING.md#lock-more-than-16-keys.
+func Covering(parent Held, names ...string) (Held, error) {
+	l, err := fenceable(parent)
+	if err != nil {
+		return nil, err
+	}
+	if l.limit != 1 {
+		return nil, invalid("only an exclusive lock can cover other names")
+	}
+	keys, err := sortedKeysUpTo(math.MaxInt, slices.Concat(l.keys, names))
+	if err != nil {
+		return nil, err
+	}
+	return Receipt{Keys: keys, Token: l.token}, nil
+}
+
 // Database is a *sql.DB or a *sql.Conn.
 type Database interface {
 	BeginTx(context.Context, *sql.TxOptions) (*sql.Tx, error)
@@ -66,15 +96,22 @@ func Fence(ctx context.Context, tx *sql.Tx, held Held) error {
 	if tx == nil {
 		return invalid("the fence needs a transaction")
 	}
-	for _, key := range l.keys { // they are in byte order, so two sets cannot deadlock
-		_, err := tx.ExecContext(ctx, "SELECT ticket_fence($1, $2, $3, $4)", []byte(key), int64(l.token), max(int(l.place), 0), l.limit == 0)
-		if sqlState(err) == staleToken {
-			return fmt.Errorf("%w: %w", ErrFencedOff, err)
-		} else if err != nil {
-			return fmt.Errorf("fence %q: %w", key, err)
-		}
+	_, err = claim(ctx, tx, l)
+	return err
+}
+
+func claim(ctx context.Context, tx *sql.Tx, l *grant) (transactionID int64, err error) {
+	keys := make([]string, len(l.keys))
+	for i, key := range l.keys {
+		keys[i] = hex.EncodeToString([]byte(key))
 	}
-	return nil
+	row := tx.QueryRowContext(ctx, claimKeys, int64(l.token), max(int(l.place), 0), l.limit == 0, strings.Join(keys, " "))
+	if err := row.Scan(&transactionID, new(int64)); sqlState(err) == staleToken {
+		return 0, fmt.Errorf("%w: %w", ErrFencedOff, err)
+	} else if err != nil {
+		return 0, fmt.Errorf("fence: %w", err)
+	}
+	return transactionID, nil
 }
 
 // Fenced runs work in a transaction that begins with Fence, and returns nil only if that transaction
@@ -84,27 +121,29 @@ func Fence(ctx context.Context, tx *sql.Tx, held Held) error {
 // A commit that ctx cancels has an unknown outcome. So pass your own context, and not the one that
 // Do cancels when the lock is lost.
 func Fenced(ctx context.Context, db Database, held Held, work func(*sql.Tx) error) error {
-	if _, err := fenceable(held); err != nil {
+	l, err := fenceable(held)
+	if err != nil {
 		return err
 	}
 	for {
-		if err := commitFenced(ctx, db, held, work); sqlState(err) != serializationFailure {
+		if err := commitFenced(ctx, db, l, work); sqlState(err) != serializationFailure {
 			return err
 		}
 	}
 }
 
-func commitFenced(ctx context.Context, db Database, held Held, work func(*sql.Tx) error) error {
+func commitFenced(ctx context.Context, db Database, l *grant, work func(*sql.Tx) error) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback() // does nothing after the commit
-	if err := Fence(ctx, tx, held); err != nil {
+	began, err := claim(ctx, tx, l)
+	if err != nil {
 		return err
 	}
 	if work != nil {
-		if err := runWithin(ctx, tx, work); err != nil {
+		if err := runWithin(ctx, tx, began, work); err != nil {
 			return err
 		}
 	}
@@ -112,19 +151,15 @@ func commitFenced(ctx context.Context, db Database, held Held, work func(*sql.Tx
 }
 
 // runWithin fails if work has ended or aborted tx, which not every driver's Commit would report.
-func runWithin(ctx context.Context, tx *sql.Tx, work func(*sql.Tx) error) error {
-	const transactionID = "SELECT txid_current()"
-	var before, after int64
-	if err := tx.QueryRowContext(ctx, transactionID).Scan(&before); err != nil {
-		return err
-	}
+func runWithin(ctx context.Context, tx *sql.Tx, began int64, work func(*sql.Tx) error) error {
 	if err := work(tx); err != nil {
 		return err
 	}
-	if err := tx.QueryRowContext(ctx, transactionID).Scan(&after); err != nil {
+	var now int64
+	if err := tx.QueryRowContext(ctx, "SELECT txid_current()").Scan(&now); err != nil {
 		return fmt.Errorf("the fenced transaction is no longer open: %w", err)
 	}
-	if after != before {
+	if now != began {
 		return errors.New("the work has ended the fenced transaction")
 	}
 	return nil

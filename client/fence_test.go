@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"ticketing/client"
@@ -19,10 +20,23 @@ func TestTheFenceRefusesBadArguments(t *testing.T) {
 		if err := client.Fenced(t.Context(), nil, held, nil); !errors.Is(err, client.ErrArgument) {
 			t.Errorf("lock %d: got %v", i, err)
 		}
+		if _, err := client.Covering(held, "a"); !errors.Is(err, client.ErrArgument) {
+			t.Errorf("covering with lock %d: got %v", i, err)
+		}
 	}
 	lock := acquire(t, c, t.Name())
 	defer lock.Release(t.Context())
 	if err := client.Fence(t.Context(), nil, lock); !errors.Is(err, client.ErrArgument) {
 		t.Errorf("without a transaction, got %v", err)
+	}
+	if _, err := client.Covering(lock, ""); !errors.Is(err, client.ErrArgument) {
+		t.Errorf("covering an empty name, got %v", err)
+	}
+}
+
+func TestTheErrorForALargeSetNamesTheRecipe(t *testing.T) {
+	_, err := dial(t, servers()).AcquireSet(t.Context(), strings.Split("abcdefghijklmnopq", ""))
+	if !errors.Is(err, client.ErrArgument) || !strings.Contains(err.Error(), "docs/FENCING.md#lock-more-than-16-keys") {
+		t.Errorf("got %v", err)
 	}
 }

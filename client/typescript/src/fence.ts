@@ -4,11 +4,19 @@ import { types } from "node:util";
 import { FencedOffError } from "./errors.js";
 import type { Held } from "./held.js";
 import { refuseLazyResult } from "./lazy.js";
+import { keysFor } from "./names.js";
 import type { Receipt } from "./receipt.js";
 
 const STALE_TOKEN = "TK001";
 const SERIALIZATION_FAILURE = "40001";
 const NO_TRANSACTION = "25P01";
+
+/** Claims all keys in one round trip, and returns the transaction's ID. It takes them in byte order, so two sets cannot deadlock. */
+const CLAIM = `SELECT txid_current()::text AS id, count(ticket_fence(key, $1, $2, $3))
+FROM (SELECT decode(unnest(string_to_array($4, ' ')), 'hex') AS key ORDER BY key) AS keys`;
+
+/** A lock on a parent key, whose `keys` include those that it stands for. See `covering`. */
+export type Covering = Pick<Held, "keys" | "token" | "place" | "limit">;
 
 /** What the fence needs of a `Client` of node-postgres. */
 export interface PgClient {
@@ -31,6 +39,19 @@ export interface PgPool<Db extends PgPoolClient> {
 }
 
 /**
+ * Returns what a batch job gives to the fence in place of its lock on a parent key. The fence then also claims the keys of `names`, with
+ * that lock's token. It locks nothing: whoever locks one of the names must share the parent. The database refuses more than 1,024 keys
+ * in one transaction. It throws `RangeError` unless `parent` is exclusive. See docs/FENCING.md#lock-more-than-16-keys.
+ */
+export function covering(parent: Held | Receipt, names: string | readonly string[]): Covering {
+  checkHeld(parent);
+  if ((parent.limit ?? 1) !== 1) {
+    throw new RangeError("only an exclusive lock can cover other names");
+  }
+  return { keys: keysFor(parent.keys.concat(names), Infinity), token: parent.token, place: undefined, limit: 1 };
+}
+
+/**
  * Fences the open transaction of `db`, which must not have read anything yet. No other holder gets past the fence until it ends.
  * It rejects with `FencedOffError` if a newer holder has claimed one of the keys, and with `TypeError` in autocommit mode.
  *
@@ -40,7 +61,7 @@ export interface PgPool<Db extends PgPoolClient> {
  * It also takes the receipt of a holder ID. That of `renewAs` does not say whether its lock is shared, and is fenced as a writer's.
  * So fence a read lock with the receipt of `acquireAs`.
  */
-export async function fence(db: PgClient, held: Held | Receipt): Promise<void> {
+export async function fence(db: PgClient, held: Held | Receipt | Covering): Promise<void> {
   checkHeld(held);
   if (isPool(db)) {
     throw new TypeError("fence needs the client that has the transaction, and not a pool: use pool.connect, or fenced");
@@ -54,7 +75,7 @@ export async function fence(db: PgClient, held: Held | Receipt): Promise<void> {
 }
 
 /** Claims the lock's keys, in a transaction that does nothing else. */
-export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held | Receipt): Promise<void>;
+export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held | Receipt | Covering): Promise<void>;
 /**
  * Runs `work` in a fenced transaction on a client of the pool, and returns its result only if that transaction was committed. After a
  * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does,
@@ -62,10 +83,10 @@ export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held | R
  * between two queries, it rejects with the database's error.
  */
 export function fenced<Db extends PgPoolClient, Result>(
-  pool: PgPool<Db>, held: Held | Receipt, work: (db: Db) => Result | PromiseLike<Result>,
+  pool: PgPool<Db>, held: Held | Receipt | Covering, work: (db: Db) => Result | PromiseLike<Result>,
 ): Promise<Result>;
 export async function fenced<Db extends PgPoolClient>(
-  pool: PgPool<Db>, held: Held | Receipt, work: (db: Db) => unknown = ignore,
+  pool: PgPool<Db>, held: Held | Receipt | Covering, work: (db: Db) => unknown = ignore,
 ): Promise<unknown> {
   checkHeld(held);
   if (!isPool(pool)) {
@@ -94,10 +115,9 @@ export async function fenced<Db extends PgPoolClient>(
   }
 }
 
-async function commit<Db extends PgClient>(db: Db, held: Held | Receipt, work: (db: Db) => unknown): Promise<unknown> {
+async function commit<Db extends PgClient>(db: Db, held: Held | Receipt | Covering, work: (db: Db) => unknown): Promise<unknown> {
   await db.query("BEGIN");
-  await claim(db, held);
-  const began = await transactionId(db);
+  const began = await claim(db, held);
   const result = await work(db);
   refuseLazyResult(result, "commit");
   if ((await transactionId(db)) !== began) {
@@ -109,14 +129,22 @@ async function commit<Db extends PgClient>(db: Db, held: Held | Receipt, work: (
   return result;
 }
 
-async function claim(db: PgClient, held: Held | Receipt): Promise<void> {
-  for (const key of held.keys) { // they are in byte order, so two sets cannot deadlock
-    try {
-      await db.query("SELECT ticket_fence($1, $2, $3, $4)", [Buffer.from(key), held.token, held.place ?? 0, held.limit === Infinity]);
-    } catch (error) {
-      throw sqlState(error) === STALE_TOKEN ? new FencedOffError(key, held.token, { cause: error }) : error;
-    }
+/** Returns the transaction's ID. */
+async function claim(db: PgClient, held: Held | Receipt | Covering): Promise<string> {
+  const keys = held.keys.map((key) => Buffer.from(key).toString("hex")).join(" ");
+  try {
+    const { rows } = await db.query(CLAIM, [held.token, held.place ?? 0, held.limit === Infinity, keys]);
+    return (rows[0] as { id: string }).id;
+  } catch (error) {
+    throw sqlState(error) === STALE_TOKEN ? new FencedOffError(refusedKey(error as Error), held.token, { cause: error }) : error;
   }
+}
+
+/** The function's message ends with the key, which has octal escapes. */
+function refusedKey({ message }: Error): string {
+  const escaped = message.slice(message.indexOf('"') + 1, -1);
+  const bytes = escaped.replace(/\\(\\|\d{3})/g, (_, code: string) => (code === "\\" ? code : String.fromCharCode(parseInt(code, 8))));
+  return Buffer.from(bytes, "latin1").toString();
 }
 
 /** Fails if the transaction is aborted. */

@@ -19,7 +19,7 @@ export {
   UnavailableError,
   UnsupportedError,
 } from "./errors.js";
-export { fence, fenced, type PgClient, type PgPool, type PgPoolClient } from "./fence.js";
+export { type Covering, covering, fence, fenced, type PgClient, type PgPool, type PgPoolClient } from "./fence.js";
 export type { Handle, Held, Named, Renewable } from "./held.js";
 export type { Logger } from "./log.js";
 export { keyFor } from "./names.js";

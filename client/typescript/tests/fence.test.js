@@ -51,6 +51,13 @@ test("a loss does not hide the lock's own FencedOffError, and that of another lo
   await assert.rejects(failAfterLoss(1n), (error) => error instanceof LockLostError && error.cause instanceof FencedOffError);
 });
 
+test("FencedOffError has the key that the database has refused", async () => {
+  const message = String.raw`stale token 1: a newer holder has claimed the key "\303\244"\\101"`;
+  const db = { query: async (_, values) => values && Promise.reject(Object.assign(new Error(message), { code: "TK001" })) };
+  const key = String.raw`ä"\101`;
+  await assert.rejects(fence(db, { keys: ["a", key], token: 1n }), { name: "FencedOffError", key });
+});
+
 test("fenced rejects with the connection's first error, unless the work has one of its own", async (t) => {
   const { client } = await start(t);
   const [closed, own] = [Object.assign(new Error("terminating connection"), { code: "25P03" }), new Error("the work's own")];

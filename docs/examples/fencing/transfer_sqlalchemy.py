@@ -2,7 +2,7 @@
 
 import logging
 
-from sqlalchemy import BigInteger, func, select, update
+from sqlalchemy import BigInteger, event, select, update
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 from ticketlock import LockLost, lock
 from ticketlock.psycopg import fence
@@ -22,32 +22,46 @@ def slow_work():
     """Stands for whatever takes time, such as a call to another service."""
 
 
+class FencedSession(Session):
+    committed = False
+
+
+@event.listens_for(FencedSession, "after_commit", insert=True)  # the first listener, so no other can fail before it
+def note_commit(session):
+    """Do not ask txid_status() instead: after a crash, PostgreSQL gives a lost transaction's ID to another."""
+    session.committed = not session.in_nested_transaction()
+
+
+def psycopg_connection(session):
+    return session.connection().connection.driver_connection
+
+
+def transaction_id(session):
+    """Fails if the transaction is aborted. A prepared statement would fail behind an older PgBouncer."""
+    return psycopg_connection(session).execute("SELECT txid_current()", prepare=False).fetchone()
+
+
 def fenced(engine, held, work=lambda session: None):
     """Run work in a fenced transaction of a new session, commit, and return its result. It may run more than once."""
-    transaction_id = select(func.txid_current())  # fails if the transaction is aborted
     while True:
         finished = False
+        # Expired objects would be read again after the commit, without the fence.
+        session = FencedSession(engine, expire_on_commit=False)
         try:
-            # Expired objects would be read again after the commit, without the fence.
-            with Session(engine, expire_on_commit=False) as session, session.begin():
-                fence(session.connection().connection.driver_connection, held)
-                began = session.scalar(transaction_id)
+            with session, session.begin():
+                fence(psycopg_connection(session), held)
+                began = transaction_id(session)
                 result = work(session)
-                if session.scalar(transaction_id) != began:
+                if transaction_id(session) != began:
                     raise RuntimeError("the work has ended the fenced transaction")
                 finished = True
                 return result
         except Exception as error:
-            if finished and is_committed(engine, began):  # a caller that got an exception might repeat the work
+            if finished and session.committed:  # a caller that got an exception might repeat the work
                 logging.exception("the fenced work is committed, but something failed afterwards, such as a listener")
                 return result
             if getattr(getattr(error, "orig", error), "sqlstate", None) != "40001":
                 raise
-
-
-def is_committed(engine, transaction_id):
-    with engine.connect() as connection:
-        return connection.scalar(select(func.txid_status(transaction_id))) == "committed"
 
 
 def transfer(engine, source, target, amount):

@@ -53,6 +53,7 @@ from ._errors import (
     WaitingPeriod,
 )
 from ._event import LockEvent
+from ._fence import Covering
 from ._functions import (
     acquire,
     acquire_as,
@@ -85,6 +86,7 @@ __all__ = [
     "AuthFailed",
     "Busy",
     "Client",
+    "Covering",
     "Denied",
     "FencedOff",
     "Holder",

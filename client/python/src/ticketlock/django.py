@@ -7,7 +7,7 @@ The database needs the function ticket_fence, and docs/FENCING.md has the rules.
 lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
 
 The calls also take the Receipt of a holder ID. That of renew_as does not say whether its lock is shared, and is fenced
-as a writer's. So fence a read lock with the receipt of acquire_as.
+as a writer's. So fence a read lock with the receipt of acquire_as. A batch job gives them a ticketlock.Covering.
 
 A lock that ends inside an atomic block is released before the commit. So that raises RuntimeError and rolls the
 transaction back, whether or not you use the fence, unless the database was not used under the lock. The atomic blocks
@@ -25,43 +25,45 @@ from ._fence import (
     STALE_TOKEN,
     TRANSACTION_ID,
     WORK_ENDED_TRANSACTION,
+    Fenceable,
     fence_arguments,
     fenced_off,
     require_finished,
 )
-from ._lock import Lock
 from ._log import logger
-from ._receipt import Receipt
 
 __all__ = ["fence", "fenced"]
 
 Result = TypeVar("Result")
 
 
-def fence(held: Lock | Receipt, *, using: str | None = None) -> None:
+def fence(held: Fenceable, *, using: str | None = None) -> None:
     """Fence the atomic block, which must not have read anything yet. No other holder gets past until it ends.
 
     Raises FencedOff if a newer holder has claimed one of the keys, and RuntimeError in autocommit mode.
     """
-    connection = transaction.get_connection(using)
+    _claim(transaction.get_connection(using), held)
+
+
+def _claim(connection: Any, held: Fenceable) -> object:
+    """Return the transaction's ID."""
     if connection.vendor != "postgresql":
         raise RuntimeError(f"the fence needs PostgreSQL, but the database {connection.alias!r} is {connection.vendor}")
     if connection.get_autocommit():
         raise RuntimeError("the fence does not work in autocommit mode: use transaction.atomic, or fenced")
-    for arguments in fence_arguments(held):
-        try:
-            _ask(connection, FENCE, *arguments)
-        except DatabaseError as error:
-            if _sqlstate(error) == STALE_TOKEN:
-                raise fenced_off(*arguments[:2]) from error
-            raise
+    try:
+        return _ask(connection, FENCE, *fence_arguments(held))
+    except DatabaseError as error:
+        if _sqlstate(error) == STALE_TOKEN:
+            raise fenced_off(held, error.__cause__) from error
+        raise
 
 
 @overload
-def fenced(held: Lock | Receipt, *, using: str | None = None) -> None: ...
+def fenced(held: Fenceable, *, using: str | None = None) -> None: ...
 @overload
-def fenced(held: Lock | Receipt, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
-def fenced(held: Lock | Receipt, work: Callable[[], object] = lambda: None, *, using: str | None = None) -> object:
+def fenced(held: Fenceable, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
+def fenced(held: Fenceable, work: Callable[[], object] = lambda: None, *, using: str | None = None) -> object:
     """Run work in a fenced transaction of its own, and return its result only if that was committed.
 
     After a serialization failure, work runs again. Without work, this only claims the keys. A QuerySet is lazy, so
@@ -84,8 +86,7 @@ def fenced(held: Lock | Receipt, work: Callable[[], object] = lambda: None, *, u
             with transaction.atomic(using, durable=True):  # refuses to run inside another transaction
                 if not in_test_case:
                     transaction.on_commit(note_commit, using)  # the first callback, so no other can fail before it
-                fence(held, using=using)
-                began = _ask(connection, TRANSACTION_ID)
+                began = _claim(connection, held)
                 result = work()
                 require_finished(result)
                 if _ask(connection, TRANSACTION_ID) != began:  # this also fails after set_rollback

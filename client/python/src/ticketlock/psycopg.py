@@ -7,7 +7,7 @@ The database needs the function ticket_fence, and docs/FENCING.md has the rules.
 lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
 
 The calls also take the Receipt of a holder ID. That of renew_as does not say whether its lock is shared, and is fenced
-as a writer's. So fence a read lock with the receipt of acquire_as.
+as a writer's. So fence a read lock with the receipt of acquire_as. A batch job gives them a ticketlock.Covering.
 """
 
 import sys
@@ -24,12 +24,11 @@ from ._fence import (
     STALE_TOKEN,
     TRANSACTION_ID,
     WORK_ENDED_TRANSACTION,
+    Fenceable,
     fence_arguments,
     fenced_off,
     require_finished,
 )
-from ._lock import Lock
-from ._receipt import Receipt
 
 __all__ = ["fence", "fence_async", "fenced", "fenced_async"]
 
@@ -38,40 +37,28 @@ Result = TypeVar("Result")
 _ROLLED_BACK = "the work has raised psycopg.Rollback"
 
 
-def fence(conn: Connection[Any], held: Lock | Receipt) -> None:
+def fence(conn: Connection[Any], held: Fenceable) -> None:
     """Fence conn's transaction, which must not have read anything yet. No other holder gets past until it ends.
 
     Raises FencedOff if a newer holder has claimed one of the keys, and RuntimeError in autocommit mode.
     """
     _require_kind(conn, Connection)
     _require_transaction(conn)
-    for arguments in fence_arguments(held):
-        try:
-            _ask(conn, FENCE, arguments)
-        except Error as error:
-            if error.sqlstate == STALE_TOKEN:
-                raise fenced_off(*arguments[:2]) from error
-            raise
+    _claim(conn, held)
 
 
-async def fence_async(conn: AsyncConnection[Any], held: Lock | Receipt) -> None:
+async def fence_async(conn: AsyncConnection[Any], held: Fenceable) -> None:
     """Like fence, for asyncio."""
     _require_kind(conn, AsyncConnection)
     _require_transaction(conn)
-    for arguments in fence_arguments(held):
-        try:
-            await _ask_async(conn, FENCE, arguments)
-        except Error as error:
-            if error.sqlstate == STALE_TOKEN:
-                raise fenced_off(*arguments[:2]) from error
-            raise
+    await _claim_async(conn, held)
 
 
 @overload
-def fenced(conn: Connection[Any], held: Lock | Receipt) -> None: ...
+def fenced(conn: Connection[Any], held: Fenceable) -> None: ...
 @overload
-def fenced(conn: Connection[Any], held: Lock | Receipt, work: Callable[[], Result]) -> Result: ...
-def fenced(conn: Connection[Any], held: Lock | Receipt, work: Callable[[], object] = lambda: None) -> object:
+def fenced(conn: Connection[Any], held: Fenceable, work: Callable[[], Result]) -> Result: ...
+def fenced(conn: Connection[Any], held: Fenceable, work: Callable[[], object] = lambda: None) -> object:
     """Run work in a fenced transaction of its own, and return its result only if that was committed.
 
     After a serialization failure, work runs again. Without work, this only claims the keys.
@@ -83,8 +70,7 @@ def fenced(conn: Connection[Any], held: Lock | Receipt, work: Callable[[], objec
     while True:
         try:
             with conn.transaction():
-                fence(conn, held)
-                began = _ask(conn, TRANSACTION_ID)
+                began = _claim(conn, held)
                 result = work()
                 require_finished(result)
                 if _ask(conn, TRANSACTION_ID) != began:
@@ -97,13 +83,13 @@ def fenced(conn: Connection[Any], held: Lock | Receipt, work: Callable[[], objec
 
 
 @overload
-async def fenced_async(conn: AsyncConnection[Any], held: Lock | Receipt) -> None: ...
+async def fenced_async(conn: AsyncConnection[Any], held: Fenceable) -> None: ...
 @overload
 async def fenced_async(
-    conn: AsyncConnection[Any], held: Lock | Receipt, work: Callable[[], Awaitable[Result]]
+    conn: AsyncConnection[Any], held: Fenceable, work: Callable[[], Awaitable[Result]]
 ) -> Result: ...
 async def fenced_async(
-    conn: AsyncConnection[Any], held: Lock | Receipt, work: Callable[[], Awaitable[object]] | None = None
+    conn: AsyncConnection[Any], held: Fenceable, work: Callable[[], Awaitable[object]] | None = None
 ) -> object:
     """Like fenced, for asyncio.
 
@@ -116,8 +102,7 @@ async def fenced_async(
     while True:
         try:
             async with conn.transaction():
-                await fence_async(conn, held)
-                began = await _ask_async(conn, TRANSACTION_ID)
+                began = await _claim_async(conn, held)
                 result = None if work is None else await work()
                 require_finished(result)
                 if await _ask_async(conn, TRANSACTION_ID) != began:
@@ -151,13 +136,35 @@ def _require_no_transaction(conn: Connection[Any] | AsyncConnection[Any]) -> Non
         raise RuntimeError("the fence must come first, but a transaction is already open")
 
 
+def _claim(conn: Connection[Any], held: Fenceable) -> object:
+    """Return the transaction's ID."""
+    try:
+        return _ask(conn, FENCE, fence_arguments(held))
+    except Error as error:
+        if error.sqlstate == STALE_TOKEN:
+            raise fenced_off(held, error) from error
+        raise
+
+
+async def _claim_async(conn: AsyncConnection[Any], held: Fenceable) -> object:
+    try:
+        return await _ask_async(conn, FENCE, fence_arguments(held))
+    except Error as error:
+        if error.sqlstate == STALE_TOKEN:
+            raise fenced_off(held, error) from error
+        raise
+
+
 def _ask(conn: Connection[Any], query: str, arguments: tuple[object, ...] = ()) -> object:
-    """Ignore the application's cursor and row factories, and wait for the answer even in pipeline mode."""
+    """Ignore the application's cursor and row factories, and wait for the answer even in pipeline mode.
+
+    psycopg would prepare a statement at its sixth use, which fails behind a pooler that keeps no prepared statements.
+    """
     with Cursor(conn, row_factory=tuple_row) as cursor:
-        return cursor.execute(query, arguments).fetchone()
+        return cursor.execute(query, arguments, prepare=False).fetchall()[0][0]
 
 
 async def _ask_async(conn: AsyncConnection[Any], query: str, arguments: tuple[object, ...] = ()) -> object:
     async with AsyncCursor(conn, row_factory=tuple_row) as cursor:
-        await cursor.execute(query, arguments)
-        return await cursor.fetchone()
+        await cursor.execute(query, arguments, prepare=False)
+        return (await cursor.fetchall())[0][0]

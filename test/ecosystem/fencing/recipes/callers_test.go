@@ -90,6 +90,30 @@ func TestASerializationFailureDoesNotEndTheJob(t *testing.T) {
 	}, func(r recipe) []edit { return []edit{r.noRetry} })
 }
 
+// psycopg prepares a statement at its sixth use, and a pooler may then give it a session that lacks the statement.
+func TestPythonsFencesPrepareNoStatement(t *testing.T) {
+	t.Parallel()
+	for _, r := range withFunction {
+		if r.noOrder.File != pythonPackage+"_fence.py" {
+			continue
+		}
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			b := r.setUp(t, page(t))
+			b.exec(t, `CREATE FUNCTION none_prepared() RETURNS boolean LANGUAGE sql
+				AS $$ SELECT count(*) = 0 FROM pg_prepared_statements WHERE statement LIKE '%txid_current%' $$;
+				ALTER TABLE accounts ADD CHECK (none_prepared())`)
+			h := b.startHolder(t, longLease)
+			for range 3 {
+				h.read(payment{"alice", "bob", 10})
+				if !h.write() {
+					t.Error("the transfer was not committed")
+				}
+			}
+		})
+	}
+}
+
 // A recipe that writes two balances would create money if both were the same account's.
 func TestATransferToTheSameAccountCreatesNoMoney(t *testing.T) {
 	forEachCaller(t, func(t *testing.T, b bench) error {

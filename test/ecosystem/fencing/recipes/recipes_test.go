@@ -55,14 +55,21 @@ func inPython(name, driver, file, claim string, newStore func(*testing.T, files)
 		fenceOff: functionOff, constantToken: functionConst,
 		noClaim:    edit{file, claim + "  #", "#"},
 		noRetry:    noRetry,
-		noOrder:    edit{shared, "in held.keys", "in held.keys[::-1]"},
-		onlyOneKey: edit{shared, "in held.keys", "in held.keys[:1]"},
-		keyAsText:  edit{shared, "(key, held.token", "(key.decode(), held.token"},
+		noOrder:    reversed(shared),
+		onlyOneKey: firstOnly(shared),
+		keyAsText:  asText(shared),
 	}
 }
 
 // withoutRetry makes a file miss serialization failures.
 func withoutRetry(file string) edit { return edit{file, `"40001"`, `"none"`} }
+
+// These edit the statement with which a package claims its keys.
+func reversed(file string) edit  { return edit{file, "ORDER BY key", "ORDER BY key DESC"} }
+func firstOnly(file string) edit { return edit{file, "ORDER BY key", "ORDER BY key LIMIT 1"} }
+func asText(file string) edit {
+	return edit{file, "ticket_fence(key,", "ticket_fence(convert_from(key, 'UTF8')::bytea,"}
+}
 
 // withFunction are the recipes that call PostgreSQL's function.
 var withFunction = []recipe{
@@ -78,9 +85,9 @@ var goRecipe = recipe{
 	fenceOff: functionOff, constantToken: functionConst,
 	noClaim:    edit{"transfer.go", "client.Fenced(ctx, db, set, nil)", "error(nil)"},
 	noRetry:    withoutRetry(goFence),
-	noOrder:    edit{goFence, "range l.keys", "range []string{l.keys[1], l.keys[0]}"},
-	onlyOneKey: edit{goFence, "range l.keys", "range l.keys[:1]"},
-	keyAsText:  edit{goFence, "[]byte(key)", "key"},
+	noOrder:    reversed(goFence),
+	onlyOneKey: firstOnly(goFence),
+	keyAsText:  asText(goFence),
 }
 
 var nodeRecipe = recipe{
@@ -88,9 +95,9 @@ var nodeRecipe = recipe{
 	fenceOff: functionOff, constantToken: functionConst,
 	noClaim:    edit{"transfer.mjs", "await fenced(pool, held); //", "//"},
 	noRetry:    withoutRetry(nodeFence),
-	noOrder:    edit{nodeFence, "of held.keys", "of held.keys.toReversed()"},
-	onlyOneKey: edit{nodeFence, "of held.keys", "of held.keys.slice(0, 1)"},
-	keyAsText:  edit{nodeFence, "Buffer.from(key)", "key"},
+	noOrder:    reversed(nodeFence),
+	onlyOneKey: firstOnly(nodeFence),
+	keyAsText:  asText(nodeFence),
 }
 
 var prismaRecipe = recipe{

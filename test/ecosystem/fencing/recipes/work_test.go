@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/proto"
 	"ticketing/test/kit/require"
 )
 
@@ -31,6 +32,7 @@ import (
 // A driver with takesJobs also gets "take" and "receipts". With a take, another holder takes the first name. With receipts,
 // the driver acquires with a holder ID, enters again, and renews by the ID. That gives it the receipts "first", "again" and
 // "renewed". It runs the case with each that is listed, until one fails, and then releases by the ID.
+// With "covering", it gives the fence the lock or each receipt together with those names.
 type helper struct {
 	name     string
 	newStore func(*testing.T, files) *store
@@ -49,7 +51,7 @@ const (
 	takesOptions
 	joins     // it has a "fence" too
 	callsBack // the work can register a callback for after the commit, and the step "callback()" registers one that fails
-	takesJobs // pools, and the receipts of holder IDs
+	takesJobs // pools, the receipts of holder IDs, and covering
 )
 
 const (
@@ -111,6 +113,10 @@ type workCase struct {
 	stored  int64  // the sum of what first and second have left
 	says    string // a regular expression for the error
 	claims  string // the rows of ticket_fences, if they matter
+	// atOnce is the number of keys that one statement must have claimed.
+	atOnce int64
+	// disconnects is for a case after which not every driver connects again.
+	disconnects bool
 }
 
 var workCases = []workCase{
@@ -149,11 +155,43 @@ var workCases = []workCase{
 	{name: "the receipt of a set with a limit", needs: takesJobs, keys: `{"names":["a","b"],"limit":2,"receipts":["first"]}`, steps: []string{first}, outcome: failed, says: "with a limit"},
 	{name: "a job's earlier token after its later one", needs: takesJobs, keys: `{"names":["a"],"receipts":["again","first"]}`, steps: []string{first}, outcome: refused, stored: 1},
 	{name: "joining with a job's earlier token", needs: takesJobs | joins, keys: `{"names":["a"],"call":"fence","receipts":["renewed","first"]}`, steps: []string{first}, outcome: refused, stored: 1},
+	{name: "a set in one statement", needs: takesJobs, outcome: committed, atOnce: 2},
+	{name: "a batch in one statement", needs: takesJobs, keys: batchOf(500), outcome: committed, atOnce: 501},
+	{name: "too large a batch", needs: takesJobs, keys: batchOf(keyLimit), steps: []string{first}, outcome: failed, says: "at most 1024 keys"},
+	{name: "a batch's names", needs: takesJobs, keys: `{"names":["p"],"covering":["z","a b","z"]}`, outcome: committed, claims: keyFor("a b") + " 0 writer, p 0 writer, z 0 writer"},
+	{name: "a batch with a receipt", needs: takesJobs, keys: `{"names":["p"],"covering":["a"],"receipts":["first","renewed"]}`, outcome: committed, claims: "a 0 writer, p 0 writer"},
+	{name: "a batch with a stale token", needs: takesJobs, keys: `{"names":["p"],"covering":["a","account/bob"]}`, rival: claimBob, steps: []string{first}, outcome: refused},
+	{name: "a batch under a read lock", needs: takesJobs, keys: `{"names":["p"],"shared":true,"covering":["a"]}`, outcome: failed, says: "only an exclusive lock"},
+	{name: "a batch under a semaphore", needs: takesJobs, keys: `{"names":["p"],"limit":2,"covering":["a"]}`, outcome: failed, says: "only an exclusive lock"},
 	{name: "joining", needs: joins, keys: joining, steps: []string{first}, outcome: committed, stored: 1, claims: "account/bob 0 writer"},
 	{name: "joining with a stale token", needs: joins, keys: joining, rival: claimBob, steps: []string{first}, outcome: refused},
 	{name: "autocommit", needs: joins | untyped, keys: `{"names":["a"],"call":"autocommit"}`, steps: []string{first}, outcome: failed, says: "autocommit mode"},
-	// Not every driver connects again, so this case comes last.
-	{name: "a caught loss of the connection", needs: onPostgreSQL, steps: []string{first, "try SELECT pg_terminate_backend(pg_backend_pid())"}, outcome: failed},
+	{name: "a caught loss of the connection", needs: onPostgreSQL, steps: []string{first, "try SELECT pg_terminate_backend(pg_backend_pid())"}, outcome: failed, disconnects: true},
+	{name: "a crash at the commit", needs: onPostgreSQL, rival: crashAtTheCommit, steps: []string{first}, outcome: failed, says: "terminating connection|closed the connection"},
+}
+
+func batchOf(count int) string {
+	names := make([]string, count)
+	for i := range names {
+		names[i] = fmt.Sprintf(`"item/%d"`, i)
+	}
+	return `{"names":["items"],"covering":[` + strings.Join(names, ",") + "]}"
+}
+
+func keyFor(name string) string {
+	key, _ := proto.KeyFor(name)
+	return key
+}
+
+// crashAtTheCommit ends the session in place of the commit. A crash also gives the transaction's ID to another,
+// so a new session that asks about it hears "committed". It stays that way, so its case comes last.
+func crashAtTheCommit(t *testing.T, s *store) func() {
+	s.exec(t, `CREATE FUNCTION crash() RETURNS trigger LANGUAGE plpgsql
+			AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60); END';
+		CREATE CONSTRAINT TRIGGER crash AFTER INSERT ON done INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION crash();
+		CREATE FUNCTION txid_status(bigint) RETURNS text LANGUAGE sql AS $$ SELECT 'committed' $$;
+		ALTER DATABASE `+s.name+` SET search_path = public, pg_catalog`)
+	return func() {}
 }
 
 func claimBob(t *testing.T, s *store) func() {
@@ -189,9 +227,16 @@ func TestSuccessMeansThatTheFencedTransactionWasCommitted(t *testing.T) {
 			f := page(t)
 			s, dir := h.newStore(t, f), f.save(t)
 			s.exec(t, "CREATE TABLE done (n int PRIMARY KEY)")
-			worker := startHolder(t, dir, append(s.env, startLocks(t)), h.driver(t, f, dir)...)
+			if h.traits&onPostgreSQL != 0 {
+				s.exec(t, "ALTER TABLE ticket_fences ADD claimed_at timestamptz DEFAULT statement_timestamp()")
+			}
+			driver := h.driver(t, f, dir)
+			worker := startHolder(t, dir, append(s.env, startLocks(t)), driver...)
 			for _, c := range workCases {
 				c.try(t, h, s, worker)
+				if c.disconnects && h.traits&c.needs == c.needs {
+					worker = startHolder(t, dir, append(s.env, startLocks(t)), driver...)
+				}
 			}
 		})
 	}
@@ -239,6 +284,11 @@ func (c workCase) try(t *testing.T, h helper, s *store, worker *holder) {
 		t.Errorf("%s; want %d and %s %s", report, c.stored, c.outcome, c.says)
 	} else {
 		t.Log(report)
+	}
+	if c.atOnce > 0 {
+		if n := s.number(t, "SELECT count(*) FROM ticket_fences GROUP BY claimed_at ORDER BY 1 LIMIT 1"); n != c.atOnce {
+			t.Errorf("%s: a statement has claimed %d keys, want %d", c.name, n, c.atOnce)
+		}
 	}
 	if c.claims != "" {
 		const rows = `SELECT coalesce(string_agg(concat_ws(' ', convert_from(key, 'UTF8'), place,

@@ -24,7 +24,7 @@ final class Work {
     private static final Duration JOB_LEASE = Duration.ofMinutes(10);
 
     /** What a case with a pool or a holder ID has in place of its keys. A number that it lacks is 0. */
-    private record Wish(List<String> names, int take, int limit, boolean shared, List<String> receipts) {
+    private record Wish(List<String> names, int take, int limit, boolean shared, List<String> receipts, List<String> covering) {
     }
 
     public static void main(String[] arguments) throws InterruptedException, SQLException {
@@ -69,7 +69,8 @@ final class Work {
                 return runWithReceipts(client, request.lease(JOB_LEASE), wish, database, work);
             }
             try (Held held = request.acquire()) {
-                return Fence.fenced(database, held, work);
+                return wish.covering() == null ? Fence.fenced(database, held, work)
+                        : Fence.fenced(database, Fence.covering(held, wish.covering()), work);
             }
         }
     }
@@ -83,7 +84,8 @@ final class Work {
             receipts.put("renewed", client.renewAs("job", wish.names(), JOB_LEASE));
             String outcome = null;
             for (String name : wish.receipts()) {
-                outcome = Fence.fenced(database, receipts.get(name), work);
+                outcome = wish.covering() == null ? Fence.fenced(database, receipts.get(name), work)
+                        : Fence.fenced(database, Fence.covering(receipts.get(name), wish.covering()), work);
             }
             return outcome;
         } finally {

@@ -58,6 +58,7 @@ type wish struct {
 	Limit    int
 	Take     int
 	Receipts []string
+	Covering []string
 	Call     string
 }
 
@@ -92,10 +93,19 @@ func runCase(ctx context.Context, locks *client.Client, db *sql.DB, keys string,
 	held, err := locks.AcquireSet(ctx, w.Names, w.options()...)
 	check(err)
 	defer held.Release(ctx)
+	return w.run(ctx, db, held, work)
+}
+
+func (w wish) run(ctx context.Context, db *sql.DB, held client.Held, work func(*sql.Tx) error) (err error) {
+	if w.Covering != nil {
+		if held, err = client.Covering(held, w.Covering...); err != nil {
+			return err
+		}
+	}
 	if w.Call == "" {
 		return client.Fenced(ctx, db, held, work)
 	}
-	return join(ctx, db, held.Lock, work)
+	return join(ctx, db, held, work)
 }
 
 // runAsJob runs the case with each receipt that w lists.
@@ -114,12 +124,7 @@ func runAsJob(ctx context.Context, locks *client.Client, db *sql.DB, w wish, wor
 	receipts["renewed"], err = locks.KeepAs(ctx, holderID, w.Names, jobLease)
 	check(err)
 	for _, name := range w.Receipts {
-		if w.Call == "" {
-			err = client.Fenced(ctx, db, receipts[name], work)
-		} else {
-			err = join(ctx, db, receipts[name], work)
-		}
-		if err != nil {
+		if err := w.run(ctx, db, receipts[name], work); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,7 @@
 // Runs the package's fence, or with the argument "prisma" that of the recipe for Prisma, as work_test.go describes.
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, fence } from "ticketlock";
+import { Client, covering, fence } from "ticketlock";
 import { database, describe, usesPrisma } from "./database.mjs";
 
 const { fenced } = await import(usesPrisma ? "./transfer_prisma.mjs" : "ticketlock");
@@ -53,8 +53,9 @@ function runCase(wish, steps) {
   if (typeof wish === "string") {
     return fenced(database, wish, (db) => work(db, steps));
   }
-  const { names = wish, call, receipts, ...options } = Array.isArray(wish) ? {} : wish;
-  const run = (held) => (call ? join(held, steps, call === "fence") : fenced(database, held, (db) => work(db, steps)));
+  const { names = wish, call, receipts, covering: covered, ...options } = Array.isArray(wish) ? {} : wish;
+  const runWith = (held) => (call ? join(held, steps, call === "fence") : fenced(database, held, (db) => work(db, steps)));
+  const run = (held) => runWith(covered ? covering(held, covered) : held);
   const hold = () => (receipts ? withReceipts(names, options, receipts, run) : locks.withLock(names, options, run));
   if (options.take) {
     return locks.withLock(names[0], hold);

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any, NoReturn
 
-from ticketlock import acquire_as, lock, release_as, renew_as
+from ticketlock import Covering, acquire_as, lock, release_as, renew_as
 
 import holder
 
@@ -100,7 +100,7 @@ def work(database: Any, steps: list[str], attempts: list[None]) -> None:
             database.execute(step)
 
 
-def take_locks(locks: ExitStack, names: list[str], options: dict[str, Any]) -> list[object]:
+def take_locks(locks: ExitStack, names: list[str], options: dict[str, Any]) -> list[Any]:
     """Return the lock or the receipts with which to run a case."""
     wanted = options.pop("receipts", None)
     if "take" in options:
@@ -122,10 +122,11 @@ def serve(run_case: Callable[[Any, str | None, list[str]], object], takes_keys: 
         wish = json.loads(keys)
         options = wish if isinstance(wish, dict) else {"names": wish}
         names, call = options.pop("names"), options.pop("call", None)
+        covering = options.pop("covering", None)
         try:
             with ExitStack() as locks:
                 for held in [wish] if takes_keys or isinstance(wish, str) else take_locks(locks, names, options):
-                    run_case(held, call, steps)
+                    run_case(Covering(held, *covering) if covering else held, call, steps)
             print("committed", flush=True)
         except Exception as error:
             print("refused" if holder.is_refusal(error) else f"failed {error!r}", flush=True)

@@ -1,11 +1,15 @@
 package ticketlock;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Collection;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /**
  * Makes PostgreSQL refuse a holder whose lock has passed to somebody else. The database needs the function {@code ticket_fence}, and
@@ -18,6 +22,10 @@ import java.util.Objects;
 public final class Fence {
     private static final String STALE_TOKEN = "TK001";
     private static final String SERIALIZATION_FAILURE = "40001";
+    /** Claims all keys in one round trip, and returns the transaction's ID. It takes them in byte order, so two sets cannot deadlock. */
+    private static final String CLAIM = """
+            SELECT txid_current(), count(ticket_fence(key, ?, ?, ?))
+            FROM (SELECT decode(unnest(string_to_array(?, ' ')), 'hex') AS key ORDER BY key) AS keys""";
 
     /** The reads and writes of one transaction. It must neither commit nor roll back. */
     @FunctionalInterface
@@ -37,7 +45,36 @@ public final class Fence {
         }
     }
 
+    /** A lock on a parent key, with the names that it stands for. See {@link Fence#covering(Held, Collection)}. */
+    public static final class Covering {
+        private final Grant grant;
+
+        private Covering(Grant parent, Collection<String> names) {
+            if (parent.limit() != 1) {
+                throw new IllegalArgumentException("only an exclusive lock can cover other names, and not the " + parent.source());
+            }
+            List<String> keys = Stream.concat(parent.keys().stream(), names.stream().map(Client::keyFor)).toList();
+            grant = new Grant(keys, parent.token(), 0, 1, parent.source());
+        }
+    }
+
     private Fence() {
+    }
+
+    /**
+     * Returns what a batch job gives to the fence in place of its lock on a parent key. The fence then also claims the keys of the names,
+     * with that lock's token. It locks nothing: whoever locks one of the names must share the parent. The database refuses more than
+     * 1,024 keys in one transaction. See docs/FENCING.md#lock-more-than-16-keys.
+     *
+     * @throws IllegalArgumentException unless the parent is exclusive
+     */
+    public static Covering covering(Held parent, Collection<String> names) {
+        return new Covering(Grant.of(parent), names);
+    }
+
+    /** Is like {@link #covering(Held, Collection)}, for a receipt. */
+    public static Covering covering(Receipt parent, Collection<String> names) {
+        return new Covering(Grant.of(parent), names);
     }
 
     /**
@@ -59,20 +96,27 @@ public final class Fence {
         claim(connection, Grant.of(receipt));
     }
 
-    private static void claim(Connection connection, Grant grant) throws SQLException {
+    /** Is like {@link #fence(Connection, Held)}, for a batch job. */
+    public static void fence(Connection connection, Covering covering) throws SQLException {
+        claim(connection, covering.grant);
+    }
+
+    /** Returns the transaction's ID. */
+    private static long claim(Connection connection, Grant grant) throws SQLException {
         if (grant.limit() > 1 && grant.keys().size() > 1) {
             throw new IllegalArgumentException("the fence does not cover several names with a limit, as in the " + grant.source());
         }
         if (connection.getAutoCommit()) {
             throw new IllegalStateException("the fence does not work in autocommit mode: begin a transaction, or use Fence.fenced");
         }
-        try (var claim = connection.prepareStatement("SELECT ticket_fence(?, ?, ?, ?)")) {
-            for (String key : grant.keys()) { // they are in byte order, so two sets cannot deadlock
-                claim.setBytes(1, key.getBytes(UTF_8));
-                claim.setLong(2, grant.token());
-                claim.setInt(3, Math.max(grant.place(), 0));
-                claim.setBoolean(4, grant.limit() == 0);
-                claim.execute();
+        try (var claim = connection.prepareStatement(CLAIM)) {
+            claim.setLong(1, grant.token());
+            claim.setInt(2, Math.max(grant.place(), 0));
+            claim.setBoolean(3, grant.limit() == 0);
+            claim.setString(4, grant.keys().stream().map(key -> HexFormat.of().formatHex(key.getBytes(UTF_8))).collect(joining(" ")));
+            try (var row = claim.executeQuery()) {
+                row.next();
+                return row.getLong(1);
             }
         } catch (SQLException e) {
             if (STALE_TOKEN.equals(e.getSQLState())) {
@@ -92,6 +136,11 @@ public final class Fence {
         fenced(connection, receipt, () -> null);
     }
 
+    /** Is like {@link #fenced(Connection, Held)}, for a batch job. */
+    public static void fenced(Connection connection, Covering covering) throws SQLException {
+        fenced(connection, covering, () -> null);
+    }
+
     /**
      * Runs the work in a fenced transaction of its own, and returns its result only if that transaction was committed. After a
      * serialization failure it runs the work again. The connection must be in autocommit mode, and is so again afterwards.
@@ -106,6 +155,11 @@ public final class Fence {
     /** Is like {@link #fenced(Connection, Held, Work)}, for a receipt. See {@link #fence(Connection, Receipt)}. */
     public static <T> T fenced(Connection connection, Receipt receipt, Work<T> work) throws SQLException {
         return inOwnTransaction(connection, Grant.of(receipt), work);
+    }
+
+    /** Is like {@link #fenced(Connection, Held, Work)}, for a batch job. */
+    public static <T> T fenced(Connection connection, Covering covering, Work<T> work) throws SQLException {
+        return inOwnTransaction(connection, covering.grant, work);
     }
 
     private static <T> T inOwnTransaction(Connection connection, Grant grant, Work<T> work) throws SQLException {
@@ -138,8 +192,7 @@ public final class Fence {
     private static <T> T commit(Connection connection, Grant grant, Work<T> work) throws SQLException {
         while (true) {
             try {
-                claim(connection, grant);
-                long began = transactionId(connection);
+                long began = claim(connection, grant);
                 T result = work.run();
                 if (transactionId(connection) != began) {
                     throw new IllegalStateException("the work has ended the fenced transaction");

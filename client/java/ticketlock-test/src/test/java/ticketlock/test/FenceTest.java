@@ -14,6 +14,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -51,7 +52,11 @@ class FenceTest {
             throw new SQLException("the connection is broken", "08006");
         }
         switch (method.getName()) {
-            case "setBytes" -> arguments.add(new String((byte[]) values[1], UTF_8));
+            case "setString" -> {
+                for (String key : ((String) values[1]).split(" ")) {
+                    arguments.add(new String(HexFormat.of().parseHex(key), UTF_8));
+                }
+            }
             case "setLong", "setInt", "setBoolean" -> arguments.add(values[1]);
             case "setAutoCommit" -> autoCommit = (Boolean) values[0];
             case "commit", "rollback" -> {
@@ -65,7 +70,7 @@ class FenceTest {
             case "prepareStatement" -> fake(PreparedStatement.class);
             case "executeQuery" -> fake(ResultSet.class);
             case "getLong" -> (long) endings.size();
-            case "execute", "next" -> true;
+            case "next" -> true;
             default -> null;
         };
     }
@@ -81,10 +86,10 @@ class FenceTest {
     void itClaimsEachKeyWithItsPlaceAndMode() throws Exception {
         try (Held set = client.lock("z", "a b").acquire(); Held reader = client.lock("r").shared().acquire();
                 Held first = client.lock("s").limit(2).acquire(); Held second = client.lock("s").limit(2).acquire()) {
-            assertEquals(List.of(Client.keyFor("a b"), set.token(), 0, false, "z", set.token(), 0, false), argumentsFor(set));
-            assertEquals(List.of("r", reader.token(), 0, true), argumentsFor(reader));
-            assertEquals(List.of("s", first.token(), 0, false), argumentsFor(first));
-            assertEquals(List.of("s", second.token(), 1, false), argumentsFor(second));
+            assertEquals(List.of(set.token(), 0, false, Client.keyFor("a b"), "z"), argumentsFor(set));
+            assertEquals(List.of(reader.token(), 0, true, "r"), argumentsFor(reader));
+            assertEquals(List.of(first.token(), 0, false, "s"), argumentsFor(first));
+            assertEquals(List.of(second.token(), 1, false, "s"), argumentsFor(second));
             assertEquals(List.of(), endings);
         }
     }
@@ -105,7 +110,7 @@ class FenceTest {
     void withoutWorkTheClaimIsCommitted() throws Exception {
         try (Held held = client.lock("k").acquire()) {
             Fence.fenced(connection, held);
-            assertEquals(List.of("k", held.token(), 0, false), arguments);
+            assertEquals(List.of(held.token(), 0, false, "k"), arguments);
             assertEquals(List.of("commit"), endings);
         }
     }
@@ -120,7 +125,7 @@ class FenceTest {
                 return "done";
             }));
             assertEquals(List.of("rollback", "commit"), endings);
-            assertEquals(List.of("k", held.token(), 0, false, "k", held.token(), 0, false), arguments);
+            assertEquals(List.of(held.token(), 0, false, "k", held.token(), 0, false, "k"), arguments);
             assertTrue(autoCommit);
         }
     }

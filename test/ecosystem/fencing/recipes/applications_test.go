@@ -46,7 +46,7 @@ func TestWhatIsSpecialToPython(t *testing.T) {
 	t.Parallel()
 	f := page(t)
 	f["bank/migrations/"+sqlFile] = f[sqlFile]
-	f = f.with(t, edit{"bank/migrations/0002_fence.py", `[("bank", "0001_initial")]`, "[]"})
+	f = f.with(t, edit{"bank/migrations/0002_fence.py", `(("bank", "0001_initial"),)`, "()"})
 	f["bank/migrations/__init__.py"], f["bank/models.py"] = "", ""
 	_, err := output(command(f.save(t), newPostgreSQL(t, f).env, "pytest", "-q", "--ds=mysite.settings", "test_package.py"))
 	require.NoError(t, err)

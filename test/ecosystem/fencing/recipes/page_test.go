@@ -3,6 +3,7 @@
 package recipes
 
 import (
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -22,6 +23,7 @@ type files map[string]string
 const (
 	root     = "../../../../"
 	pagePath = root + "docs/FENCING.md"
+	examples = root + "docs/examples/fencing/"
 	sqlFile  = "postgresql.sql"
 
 	// An edit can also name these files of the packages. The test then gets an edited copy of the package.
@@ -36,11 +38,12 @@ func page(t *testing.T) files {
 	found, err := pagefiles.Read(pagePath, "fencing")
 	require.NoError(t, err)
 	found[sqlFile] = fencing.PostgreSQL
-	examples, err := filepath.Glob(root + "docs/examples/fencing/*")
-	require.NoError(t, err)
-	for _, path := range examples {
-		found[filepath.Base(path)] = readFile(t, path)
-	}
+	require.NoError(t, fs.WalkDir(os.DirFS(examples), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			found[name] = readFile(t, examples+name)
+		}
+		return err
+	}))
 	return found
 }
 
@@ -85,7 +88,7 @@ func (f files) save(t *testing.T) (dir string) {
 func TestEveryFileOfThePageIsKnown(t *testing.T) {
 	want := []string{
 		"README.md", "accounts.sql", "bank/migrations/0002_fence.py", "bank/models.py", "bank/test_views.py", "bank/views.py",
-		"column.sql", "crontab", "mariadb.sql", "mysql.sql", sqlFile, "schema.prisma", "test_transfer.py",
+		"batch.py", "column.sql", "crontab", "mariadb.sql", "mysql.sql", sqlFile, "schema.prisma", "test_transfer.py",
 		"transfer", "transfer.go", "transfer.mjs", "transfer.py", "transfer_async.py", "transfer_column.py",
 		"transfer_mysql.py", "transfer_prisma.mjs", "transfer_s3.py", "transfer_sqlalchemy.py",
 	}
@@ -107,7 +110,7 @@ func TestTheWheelHasTheSQLFile(t *testing.T) {
 
 func TestTheExampleInPlainSQL(t *testing.T) {
 	t.Parallel()
-	example := markdown.Texts(readFile(t, pagePath), "sql", "")[0]
+	example := markdown.Texts(readFile(t, examples+"README.md"), "sql", "")[0]
 	s := newPostgreSQL(t, page(t))
 	s.exec(t, example)
 	if got := s.balances(t)["alice"]; got != 110 {

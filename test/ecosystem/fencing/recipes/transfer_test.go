@@ -5,24 +5,31 @@ package recipes
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 )
 
 type payment struct {
-	source, target string
+	source, target string // a batch has several sources, with commas between them
 	amount         int64
 }
 
-// books are the balances that follow from the committed transfers. Their total is always 200.
+// books are the balances that follow from the committed transfers. Their total never changes.
 type books map[string]int64
 
 // finish lets a holder write, and enters the transfer if the holder says that it was committed.
 func (b books) finish(h *holder, p payment) (isCommitted bool) {
 	if isCommitted = h.write(); isCommitted {
-		b[p.source] -= p.amount
-		b[p.target] += p.amount
+		b.enter(p)
 	}
 	return isCommitted
+}
+
+func (b books) enter(p payment) {
+	for source := range strings.SplitSeq(p.source, ",") {
+		b[source] -= p.amount
+		b[p.target] += p.amount
+	}
 }
 
 // overtake stops one holder between its read and its write, until its lease is over and a second

@@ -67,7 +67,22 @@ def load_asyncio():
     return partial(call_function, lambda *arguments: runner.run(module.transfer(conn, *arguments)))
 
 
+def load_batch():
+    module, conn = importlib.import_module("batch"), connect_postgresql()
+    module.slow_work = slow_work
+
+    def pay(source, target, amount):
+        if "," in source:
+            module.collect(conn, source.split(","), target, amount)
+        else:
+            module.transfer(conn, source, target, amount)
+
+    return partial(call_function, pay)
+
+
 def load(recipe):
+    if recipe == "batch":
+        return load_batch()
     if recipe == "django":
         importlib.import_module("mysite.start")
         importlib.import_module("bank.views").slow_work = slow_work

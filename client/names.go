@@ -36,11 +36,13 @@ func sortedKeysUpTo(most int, names []string) (keys []string, err error) {
 		keys = slices.Compact(keys)
 	}
 	if len(keys) < 1 || len(keys) > most {
-		what := "a key set"
+		what, advice := "a key set", ""
 		if most > SetKeysMax {
 			what = "a pool"
+		} else if len(keys) > most {
+			advice = "; for more, see docs/FENCING.md#lock-more-than-16-keys"
 		}
-		return nil, invalid("got %d keys, %s must have 1 to %d", len(keys), what, most)
+		return nil, invalid("got %d keys, %s must have 1 to %d%s", len(keys), what, most, advice)
 	}
 	return keys, nil
 }

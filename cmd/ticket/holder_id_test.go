@@ -120,7 +120,7 @@ func TestBadInputForJobsIsExplainedAndTakesNothing(t *testing.T) {
 		"acquire 'a  b' --all --holder-id job --lease 1h":           "empty key",
 		"acquire " + keys(65) + " --take 1":                         "at most 64",
 		"release " + keys(65) + " --holder-id job":                  "at most 64",
-		"acquire " + keys(17) + " --all --holder-id job --lease 1h": "at most 16",
+		"acquire " + keys(17) + " --all --holder-id job --lease 1h": "at most 16 can be locked together (for more, see docs/FENCING.md#lock-more-than-16-keys)",
 		"release " + keys(17) + " 7":                                "at most 16",
 	} {
 		if _, stderr := wantCode(t, shell(t, s, s.HTTP, "ticket "+line), exit.Usage); !strings.Contains(stderr, message) {

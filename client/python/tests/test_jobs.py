@@ -81,7 +81,7 @@ class Pools(JobCase):
             (2, {"take": 1, "limit": 2}, "cannot be combined"),
             (2, {"take": 2, "shared": True}, "cannot be combined"),
             (65, {"take": 1}, "a pool must have 1 to 64 keys"),
-            (17, {}, "a lock must have 1 to 16 keys"),
+            (17, {}, "a lock must have 1 to 16 keys, not 17; for more, see docs/FENCING.md#lock-more-than-16-keys"),
         ):
             with self.subTest(options):
                 names = self.pool(size)

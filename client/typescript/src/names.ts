@@ -67,7 +67,8 @@ export function keysFor(names: string | readonly string[], most: number = MAX_KE
   keys.sort(hasSurrogates ? (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)) : (a, b) => (a < b ? -1 : 1));
   const distinct = keys.filter((key, i) => i === 0 || key !== keys[i - 1]);
   if (distinct.length === 0 || distinct.length > most) {
-    throw new RangeError(`${most > MAX_KEYS ? "a pool" : "a key set"} must have 1 to ${most} keys, not ${distinct.length}`);
+    const advice = distinct.length > 0 && most === MAX_KEYS ? "; for more, see docs/FENCING.md#lock-more-than-16-keys" : "";
+    throw new RangeError(`${most > MAX_KEYS ? "a pool" : "a key set"} must have 1 to ${most} keys, not ${distinct.length}${advice}`);
   }
   return distinct as [string, ...string[]];
 }

@@ -149,7 +149,7 @@ test("bad arguments are refused, and nothing is sent", async (t) => {
     [2, { take: 1, limit: 2 }, "TypeError", /cannot be combined/],
     [2, { take: 2, shared: true }, "TypeError", /cannot be combined/],
     [65, { take: 1 }, "RangeError", /a pool must have 1 to 64 keys/],
-    [17, {}, "RangeError", /a key set must have 1 to 16 keys/],
+    [17, {}, "RangeError", /a key set must have 1 to 16 keys, not 17; for more, see docs\/FENCING.md#lock-more-than-16-keys/],
     [1, { holderId: "job" }, "TypeError", /unknown option holderId/],
   ]) {
     await assert.rejects(client.withLock(pool(size), options, assert.fail), { name, message }, inspect(options));

@@ -148,7 +148,7 @@ func (rt *route) checkKeyCount(p *params) error {
 	case count > client.PoolKeysMax && mayNameAPool:
 		return badRequest.errorf("%d keys: a pool has at most %d", count, client.PoolKeysMax)
 	case count > client.SetKeysMax && !mayNameAPool:
-		return badRequest.errorf("%d keys: at most %d can be locked together", count, client.SetKeysMax)
+		return badRequest.errorf("%d keys: at most %d can be locked together (for more, see docs/FENCING.md#lock-more-than-16-keys)", count, client.SetKeysMax)
 	case p.take > count:
 		return badRequest.errorf("take %d is more than the %d different keys", p.take, count)
 	}

@@ -54,7 +54,8 @@ def sorted_keys(names: Iterable[str], most: int = wire.MAX_KEYS) -> list[bytes]:
         distinct.add(encode_key(name))
     if not 1 <= len(distinct) <= most:
         what = "a lock" if most == wire.MAX_KEYS else "a pool"
-        raise ValueError(f"{what} must have 1 to {most} keys, not {len(distinct)}")
+        advice = "; for more, see docs/FENCING.md#lock-more-than-16-keys" if distinct and most == wire.MAX_KEYS else ""
+        raise ValueError(f"{what} must have 1 to {most} keys, not {len(distinct)}{advice}")
     return sorted(distinct)
 
 

@@ -21,7 +21,7 @@ type keyList string
 // Validate is called by the parser. It tidies a pool, which often comes from a file, into keys with single spaces.
 func (l *keyList) Validate(parsed *kong.Context) error {
 	if !mayNameAPool(parsed) {
-		return input.WithAdviceForNames(l.check(proto.SetMaxKeys, "can be locked together"), string(*l))
+		return input.WithAdviceForNames(l.check(proto.SetMaxKeys, "can be locked together (for more, see docs/FENCING.md#lock-more-than-16-keys)"), string(*l))
 	}
 	*l = keyList(strings.Join(l.split(), " "))
 	return l.check(proto.PoolMaxKeys, "can be in a pool")

@@ -44,7 +44,8 @@ final class Keys {
             }
         }
         if (count < 1 || count > most) {
-            throw new IllegalArgumentException(what + " must have 1 to " + most + " keys, but has " + count);
+            String advice = count > 0 && most == SET_KEYS_MAX ? "; for more, see docs/FENCING.md#lock-more-than-16-keys" : "";
+            throw new IllegalArgumentException(what + " must have 1 to " + most + " keys, but has " + count + advice);
         }
         return count == all.length ? all : Arrays.copyOf(all, count);
     }

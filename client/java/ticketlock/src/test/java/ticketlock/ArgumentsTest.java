@@ -112,7 +112,7 @@ class ArgumentsTest {
     void aPoolHasItsOwnLimits() {
         try (Client client = Client.builder().build()) {
             List<String> names = IntStream.range(0, 65).mapToObj(String::valueOf).toList();
-            assertRefused("1 to 16", () -> client.lock(names.subList(0, 17)));
+            assertRefused("docs/FENCING.md#lock-more-than-16-keys", () -> client.lock(names.subList(0, 17)));
             assertRefused("1 to 64", () -> client.pool(names));
             assertRefused("1 to 16", () -> client.pool(names.subList(0, 64)).take(17));
             assertRefused("1 to 2", () -> client.lock("a", "b", "a").take(3));

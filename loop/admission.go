@@ -205,6 +205,7 @@ func (f *frontend) review(c *conn) {
 	f.keepAlive(c)
 	f.closeIfRevoked(c)
 	f.closeIfFollowerGone(c)
+	f.closeRevokedTunnel(c) // its handshake may have begun before a reload
 	switch {
 	case c.phase == phaseClosed:
 	case c.inReserve():

@@ -3,7 +3,6 @@ package loop
 import (
 	"time"
 
-	"ticketing/consensus"
 	"ticketing/proto"
 	"ticketing/proto/peer"
 )
@@ -96,7 +95,7 @@ func (f *frontend) closeIfFollowerGone(c *conn) {
 		return
 	}
 	f.driver.calls.addSlice(func() {
-		silence, isMember := f.driver.sequencer.SilenceOf(c.tunnelFrom.node, c.tunnelFrom.store)
+		silence, isMember := f.driver.sequencer.SilenceOf(c.tunnelFrom.Node, c.tunnelFrom.Store)
 		if isMember && time.Duration(silence) < f.limits.FollowerSilence {
 			return
 		}
@@ -107,10 +106,4 @@ func (f *frontend) closeIfFollowerGone(c *conn) {
 		})
 	})
 	f.driver.request()
-}
-
-// tunnelOrigin is the member that has opened a tunnel.
-type tunnelOrigin struct {
-	node  consensus.NodeID
-	store consensus.StoreID
 }

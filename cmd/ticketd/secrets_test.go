@@ -61,8 +61,7 @@ func acceptsSecret(t *testing.T, addr, secret string) bool {
 	return got.Op != 'E'
 }
 
-// A secret is rotated by adding the new one, then removing the old. Open connections stay
-// open.
+// A secret is rotated by adding the new one, then removing the old.
 func TestASecretIsRotated(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "secrets")
@@ -141,27 +140,41 @@ func TestASecretOfAClusterIsRotated(t *testing.T) {
 	}
 	put("old\n")
 	for i := range files {
-		c.must(c.Start(i+1, "--cluster-secret-file", files[i]))
+		c.must(c.Start(i+1, "--cluster-secret-file", files[i], "--release-on-disconnect"))
 	}
 	c.whole()
-	key, _ := c.grant("k")
+	follower, _ := c.followers()
+	h := c.httpCaller(follower)
+	token := h.want(200, "/acquire key=k&lease=1h&wait=1m").Token
+	waiting := h.start("/acquire key=k&lease=1h&wait=1h")
+	c.awaitWaiters(1)
 	for step, text := range []string{"old\nnew\n", "new\nold\n", "new\n"} {
 		put(text)
 		for n := 1; n <= 3; n++ {
 			c.wait("it is reloaded", func() bool { return strings.Count(c.Log(n), "--cluster-secret-file: reloaded") == step+1 })
 		}
 	}
-	for n := 1; n <= 3; n++ { // each must authenticate again
-		c.must(c.Kill(n))
-		c.must(c.Start(n, "--cluster-secret-file", files[n-1]))
-		c.whole()
+	for n := 1; n <= 3; n++ {
+		c.wait("it has authenticated again", func() bool { return strings.Count(c.Log(n), "connected to cluster member") >= 4 })
 	}
-	c.held(key)
+	c.whole()
+	h.want(200, "/release key=k&token="+token)
+	waiting(200)
 	for n := 1; n <= 3; n++ {
 		if strings.Contains(c.Log(n), "authentication failed: wrong cluster secret") {
 			t.Errorf("node %d was without a secret for a while:\n%s", n, c.Log(n))
 		}
 	}
+
+	// The others do without a member that has kept a leaked secret, even if it leads.
+	left := c.leader()
+	for i := range files {
+		if i+1 != left {
+			write(t, files[i], "newer\n")
+		}
+	}
+	c.wait("it is cut off", func() bool { return !c.ready(left) })
+	c.held("k")
 }
 
 // The admin secret is rotated likewise. A wrong one is delayed, counted and logged.

@@ -44,14 +44,14 @@ func (t *Transport) serve(nc net.Conn, arrival uint64) error {
 	}
 	switch {
 	case who.Visitor && secure != nil:
-		return t.serveVisitor(secure)
+		return t.serveVisitor(secure, &who)
 	case who.Visitor:
-		return t.serveVisitor(nc)
+		return t.serveVisitor(nc, &who)
 	case who.Tunnel:
 		t.driver.ServeTunnel(nc, secure, who)
 		return nil
 	}
-	c := &Incoming{t: t, member: t.members[who.Node-1], program: who.Program, remote: nc.RemoteAddr().String(), arrival: arrival}
+	c := &Incoming{t: t, member: t.members[who.Node-1], who: who, remote: nc.RemoteAddr().String(), arrival: arrival}
 	if r := c.member.route.Load(); r != nil {
 		r.signalReconnect()
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"ticketing/consensus"
+	"ticketing/proto/peer"
 )
 
 // member is what this node has for one member number, whether or not anybody has that number.
@@ -134,6 +135,33 @@ func (m *member) closeIncoming(match func(*Incoming) bool) {
 		if c.hello.Node != 0 && !c.rejected && match(c) {
 			c.stream.Close()
 		}
+	}
+}
+
+// Revokes reports whether who has proved a cluster secret that has been removed since. Any goroutine.
+func (t *Transport) Revokes(who *peer.Member) bool {
+	self := t.cfg.Self()
+	return self.Revokes(who)
+}
+
+// CloseRevoked begins to close the connections with members whose secret has been removed. One that has a valid
+// secret by now is connected again at once. Any goroutine.
+func (t *Transport) CloseRevoked() {
+	t.inRound(func() {
+		for _, m := range t.members {
+			t.closeRevokedOf(m)
+		}
+	})
+}
+
+func (t *Transport) closeRevokedOf(m *member) {
+	for _, c := range m.in {
+		if t.Revokes(&c.who) {
+			c.drop()
+		}
+	}
+	if m.out != nil && t.Revokes(&m.out.who) {
+		_ = m.out.writer.Close() // maintainConnection notices, and dials again
 	}
 }
 

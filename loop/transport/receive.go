@@ -24,11 +24,11 @@ type Stream interface {
 // Incoming is a connection that another member has dialled. Whoever reads it calls
 // Opened, Received and Closed.
 type Incoming struct {
-	t       *Transport
-	member  *member
-	program peer.Program
-	remote  string
-	stream  Stream
+	t      *Transport
+	member *member
+	who    peer.Member
+	remote string
+	stream Stream
 	// arrival numbers the connections in the order of their dials. Their handshakes and frames keep no such order.
 	arrival uint64
 
@@ -51,6 +51,7 @@ func (c *Incoming) Opened(s Stream) {
 		c.t.metrics.incoming.Inc()
 		m.in = append(m.in, c)
 		m.closeSurplus()
+		c.t.closeRevokedOf(m) // the handshake may have begun before a reload
 	})
 }
 
@@ -155,11 +156,10 @@ func (c *Incoming) handleHello(body []byte) error {
 		return fmt.Errorf("node %d identified itself as node %d", c.member.id, h.Node)
 	}
 	if c.isOvertaken() {
-		c.rejected = true
-		c.stream.Close()
+		c.drop()
 		return nil
 	}
-	if err := c.t.driver.Sequencer.HandleHello(&h, node.Program(c.program)); err != nil {
+	if err := c.t.driver.Sequencer.HandleHello(&h, node.Program(c.who.Program)); err != nil {
 		if self := c.t.cfg.Self(); errors.Is(err, consensus.ErrAnotherCluster) && len(self.Secrets) > 0 {
 			c.t.handleClaim(peer.Dialler{Node: h.Node, Store: h.Store, To: self.Node}, c.remote)
 		}
@@ -197,6 +197,12 @@ func (c *Incoming) handleMessage(body []byte) error {
 	c.t.timeAnswer(c.member, &m)
 	c.t.driver.Sequencer.Message(c.member.id, &m)
 	return nil
+}
+
+// drop closes c without a verdict, and ignores what it has yet to deliver.
+func (c *Incoming) drop() {
+	c.rejected = true
+	c.stream.Close()
 }
 
 // reject logs why c ends and sends the reason. Closing at once, with bytes unread, would

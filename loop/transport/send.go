@@ -69,6 +69,7 @@ func (t *Transport) connected(m *member, r *route, o *outgoing) {
 	t.metrics.connected.Inc()
 	t.driver.Sequencer.PeerConnected(m.id, node.Dialled{Address: o.address, Fallback: o.address != r.address})
 	t.addHello(m)
+	t.closeRevokedOf(m) // the handshake may have begun before a reload
 }
 
 // disconnected does nothing unless o is the connection in use.

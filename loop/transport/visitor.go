@@ -15,13 +15,13 @@ import (
 
 // serveVisitor answers the questions of Describe and Join until the visitor leaves. The replica
 // remembers nothing between two questions, so a join that is interrupted leaves nothing to clean up.
-func (t *Transport) serveVisitor(conn net.Conn) error {
+func (t *Transport) serveVisitor(conn net.Conn, who *peer.Member) error {
 	audit := joinAudit{log: t.cfg.Audit, by: conn.RemoteAddr().String()}
 	defer audit.abandon()
 	for {
 		_ = conn.SetDeadline(time.Now().Add(visitTimeout))
 		q, err := peer.ReadQuestion(conn)
-		if errors.Is(err, io.EOF) {
+		if errors.Is(err, io.EOF) || t.Revokes(who) {
 			return nil
 		}
 		if err != nil {

@@ -19,7 +19,8 @@ func TestHandshakeIdentifiesBothMembers(t *testing.T) {
 	o := newPipe().handshake(member(1), 2, member(2))
 	wantError(t, "dialler", o.diallerErr, "")
 	wantError(t, "acceptor", o.acceptorErr, "")
-	if o.dialled != (Member{Node: 2, Store: consensus.StoreID{2}}) || o.accepted != (Member{Node: 1, Store: consensus.StoreID{1}}) {
+	if o.dialled != (Member{Node: 2, Store: consensus.StoreID{2}, secret: "one"}) ||
+		o.accepted != (Member{Node: 1, Store: consensus.StoreID{1}, secret: "one"}) {
 		t.Errorf("the dialler has found %v, the acceptor %v", o.dialled, o.accepted)
 	}
 }

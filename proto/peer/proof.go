@@ -29,6 +29,7 @@ type transcript struct {
 	channel  []byte // what binding returned
 	dialler  []byte // its hello as it was sent
 	acceptor []byte
+	theirs   []byte // the secret of the latest proof that was read
 }
 
 // These separate the proofs from other uses of a secret, and TLS from plaintext.
@@ -132,7 +133,9 @@ func unfinished(err error) error { return fmt.Errorf("peer did not finish the ha
 func (t *transcript) check(at step, reason, proof []byte) error {
 	fits := false
 	for _, s := range t.secrets {
-		fits = hmac.Equal(t.mac(s, at, reason), proof) || fits
+		if hmac.Equal(t.mac(s, at, reason), proof) {
+			fits, t.theirs = true, s
+		}
 	}
 	none := hmac.Equal(t.mac(noSecret, at, reason), proof)
 	switch {

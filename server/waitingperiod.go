@@ -57,13 +57,15 @@ func (c *Config) holdBack(doubt storage.Doubt, recovered consensus.Recovered) ti
 	case doubt == storage.NoDoubt, c.NothingHeld, length == 0:
 		return 0
 	case doubt == storage.Copied:
+	case doubt == storage.Overtaken:
+		why = "a server without this store has just used this address"
 	case c.Member != nil && !c.isSoleVoter(recovered): // the others have the record
 		return 0
 	default: // a power cut looks the same, and must not cost a period of days
 		length, why = min(length, GrantAfterDefault), "the store's last record was broken"
 	}
 	c.Log.Warn(why+", so this server grants nothing until old leases must have ended", "grant_after", length,
-		"hint", "if the store has lost nothing, a restart with --grant-after 0 skips this")
+		"hint", "if the store has every lock that is held, a restart with --grant-after 0 skips this")
 	return length
 }
 
@@ -76,7 +78,7 @@ func (s *Server) endDoubt(ctx context.Context) {
 	}
 	select {
 	case <-r.holdBackEnded: // also if both have happened
-		if err := r.store.EndDoubt(); err != nil {
+		if err := r.store.SetDoubt(storage.NoDoubt); err != nil {
 			s.cfg.Log.Error("could not record the end of the waiting period, so the next start waits again", "error", err)
 		}
 	default:

@@ -16,7 +16,7 @@ import (
 // Older releases ignore the file. They leave it as it is, and remove the log file that it names. So a file that
 // is gone proves nothing, and nor does the lack of originFile.
 //
-// Opening the store destroys the evidence. So the doubt is recorded first, and stays until EndDoubt.
+// Opening the store destroys the evidence. So the doubt is recorded first, and stays until SetDoubt ends it.
 
 const (
 	originFile  = "ORIGIN"
@@ -24,7 +24,7 @@ const (
 	originTitle = "ticketd origin, format "
 )
 
-// Doubt is a reason why a valid store may lack writes that it has acknowledged. A higher one is graver.
+// Doubt is a reason why a valid store may lack locks that are held. A higher one is graver.
 type Doubt int
 
 const (
@@ -33,20 +33,22 @@ const (
 	BrokenRecord
 	// Copied: the files are not those that the store has written. It has been moved, or restored from a backup.
 	Copied
+	// Overtaken: another store has served in its place. Only the caller can know that.
+	Overtaken
 )
 
-// Doubt returns the gravest that any Open has found since the last EndDoubt.
+// Doubt returns the gravest of what SetDoubt has last recorded, and what any Open has found since.
 func (s *Store) Doubt() Doubt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.doubt
 }
 
-// EndDoubt records that whatever the store may have forgotten has ended by now. Not after Close.
-func (s *Store) EndDoubt() error {
+// SetDoubt records a doubt, or with NoDoubt that whatever the store may have forgotten has ended by now. Not after Close.
+func (s *Store) SetDoubt(doubt Doubt) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.doubt = NoDoubt
+	s.doubt = doubt
 	return s.writeOrigin()
 }
 

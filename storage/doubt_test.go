@@ -81,7 +81,7 @@ func TestACopyIsDoubtedUntilThatIsEnded(t *testing.T) {
 				}
 			}
 			w := openWatched(t, dir, nil)
-			require.NoError(t, w.EndDoubt())
+			require.NoError(t, w.SetDoubt(NoDoubt))
 			require.NoError(t, w.Close())
 			if got := doubtAtOpen(t, dir); got != NoDoubt {
 				t.Errorf("doubt %d after its end", got)

@@ -111,6 +111,7 @@ func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n net
 		local := len(f.TrustedProxies) == 0 && !slices.Contains(slices.Collect(maps.Values(loopback)), false)
 		cfg.NothingHeld = local && machineMarks().showUnused(cfg.Addresses)
 	}
+	cfg.StoreIsOvertaken = machineMarks().showOvertaken(cfg)
 	if err := cmp.Or(f.checkClear(cfg.Addresses, loopback), f.checkReach(cfg.Addresses, cfg.Credentials, loopback)); err != nil {
 		return err
 	}

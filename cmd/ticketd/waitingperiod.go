@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -21,11 +23,17 @@ import (
 // first start must not. If a server listens only on loopback, every holder is on this machine, and has got its lock from a
 // server on one of the same ports. So each server keeps a mark fresh for each of its ports, and one that finds no fresh
 // mark knows that nothing is held. A reboot may remove the marks, since it ends the holders too.
+//
+// A store lacks locks too if another one has served in its place: the server was started from another directory, or
+// before its volume was mounted. So a standalone server also marks its address, and touches its data directory each time.
+// A mark that is younger than the directory is another server's.
 
 const (
 	// A mark is at most markInterval old when its server ends, so it outlasts the default leases of that server.
 	markInterval = 10 * time.Second
 	markLifetime = time.Minute
+	// markLead is by how much a mark may be younger than the data directory that was touched with it.
+	markLead = 5 * time.Second
 )
 
 // portMarks is the directory with the marks, which all users of a machine must share.
@@ -53,7 +61,7 @@ func (f *serveFlags) configureWaitingPeriod(cfg *server.Config) {
 	marks, log := machineMarks(), cfg.Log
 	cfg.Listening = func(ctx context.Context, at server.Addresses) {
 		refresh := func() {
-			if err := marks.refresh(at); err != nil {
+			if err := marks.refresh(cfg, at); err != nil {
 				log.Debug("could not mark this server's ports as used", "error", err)
 			}
 		}
@@ -90,9 +98,39 @@ func (m portMarks) showUnused(at server.Addresses) bool {
 	})
 }
 
-// refresh follows no links and opens no file that exists, because any user may have put it there.
-func (m portMarks) refresh(at server.Addresses) (failures error) {
-	for _, file := range m.files(at) {
+// addressFile returns the mark of a standalone server's address, or "". Its port alone would not do, since
+// servers at different addresses of a machine may share that.
+func (m portMarks) addressFile(cfg *server.Config) string {
+	at := cfg.Addresses
+	address := cmp.Or(at.Listen, at.TLS, at.Wire3, at.Wire3TLS)
+	if cfg.Member != nil || address == "" || strings.HasSuffix(address, ":0") {
+		return ""
+	}
+	return filepath.Join(string(m), "ticketd-address-"+address)
+}
+
+// showOvertaken reports whether another server has used the address since the store in cfg.DataDir was last used, and so
+// lately that its locks may still be held.
+func (m portMarks) showOvertaken(cfg *server.Config) bool {
+	mark, markErr := os.Lstat(m.addressFile(cfg))
+	dir, dirErr := os.Stat(cfg.DataDir)
+	return markErr == nil && dirErr == nil && mark.ModTime().Sub(dir.ModTime()) > markLead &&
+		time.Since(mark.ModTime()) < cfg.OwnWaitingPeriod()+2*markInterval
+}
+
+// refresh is for the server of cfg, which listens at these addresses. It follows no links and opens no mark that
+// exists, because any user may have put it there.
+func (m portMarks) refresh(cfg *server.Config, at server.Addresses) (failures error) {
+	files := m.files(at)
+	if file := m.addressFile(cfg); file != "" {
+		if !cfg.Memory {
+			failures = unix.UtimesNano(cfg.DataDir, nil)
+		}
+		if failures == nil { // or the next start would take the mark for another server's
+			files = append(files, file)
+		}
+	}
+	for _, file := range files {
 		mark, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
 		if err == nil {
 			err = errors.Join(mark.Chmod(0o666), mark.Close()) // the next server may be another user's

@@ -99,6 +99,59 @@ func TestOnlyANewcomerSkipsTheDefaultWaitingPeriod(t *testing.T) {
 	}
 }
 
+// age makes the files look as if they had been left alone for that long.
+func age(t *testing.T, pattern string, by time.Duration) {
+	for _, path := range require.Value(filepath.Glob(pattern)) {
+		then := require.Value(os.Stat(path)).ModTime().Add(-by)
+		require.NoError(t, os.Chtimes(path, then, then))
+	}
+}
+
+func TestAServerWaitsIfAnotherStoreHasJustServedAtItsAddress(t *testing.T) {
+	const period = 30 * time.Second
+	for name, story := range map[string]func(m *ownMachine, dir string){
+		"another directory": func(m *ownMachine, dir string) {
+			m.serve("--data-dir", m.t.TempDir()).kill()
+			m.serve("--data-dir", dir).expectWait(period).kill()
+			m.serve("--data-dir", dir).expectWait(period).kill()
+			m.serve("--data-dir", dir, "--grant-after=0").expectWait(0).kill()
+			m.serve("--data-dir", dir).expectWait(0)
+		},
+		"memory, with long leases": func(m *ownMachine, dir string) {
+			m.serve("--memory", "--max-lease=10m").kill()
+			age(m.t, m.marks+"/*", 9*time.Minute)
+			m.serve("--data-dir", dir, "--max-lease=10m").expectWait(10 * time.Minute)
+		},
+		"too long ago": func(m *ownMachine, dir string) {
+			m.serve("--memory").kill()
+			age(m.t, m.marks+"/*", markLifetime)
+			m.serve("--data-dir", dir, "--grant-after=30s").expectWait(0)
+		},
+		"the same port of another address": func(m *ownMachine, dir string) {
+			m.serve("--memory", "--listen=localhost:"+m.port).kill()
+			m.serve("--data-dir", dir).expectWait(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, dir := newOwnMachine(t), t.TempDir()
+			m.serve("--data-dir", dir).expectWait(0).stop()
+			age(t, dir, time.Hour)
+			age(t, m.marks+"/*", time.Hour)
+			story(m, dir)
+		})
+	}
+}
+
+func TestAStoreThatHasNotChangedForLongIsNotOvertakenByItsOwnServer(t *testing.T) {
+	marks := portMarks(t.TempDir())
+	cfg := &server.Config{DataDir: t.TempDir(), Addresses: server.Addresses{Listen: "127.0.0.1:5225"}}
+	age(t, cfg.DataDir, time.Hour)
+	require.NoError(t, marks.refresh(cfg, cfg.Addresses))
+	if marks.showOvertaken(cfg) {
+		t.Error("a restart would wait")
+	}
+}
+
 func TestAServerOnACopyWaitsAndKeepsItsLocks(t *testing.T) {
 	m := newOwnMachine(t)
 	dir, moved := t.TempDir(), t.TempDir()

@@ -1,8 +1,6 @@
 """A client that does not reach the leader is served through a follower, on a simulated cluster."""
 
 import itertools
-import math
-from unittest import mock
 
 from simulated import BALANCER, A, B, C, SimulatedCase, copy
 
@@ -174,10 +172,9 @@ class Asking(RelayCase):
         self.world.leader = B
         hold = self.hold()
         self.world.members[B].answer_time = 12  # late renewals leave several connections behind
-        with mock.patch.object(copy._search, "RELAY_AFTER", math.inf):
-            self.wait(21)
-            self.world.members[B].answer_time = 0
-            self.wait(15)
+        self.wait(21)
+        self.world.members[B].answer_time = 0
+        self.wait(15)
         used = {frame.link for frame in self.world.sent("P") if frame.link.is_open}
         self.assertGreaterEqual(len(used), 3)
         self.world.sent("P")[-1].link.silent, self.world.leader = True, A
@@ -196,6 +193,15 @@ class Asking(RelayCase):
         self.wait(60)
         self.assertHeld(hold)
         self.assertEqual(next(frame.op for frame in self.world.frames if frame.link.ip == C), "Y")
+
+    def test_a_stall_of_all_members_piles_up_no_requests_for_a_relay(self):
+        self.hold(lease=300)
+        self.world.stalled_until = self.world.time + 150
+        waiter = self.ask("other", lease=300)
+        self.wait(145)
+        self.assertLessEqual(len(self.world.open_links()), 15)
+        self.wait(20)
+        self.assertHeld(waiter)
 
     def test_a_server_that_offers_no_relay_is_not_asked(self):
         self.setUp(B)

@@ -159,6 +159,12 @@ class Search:
         may_lead = [each for each in self._directory.endpoints() if each not in followers]
         return reached.isdisjoint(sought or may_lead)
 
+    def may_be_stalled_leader(self, endpoint: Endpoint, connections: list[Connection]) -> bool:
+        """A request for a relay is never late, so the search would go on dialling it, and leave each dial open."""
+        own = [each for each in connections if each.endpoint == endpoint]
+        stalls = any(each.in_doubt or (each.asked_for_relay and each.has_open_search_probe()) for each in own)
+        return stalls and not self._sought
+
     def sought_leader(self) -> list[Endpoint]:
         """Return the endpoints of the leader that was last named, even if it has failed since."""
         return self._machine_called(self._sought)

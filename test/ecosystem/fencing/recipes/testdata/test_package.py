@@ -124,6 +124,17 @@ def test_so_does_a_transaction_that_was_not_used_under_the_lock(rows):
 
 
 @with_commits
+def test_so_does_one_whose_key_stays_held_as_a_throttle(rows):
+    with transaction.atomic():
+        with lock("at-least", at_least=60):
+            write()
+        held = acquire("delayed")
+        write()
+        held.release_after(60)
+    assert rows() == 2
+
+
+@with_commits
 def test_an_exit_stays_one():
     with pytest.raises(SystemExit), transaction.atomic(), lock("k"):
         execute("SELECT 1")

@@ -69,8 +69,8 @@ func TestAForcedReleaseOfASharedKeyNeedsAToken(t *testing.T) {
 		return must(t)(c.Ask(proto.AppendAcquireExtended(nil, &proto.Request{LeaseMillis: 600_000, Owner: request, Keys: []byte("k")}))).Token
 	}
 	first, second := share(1), share(2)
-	for _, token := range []uint64{0, second + 1} {
-		if code, body := s.post(releasePath("k", token)); code != http.StatusConflict || !strings.Contains(body, "2 holders") {
+	for token, want := range map[uint64]string{0: "2 holders: give the token", second + 1: "any more, but has 2 other holders"} {
+		if code, body := s.post(releasePath("k", token)); code != http.StatusConflict || !strings.Contains(body, want) {
 			t.Errorf("token %d: %d, %q", token, code, body)
 		}
 	}

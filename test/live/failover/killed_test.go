@@ -64,5 +64,5 @@ func TestKilledWaitersGetNoKey(t *testing.T) {
 			require.Eventually(c.t, "another leader", func() bool { return require.Value(c.Leader(c.t.Context())) != c.leader })
 			r.wantNextToken()
 		},
-	})
+	}, "--token-floor", fmt.Sprint(1<<62)) // above the clock, to which a new leader would raise the tokens
 }

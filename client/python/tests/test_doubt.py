@@ -314,8 +314,10 @@ class AfterALateAnswer(DoubtCase):
                 self.world.members[A].handshake_time = 0.2
                 if keeps_alive:
                     first.say(b"\n")
+                self.world.frames.clear()
                 self.wait(60)
                 self.assertHeld(hold)
+                self.assertNotIn(first, [frame.link for frame in self.world.sent("P")])
 
     def test_a_slow_leader_costs_no_handshake_for_each_late_renewal(self) -> None:
         hold = self.hold()

@@ -318,6 +318,7 @@ describe("After a late answer", () => {
       world.after(100, () => keepAliveArrives && first.say("\n"));
       await world.pass(60_000);
       held.check();
+      assert.deepEqual(operations(first.requests).filter((operation) => operation !== "probe"), ["acquire", "renew"]);
     });
   }
 

@@ -62,9 +62,14 @@ BEGIN
     -- announces its token in the IDs of two shared locks. Each ID is one half of a label, followed by one half of
     -- the token. The first token is announced once for all its rows, and any other under the label of each row.
     label := CASE WHEN claim = first_claim THEN first_label ELSE row_lock END;
-    PERFORM pg_try_advisory_xact_lock_shared(((label >> 32) << 32) | ((token >> 32) << 1) | shared::integer),
-            pg_try_advisory_xact_lock_shared((label << 32) | (token & 4294967295)),
-            set_config('ticket_fence.first_claim', first_claim, true);
+    IF claim = first_claim OR key_count <= 64 THEN
+        PERFORM pg_try_advisory_xact_lock_shared(((label >> 32) << 32) | ((token >> 32) << 1) | shared::integer),
+                pg_try_advisory_xact_lock_shared((label << 32) | (token & 4294967295)),
+                set_config('ticket_fence.first_claim', first_claim, true);
+    ELSE
+        -- Hundreds of tokens would fill the lock table. Raise the first to the top, or it would be taken for this row's.
+        PERFORM pg_try_advisory_xact_lock_shared(first_label | 4294967295);
+    END IF;
 
     WHILE NOT pg_try_advisory_xact_lock(row_lock) LOOP
         BEGIN

@@ -268,6 +268,19 @@ func TestABatchTakesNoSubtransactionsAndBoundedLocks(t *testing.T) {
 	}
 }
 
+// A worker may hold hundreds of separate locks, and fence them all in one transaction.
+func TestSeparateTokensTakeAboutOneLockForEachKey(t *testing.T) {
+	t.Parallel()
+	tx := newPostgreSQL(t, page(t)).begin(t, sql.LevelDefault)
+	_, err := tx.Exec("SELECT count(ticket_fence(n::text::bytea, n)) FROM generate_series(1, $1::int) AS n", keyLimit)
+	require.NoError(t, err)
+	var locks int
+	require.NoError(t, tx.QueryRow("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()").Scan(&locks))
+	if most := keyLimit + 2*64 + 1; locks > most {
+		t.Errorf("the transaction has %d advisory locks, want at most %d", locks, most)
+	}
+}
+
 func TestTheProceduresRefuseAutocommit(t *testing.T) {
 	t.Parallel()
 	check := func(newStore func(*testing.T, files) *store) func(*testing.T, files) error {

@@ -8,6 +8,7 @@ import (
 	"database/sql"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -152,6 +153,7 @@ func TestOnlyAFormerHolderIsTerminated(t *testing.T) {
 		"the same token":       {inCopy, []call{writer}, writer, false, pg("its_token < token", "its_token <= token")},
 		"a fellow reader":      {inResult, []call{reader}, call{token: realToken + 1, shared: true}, false, pg("(shared AND its_shared)", "false")},
 		"beside an older lock": {inCopy, []call{{key: "a", token: 1}, {token: 9}}, call{token: 2}, false, nil},
+		"after an older batch": {inCopy, slices.Concat(batch, []call{{token: 9}}), call{token: 2}, false, pg("first_label | 4294967295", "0")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,7 +19,11 @@ def transfer(conn: Connection, source: str, target: str, amount: int) -> None:
     """A request of the service. It does not fence "accounts", or all requests would take turns in the database."""
     committed = False
     try:
-        with lock("accounts", shared=True, lease=30), lock(f"account/{source}", f"account/{target}", lease=30) as held:
+        with (
+            lock("accounts", shared=True, lease=30) as parent,
+            lock(f"account/{source}", f"account/{target}", lease=30) as held,
+        ):
+            parent.check()  # if a batch has taken it meanwhile, this newer token would make the database refuse that
             move(conn, held, [source], target, amount)
             committed = True
     except LockLost:

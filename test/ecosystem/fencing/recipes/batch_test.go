@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"syscall"
 	"testing"
 
 	"ticketing/test/kit/require"
@@ -92,6 +93,26 @@ func TestNeitherAPausedBatchNorAPausedRequestLosesMoney(t *testing.T) {
 			}, edit{batchFile, "Covering(held, *names)", "held"})
 		})
 	}
+}
+
+// The request gets its accounts after it has lost the parent, and so has a newer token than the batch.
+func TestARequestThatWasPausedBetweenItsLocksDoesNotStopTheBatch(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, page(t))
+	b.holderEnv = append(b.holderEnv, "PAUSE_BETWEEN_LOCKS=1")
+	request, batch := b.startHolder(t, shortLease), b.startHolder(t, longLease)
+	request.read(payment{"customer498", "customer7", 50})
+	request.stop()
+	batch.read(b.fee) // waits for the parent
+	request.signal(syscall.SIGCONT, everybody)
+	request.tell()
+	if outcome := request.hear(); !strings.HasPrefix(outcome, "LockLost") {
+		t.Errorf("the request went on: %s", outcome)
+	}
+	if !b.want.finish(batch, b.fee) {
+		t.Error("the batch was refused")
+	}
+	require.NoError(t, b.audit(t))
 }
 
 // A request that waits in the database must hold up no other.

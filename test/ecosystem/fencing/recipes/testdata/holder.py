@@ -70,6 +70,15 @@ def load_asyncio():
 def load_batch():
     module, conn = importlib.import_module("batch"), connect_postgresql()
     module.slow_work = slow_work
+    lock = module.lock
+
+    def lock_after_pause(*names, **options):
+        if names != ("accounts",):
+            slow_work()
+        return lock(*names, **options)
+
+    if "PAUSE_BETWEEN_LOCKS" in os.environ:
+        module.lock = lock_after_pause
 
     def pay(source, target, amount):
         if "," in source:

@@ -48,8 +48,8 @@ func (r Receipt) granted() *grant {
 	switch {
 	case r.isShared:
 		l.limit = 0
-	case r.isSetWithLimit:
-		l.limit = 2 // the fence refuses any limit above 1 alike
+	case r.hasLimit:
+		l.limit = 2 // the fence treats any limit above 1 alike
 	}
 	return l
 }

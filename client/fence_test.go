@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/client"
 )
@@ -31,6 +32,29 @@ func TestTheFenceRefusesBadArguments(t *testing.T) {
 	}
 	if _, err := client.Covering(lock, ""); !errors.Is(err, client.ErrArgument) {
 		t.Errorf("covering an empty name, got %v", err)
+	}
+}
+
+func TestOnlyAnExclusiveLockCoversOtherNames(t *testing.T) {
+	c := dial(t, servers())
+	for kind, option := range map[string]client.AcquireOption{
+		"exclusive": client.WithLimit(1), "semaphore": client.WithLimit(2), "shared": client.Shared(),
+	} {
+		lock, err := c.Acquire(t.Context(), t.Name()+"/lock/"+kind, option)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer lock.Release(t.Context())
+		keys := []string{t.Name() + "/receipt/" + kind}
+		receipt, err := c.AcquireAs(t.Context(), "job", keys, time.Minute, option)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, held := range []client.Held{lock, receipt} {
+			if _, err := client.Covering(held, "a"); errors.Is(err, client.ErrArgument) == (kind == "exclusive") {
+				t.Errorf("%s %T: got %v", kind, held, err)
+			}
+		}
 	}
 }
 

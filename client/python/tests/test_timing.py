@@ -307,6 +307,18 @@ class ManyLocks(SimulatedCase):
         self.wait(20)
         self.assertEqual((self.world.holders, self.world.warnings), ({}, []))
 
+    def test_an_internal_error_in_one_renewal_does_not_end_those_that_are_due_with_it(self):
+        holds = [copy._hold.Hold(copy._claim.make_claim((f"k{n}",), None, note=""), self.router) for n in range(20)]
+        for hold in holds:
+            hold.start(False)
+        self.wait(5)
+        broken, sound = holds[::2], holds[1::2]
+        for hold in broken:
+            hold.on_due = mock.Mock(side_effect=ValueError)
+        self.wait(60)
+        self.assertEqual([hold for hold in holds if hold.remaining()], sound)
+        self.world.warnings.clear()
+
     def test_answered_renewals_leave_nothing_for_the_garbage_collector(self):
         def requests():
             return sum(isinstance(each, copy._request.Request) for each in gc.get_objects())

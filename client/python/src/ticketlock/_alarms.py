@@ -33,9 +33,13 @@ class Alarms(Generic[T]):
         while self._heap and self._heap[0] <= time:
             items = self._items.pop(due_at := heapq.heappop(self._heap))
             self._size -= len(items)
-            for item in items:
-                if due_at == item.due_at:
-                    yield item
+            rest = iter(items)
+            try:
+                for item in rest:
+                    if due_at == item.due_at:
+                        yield item
+            finally:  # the caller's failure with one item must not cost the others their alarm
+                self.changed.update(rest)
 
     def next_due(self) -> float:
         """Return the first time of those that pop_due has seen."""

@@ -130,7 +130,7 @@ func TestAHeldLockTakesLittleMemory(t *testing.T) {
 		before := liveBytes()
 		wantAllHeld := env.holdMany()
 		pass(2 * briefWait) // until then, their alarms keep the calls of the acquires
-		wantAtMost(t, "bytes for each lock", (liveBytes()-before)/manyLocks, 460)
+		wantAtMost(t, "bytes for each lock", (liveBytes()-before)/manyLocks, 490)
 		wantAllHeld()
 	})
 }

@@ -65,7 +65,7 @@ func TestAReceiptSaysWhatTheServerHasGranted(t *testing.T) {
 			s.idle() // a receipt has no timer, so nothing follows
 		})
 		got, err := env.client.AcquireAs(t.Context(), id, []string{name}, time.Minute, WithLimit(3), WithWait(0))
-		want := Receipt{Token: 7, Keys: []string{key}, Names: []string{name}, Place: 2, Remaining: guaranteedPart(time.Hour) - time.Second, EnteredAgain: true}
+		want := Receipt{Token: 7, Keys: []string{key}, Names: []string{name}, Place: 2, Remaining: guaranteedPart(time.Hour) - time.Second, EnteredAgain: true, hasLimit: true}
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}

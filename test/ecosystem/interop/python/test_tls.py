@@ -78,8 +78,8 @@ class Modes(Case):
         put = self.server.secrets.write_text
         await self.while_working(broker, lambda: put(f"{SECRET}\nnew\n"), lambda: self.reads() == 1)
         other = await self.connect(self.server.addr, token="new")
-        await self.while_working(broker, lambda: put("new\n"), lambda: self.reads() == 2)
-        await (await other.acquire("other", 20, LEASE_S)).release()
+        await self.while_working(other, lambda: put("new\n"), lambda: self.reads() == 2)
+        self.assertEqual(await self.failure(broker, "wrapped", 2), "timeout")
         old = TicketBroker([self.server.addr], token=SECRET)
         self.assertEqual(await self.failure(old, "wrapped", 2), "timeout")
 

@@ -55,6 +55,7 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"SPARE_LOOKUP_EVERY":        spareLookupEvery,
 
 		"RELAY_AFTER":     relayAfter,
+		"ROUND_TRIP_MAX":  roundTripMax,
 		"RELAY_CHECK_MIN": relayCheckMin,
 		"RELAY_CHECK_MAX": relayCheckMax,
 	}

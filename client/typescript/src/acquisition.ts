@@ -57,7 +57,7 @@ class Acquisition extends Queueing {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
       this.renewals = new Renewals(this.pool, wish, grant.token, this);
       this.renewals.answerTime = renewalAnswerTime(request.lease);
-      this.renewals.sendForCaller(Math.min(time + this.pool.leaderTimeout, this.deadline));
+      this.renewals.sendForCaller(this.deadline);
     } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(request.lease)) {
       this.queueAgainOr(new LockLostError(wish.keys[0], frame.reply === Reply.NotHeld ? "not-held" : "not-renewed"));
     } else {

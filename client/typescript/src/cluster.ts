@@ -4,7 +4,7 @@ import { asError, ProtocolError, type UnavailableError } from "./errors.js";
 import { Failures } from "./failures.js";
 import type { Log } from "./log.js";
 import { type Endpoint, Server } from "./servers.js";
-import { LOOKUP_LIFE } from "./timers.js";
+import { LOOKUP_LIFE, ROUND_TRIP_MAX } from "./timers.js";
 import { TurnedAway } from "./wire.js";
 
 /** What the client knows of the servers: their endpoints, its connections to them, and what has gone wrong. */
@@ -118,7 +118,10 @@ export class Cluster {
    */
   private isInHandshake(endpoint: Endpoint): boolean {
     const dials = this.dialsTo(endpoint);
-    return dials.some(({ connectTime }, i) => connectTime !== undefined && now() < (dials[i + 1]?.dialledAt ?? Infinity) + 2 * connectTime);
+    return dials.some(({ connectTime }, i) => {
+      const next = dials[i + 1];
+      return connectTime !== undefined && (!next || (connectTime <= ROUND_TRIP_MAX && now() < next.dialledAt + 2 * connectTime));
+    });
   }
 
   /** Whether a connection is known to lead to the server that has this address. */

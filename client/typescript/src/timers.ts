@@ -35,5 +35,6 @@ export const SPARE_DELAY_AFTER_REFUSAL = 60_000;
 export const SPARE_LOOKUP_EVERY = 60_000;
 
 export const RELAY_AFTER = 500;
+export const ROUND_TRIP_MAX = 1000;
 export const RELAY_CHECK_MIN = 15_000;
 export const RELAY_CHECK_MAX = 45_000;

@@ -23,6 +23,7 @@ from ._timers import (
     PAUSE_MIN,
     QUIET_SEARCH_TIME,
     RELAY_AFTER,
+    ROUND_TRIP_MAX,
     SECOND_DIAL_TIME,
 )
 
@@ -336,7 +337,7 @@ def _still_connecting(connections: list[Connection], time: float) -> set[Endpoin
         endpoint
         for endpoint in {each.endpoint for each in dials}
         for earlier, later in itertools.pairwise(each for each in dials if each.endpoint == endpoint)
-        if earlier.has_connected and time < later.dialled_at + 2 * earlier.connect_time
+        if earlier.connect_time <= ROUND_TRIP_MAX and time < later.dialled_at + 2 * earlier.connect_time
     }
 
 

@@ -89,7 +89,8 @@ final class Pool {
         List<Dial> own = dials.stream().filter(each -> each.endpoint.equals(endpoint)).toList();
         for (int i = 0; i < own.size(); i++) {
             Dial dial = own.get(i);
-            if (dial.hasConnected() && (i == own.size() - 1 || now < own.get(i + 1).beganAt + 2 * dial.connectTime())) {
+            if (dial.hasConnected() && (i == own.size() - 1
+                    || dial.connectTime() <= Timers.ROUND_TRIP_MAX && now < own.get(i + 1).beganAt + 2 * dial.connectTime())) {
                 return true;
             }
         }

@@ -37,6 +37,7 @@ final class Timers {
     static final long SPARE_LOOKUP_EVERY = 60 * Limits.SECOND;
 
     static final long RELAY_AFTER = 500 * Limits.MILLISECOND;
+    static final long ROUND_TRIP_MAX = Limits.SECOND;
     static final long RELAY_CHECK_MIN = 15 * Limits.SECOND;
     static final long RELAY_CHECK_MAX = 45 * Limits.SECOND;
 

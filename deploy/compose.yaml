@@ -1,5 +1,8 @@
 # A three-node cluster for trying things out. It does not survive the loss of its one machine.
 # This file alone has no TLS, and compose.tls.yaml adds it. How to start it: docs/CONTAINERS.md.
+# To do without TLS, set COMPOSE_FILE=deploy/compose.yaml in .env, and put the secret files auth,
+# cluster and admin into deploy/secrets, owned by user 65532. HTTP lock calls from outside a
+# container are then refused, unless you allow plain HTTP below.
 name: ticketd
 
 # Variables and not flags, so that a rollback needs no other file: a server ignores unknown variables.

@@ -1,5 +1,8 @@
 # A three-member cluster. Create the secret `ticketd` first: docs/CONTAINERS.md.
 # This file alone has no TLS, and kustomization.yaml adds it.
+# To do without TLS, give that secret the files auth, cluster and admin, and always apply this
+# file with -f in place of -k. HTTP lock calls from outside a pod are then refused, unless you
+# allow plain HTTP below.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -11,6 +11,9 @@
 # It never deletes a store or its marker, and refuses an inventory that lacks a member. It takes over a cluster that
 # was set up by hand if that has the default ports and no tls= or wire3= addresses, and if the inventory has every
 # setting of /etc/default/ticketd.
+#
+# A run with only the tag "certificates" needs no package, and one with only "upgrade" needs no secrets. If you leave
+# out a machine that is down with -l, the others still get their certificates.
 
 # A new cluster needs all its founders, so these machines cannot take turns.
 - name: Distribute the secrets, and start the machines that do not serve

@@ -6,6 +6,7 @@
 #
 #   FAULT_KINDS    Which of kill, pause and cut to inject, separated by commas. Default: all three.
 #   FAULT_SHELL    A command that runs its standard input as a shell script, as root on the host {}. Default: ssh as root.
+#                  To log in as another user, set it to: ssh admin@{} sudo sh
 #   FAULT_START    A command that starts a killed member on its machine, and returns. Default: systemctl start ticketd
 #                  Without it, the script refuses to kill a server that is no service.
 #   FAULT_TIMEOUT  After so many seconds, a member's machine heals the fault by itself. Default: 60.

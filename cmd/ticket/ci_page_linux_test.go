@@ -1,6 +1,6 @@
 package main
 
-// These tests run the scripts and commands of docs/CI.md. test/ecosystem/pipelines runs its pipelines.
+// These tests run the scripts and commands of docs/CI.md and docs/examples/ci. test/ecosystem/pipelines runs its pipelines.
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ import (
 	"ticketing/test/kit/require"
 )
 
-const ciPage = "../../docs/CI.md"
+const ciPage, ciExamples = "../../docs/CI.md", "../../docs/examples/ci"
 
 // ownCommand stands for a command of the reader. Like a test suite, it has a worker that is slower to stop than the rest.
 const ownCommand = `#!/bin/sh
@@ -71,7 +71,7 @@ type repository struct {
 }
 
 func newRepository(t *testing.T) *repository {
-	r := &repository{scene: newScene(t), files: require.Value(pagefiles.Read(ciPage, "ci-file"))}
+	r := &repository{scene: newScene(t), files: require.Value(pagefiles.ReadWithExamples(ciPage, "ci-file", ciExamples))}
 	for name, text := range r.files {
 		r.save(name, text)
 	}

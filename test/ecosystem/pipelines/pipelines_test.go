@@ -17,7 +17,7 @@ import (
 	"ticketing/test/kit/require"
 )
 
-const page = "../../../docs/CI.md"
+const page, examples = "../../../docs/CI.md", "../../../docs/examples/ci"
 
 // ownCommand stands for each of the reader's commands. It records how it was called.
 const ownCommand = `#!/bin/sh
@@ -104,7 +104,7 @@ func startServer(t *testing.T) (dir string) {
 func newRepository(t *testing.T, secrets string) (dir string) {
 	dir = t.TempDir()
 	paths := strings.NewReplacer("/etc/ticket/secrets", secrets, "/etc/ticket", dir+"/etc/ticket")
-	files := require.Value(pagefiles.Read(page, "ci-file"))
+	files := require.Value(pagefiles.ReadWithExamples(page, "ci-file", examples))
 	files = pagefiles.Edited(t, files, pagefiles.Edit{File: "/etc/ticket/check-board", Old: "-lt 50", New: "-lt 1"})
 	for name, text := range files {
 		files[name] = paths.Replace(text)

@@ -38,6 +38,32 @@ func Read(page, mark string) (Files, error) {
 	return found, nil
 }
 
+// ReadWithExamples adds the files of a folder to those of Read. Each has the name that its first comment gives it,
+// because the packaged manual cannot have a file such as .gitlab-ci.yml.
+func ReadWithExamples(page, mark, folder string) (Files, error) {
+	found, err := Read(page, mark)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		path := filepath.Join(folder, entry.Name())
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		m := fileComment.FindStringSubmatch(string(text))
+		if m == nil || found[m[1]] != "" {
+			return nil, fmt.Errorf("%s must name a file of its own in its first comment", path)
+		}
+		found[m[1]] = string(text)
+	}
+	return found, nil
+}
+
 // Save writes the files into dir, beside a copy of the drivers in the caller's testdata.
 func Save(dir string, files Files) error {
 	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {

@@ -29,16 +29,15 @@ func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
 }
 
 func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
-	const clientsPage = "../../../docs/CLIENTS.md"
 	for _, table := range []struct {
-		page, heading string
-		groups        []group
+		heading string
+		groups  []group
 	}{
-		{clientsPage, "## The contract", rules},
-		{clientsPage, "### Recovery", recovery},
-		{clientsPage, "## Features", features},
-		{clientsPage, "### Holder IDs", jobRules},
-		{"README.md", "## Everyday calls", everydayCalls},
+		{"## The contract", rules},
+		{"### Recovery", recovery},
+		{"### Features", features},
+		{"### Pools and holder IDs", jobRules},
+		{"### Everyday calls", everydayCalls},
 	} {
 		var tested []string
 		for _, g := range table.groups {
@@ -46,8 +45,8 @@ func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
 				t.Errorf("%q has no scenario", g.name)
 			}
 		}
-		if documented := firstColumn(t, table.page, table.heading, `\*\*(.+)\*\*`); !slices.Equal(documented, tested) {
-			t.Errorf("%s has under %q\n%q\nbut the suite has\n%q", table.page, table.heading, documented, tested)
+		if documented := firstColumn(t, "README.md", table.heading, `\*\*(.+)\*\*`); !slices.Equal(documented, tested) {
+			t.Errorf("README.md has under %q\n%q\nbut the suite has\n%q", table.heading, documented, tested)
 		}
 	}
 }

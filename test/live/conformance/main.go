@@ -1,4 +1,4 @@
-// Command conformance checks that lock clients keep the contract of docs/CLIENTS.md. It runs the
+// Command conformance checks that lock clients keep the contract in its README.md. It runs the
 // same scenarios against each client through an adapter program, as README.md describes.
 //
 // Start reading at scenarios.go. A scenario acts in a scene (scene.go), which has servers, a

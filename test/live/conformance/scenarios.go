@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// rules are those of the contract, under their names in docs/CLIENTS.md.
+// rules are those of the contract, under their names in README.md.
 var rules = []group{
 	{"One call", oneCall},
 	{"Valid by the clock", validByTheClock},

@@ -200,7 +200,7 @@ func (tr *trial) repairTime(oneIsSilent bool) time.Duration {
 	return promised
 }
 
-// fateAfter applies "Kept if it can be" of docs/CLIENTS.md to a time without a leader. A lock has
+// fateAfter applies "Recovery" of docs/CLIENTS.md to a time without a leader. A lock has
 // two thirds of its lease left when its renewal is due, and a client needs time to find the new leader.
 func (tr *trial) fateAfter(outage time.Duration) fate {
 	const leaderTimeout = 6 * time.Second

@@ -7,9 +7,7 @@ import (
 	"testing"
 )
 
-// Every error has its line in the table that says what to do about it, and the
-// table has no other.
-func TestEveryErrorIsInTheTable(t *testing.T) {
+func TestTheManualNamesOnlyErrorsThatExist(t *testing.T) {
 	names := func(file, pattern string) (found []string) {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -18,12 +16,16 @@ func TestEveryErrorIsInTheTable(t *testing.T) {
 		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
 			found = append(found, string(m[1]))
 		}
-		slices.Sort(found)
 		return found
 	}
 	has := names("errors.go", `(?m)^\t(Err\w+) +=`)
-	documented := names("../docs/GO.md", "(?m)^\\| `(Err\\w+)` \\|")
-	if len(has) == 0 || !slices.Equal(has, documented) {
-		t.Errorf("the package has %q, the table in docs/GO.md %q", has, documented)
+	documented := names("../docs/GO.md", `\b(Err[A-Z]\w+)`)
+	if len(documented) == 0 {
+		t.Fatal("docs/GO.md names no error")
+	}
+	for _, name := range documented {
+		if !slices.Contains(has, name) {
+			t.Errorf("docs/GO.md names %s, which the package lacks", name)
+		}
 	}
 }

@@ -99,8 +99,8 @@ func Start(ctx context.Context, cfg Config) (*Fleet, error) {
 	if err == nil && !f.awaitCalm(ctx, startCalmTime) {
 		err = context.Cause(ctx)
 	}
-	if lost := f.lost.Load(); err == nil && lost > 0 {
-		err = fmt.Errorf("%d locks were lost while the clients connected: use fewer clients, or a longer lease", lost)
+	if harmed := max(f.lost.Load(), f.stopped.Load()); err == nil && harmed > 0 {
+		err = fmt.Errorf("%d holders were told to stop while the clients connected: use fewer clients, or a longer lease", harmed)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -198,6 +198,7 @@ func (f *Fleet) hold(ctx context.Context, h *holder) {
 		lock := h.lock.Load()
 		err := lock.Hold(ctx, func(held context.Context) error {
 			if <-held.Done(); errors.Is(context.Cause(held), client.ErrLost) {
+				f.disturb()
 				f.stopped.Add(1)
 			}
 			select { // renewal goes on, to show whether the lock is lost too
@@ -223,8 +224,8 @@ func (f *Fleet) hold(ctx context.Context, h *holder) {
 	}
 }
 
-// Next waits for a disturbance, which begins with a closed connection or a lost lock, and returns when it is over. If
-// ctx ends first, it returns what there is so far, and happened says whether a disturbance had begun.
+// Next waits for a disturbance, which begins with a closed connection or a holder that is told to stop, and returns when
+// it is over. If ctx ends first, it returns what there is so far, and happened says whether a disturbance had begun.
 func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 	if !poll(ctx, func() bool { return f.began.Load() != nil }) {
 		return d, false

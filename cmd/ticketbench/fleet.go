@@ -67,7 +67,7 @@ func (f *fleetCommand) config() (fleet.Config, error) {
 	return fleet.Config{Addrs: access.addrs, Options: options, Clients: f.Clients, ConnectFor: f.ConnectFor, Lease: f.Lease}, nil
 }
 
-// watch prints each disturbance until the run ends. It fails if a lock was lost, or may yet have been.
+// watch prints each disturbance until the run ends.
 func (f *fleetCommand) watch(ctx context.Context, clients *fleet.Fleet, stdout io.Writer) error {
 	if f.For > 0 {
 		var cancel context.CancelFunc
@@ -75,18 +75,32 @@ func (f *fleetCommand) watch(ctx context.Context, clients *fleet.Fleet, stdout i
 		defer cancel()
 	}
 	err := f.Format.print(stdout, clients.Started)
-	lost, settled := int64(0), true
+	var disturbances []fleet.Disturbance
 	for err == nil && ctx.Err() == nil {
 		if d, happened := clients.Next(ctx); happened {
-			lost, settled = lost+d.Lost, d.AllRenewed
+			disturbances = append(disturbances, d)
 			err = f.Format.print(stdout, d)
 		}
 	}
+	return errors.Join(judgeRehearsal(disturbances), err)
+}
+
+// judgeRehearsal fails if real work would have failed, or might yet have. Work that is told to stop fails even if its lock survives.
+func judgeRehearsal(disturbances []fleet.Disturbance) error {
+	var lost, stopped int64
+	settled := true
+	for _, d := range disturbances {
+		lost += d.Lost
+		stopped += d.Stopped
+		settled = d.AllRenewed
+	}
 	switch {
 	case lost > 0:
-		return errors.Join(fmt.Errorf("locks were lost: %d", lost), err)
+		return fmt.Errorf("locks were lost: %d", lost)
+	case stopped > 0:
+		return fmt.Errorf("holders were told to stop: %d", stopped)
 	case !settled:
-		return errors.Join(errors.New("the run ended before all clients had renewed their locks"), err)
+		return errors.New("the run ended before all clients had renewed their locks")
 	}
-	return err
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -57,6 +58,22 @@ func TestAFleetReportsLostLocksAndFails(t *testing.T) {
 	}
 	if code := <-code; code != exitFailure || !strings.Contains(stderr.String(), "locks were lost: 3") {
 		t.Errorf("it ended with %d: %s", code, &stderr)
+	}
+}
+
+func TestARehearsalFailsWheneverRealWorkWouldHave(t *testing.T) {
+	harmless := fleet.Disturbance{Dials: 3, AllRenewed: true}
+	stops := fleet.Disturbance{Stopped: 2, AllRenewed: true}
+	loses := fleet.Disturbance{Lost: 1, Stopped: 1, AllRenewed: true}
+	for want, disturbances := range map[string][]fleet.Disturbance{
+		"<nil>":                        {harmless, harmless},
+		"holders were told to stop: 4": {stops, stops, harmless},
+		"locks were lost: 1":           {loses, stops},
+		"the run ended before":         {harmless, {AllRenewed: false}},
+	} {
+		if got := fmt.Sprint(judgeRehearsal(disturbances)); !strings.HasPrefix(got, want) {
+			t.Errorf("%+v: got %q, want %q", disturbances, got, want)
+		}
 	}
 }
 

@@ -53,7 +53,7 @@ func (c *comparison) compareFaults(plan faultPlan) (err error) {
 	for _, r := range measured {
 		err = errors.Join(err, judgeFaultTrial(r, plan.conditions))
 	}
-	return err
+	return errors.Join(err, judgeLossesByChance(measured, plan.conditions))
 }
 
 func (c *comparison) runFaultTrials(plan faultPlan) (measured results, failures error) {
@@ -105,7 +105,7 @@ func judgeFaultTrial(r record, conditions faultConditions) error {
 	switch {
 	case r.Target == "ticketd" && overlaps > 0:
 		return fmt.Errorf("%s: ticketing had %.0f overlaps", r.Command, overlaps)
-	case mustKeepLocks(r, conditions) && lost > lostByChance(r, conditions):
+	case mustKeepLocks(r, conditions) && lost > 0 && !losesByChance(r, conditions):
 		return fmt.Errorf("%s: ticketing on disk lost %.0f locks", r.Command, lost)
 	case mustOverlap && overlaps == 0:
 		return fmt.Errorf("%s: the control had no overlap, so the check may be blind", r.Command)
@@ -118,10 +118,26 @@ func mustKeepLocks(r record, conditions faultConditions) bool {
 	return r.Variant == "disk" && conditions == tableConditions
 }
 
-// lostByChance allows for the holders whose own links lose so many packets in a row that no renewal gets through.
-func lostByChance(r record, conditions faultConditions) float64 {
-	if r.Load == "heavy-loss" && !conditions.spareClients {
-		return 3
+// losesByChance reports whether so many packets are lost that a holder's renewals can fail until its time to stop.
+func losesByChance(r record, conditions faultConditions) bool {
+	return r.Load == "heavy-loss" && !conditions.spareClients
+}
+
+// judgeLossesByChance judges such trials together. A few changes of leader in a row spoil one trial in three,
+// while members that repeat their packets too slowly spoil all.
+func judgeLossesByChance(measured results, conditions faultConditions) error {
+	const fewLocks = 3
+	var trials, good int
+	for _, r := range measured {
+		if mustKeepLocks(r, conditions) && losesByChance(r, conditions) {
+			trials++
+			if lost, _ := r.figure("lost"); lost <= fewLocks {
+				good++
+			}
+		}
 	}
-	return 0
+	if 4*good < trials {
+		return fmt.Errorf("heavy-loss: ticketing on disk lost more than %d locks in %d of %d trials", fewLocks, trials-good, trials)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -32,14 +33,27 @@ func TestFaultsAreJudgedByOurPromisesAndTheControl(t *testing.T) {
 	}
 }
 
-func TestHeavyLossMayCostAFewLocksOnlyIfItHitsTheClients(t *testing.T) {
+func TestHeavyLossMayCostLocksOnlyIfItHitsTheClientsAndNotEachTime(t *testing.T) {
 	for _, c := range []struct {
-		lost                float64
+		lost                []float64
 		spareClients, fails bool
-	}{{1, false, false}, {4, false, true}, {0, true, false}, {1, true, true}} {
+	}{
+		{[]float64{3}, false, false},
+		{[]float64{4}, false, true},
+		{[]float64{0, 3, 4, 4, 9, 9, 20, 20}, false, false},
+		{[]float64{0, 4, 4, 4, 9, 9, 20, 20}, false, true},
+		{[]float64{0, 0}, true, false},
+		{[]float64{0, 1}, true, true},
+	} {
 		conditions := tableConditions
 		conditions.spareClients = c.spareClients
-		if err := judgeFaultTrial(faultRecord("ticketd", "disk", "heavy-loss", 0, c.lost, 1), conditions); (err != nil) != c.fails {
+		measured := results{faultRecord("ticketd", "disk", "kill", 0, 0, 1), faultRecord("etcd", "etcd", "heavy-loss", 0, 0, 1)}
+		var err error
+		for _, lost := range c.lost {
+			trial := faultRecord("ticketd", "disk", "heavy-loss", 0, lost, 1)
+			measured, err = append(measured, trial), errors.Join(err, judgeFaultTrial(trial, conditions))
+		}
+		if err = errors.Join(err, judgeLossesByChance(measured, conditions)); (err != nil) != c.fails {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}

@@ -394,7 +394,7 @@ pipelines: build ## run the pipelines of docs/CI.md with act, gitlab-ci-local an
 	test/ecosystem/pipelines/run $(ACTIONLINT)
 
 .PHONY: conformance
-conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
+conformance: build ## check every client against the contract in test/live/conformance/README.md, each scenario once, and three random schedules
 	$(CONFORMANCE) -seed $(SEED)
 
 .PHONY: conformance-full

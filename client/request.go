@@ -17,6 +17,7 @@ type request struct {
 	purpose purpose
 
 	wantsReserve bool // a request for a relay asks a full leader for its reserve
+	endsAcquire  bool // a renewal is that of a late grant, for which the caller of the acquire has waited since began
 
 	deadline time.Duration // when to stop trying, by the client's clock
 	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another

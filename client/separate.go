@@ -67,6 +67,7 @@ func (p *pool) advanceSurvey(cn *conn) (wait time.Duration, err error) {
 	s, now := &p.survey, p.client.now()
 	if s.store != cn.codec.store {
 		*s = survey{store: cn.codec.store, endsAt: now + dialHeadStart}
+		p.lookUp(now, forever) // only if SetAddresses has added one
 	}
 	isOpen := slices.ContainsFunc(p.servers, func(each *server) bool { return each.lookingUp && each.endpoints == nil })
 	for _, e := range p.endpoints() {

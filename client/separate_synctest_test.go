@@ -106,6 +106,25 @@ func TestAServerThatAppearsLaterStopsAcquiresButNoRenewalOrRelease(t *testing.T)
 	})
 }
 
+func TestAnAddressThatIsAddedIsGreetedBeforeTheNextAcquire(t *testing.T) {
+	for name, store := range map[string]uint64{"another store": 2, "the same store": 1} {
+		t.Run(name, func(t *testing.T) {
+			withMachines(t, memberAddrs[:1], func(t *testing.T, m *machines) {
+				m.start(0, 1)
+				m.start(1, store)
+				m.wantGrant(0)
+				pass(time.Second)
+				wantErrors(t, m.env.client.SetAddresses(memberAddrs[:2]))
+				if store == 1 {
+					m.wantGrant(0)
+				} else {
+					m.wantRefusal()
+				}
+			})
+		})
+	}
+}
+
 func TestAClientDoesNotMoveFromOneStandaloneServerToAnother(t *testing.T) {
 	for name, store := range map[string]uint64{"another store": 2, "the same store": 1} {
 		t.Run(name, func(t *testing.T) {

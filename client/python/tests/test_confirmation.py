@@ -62,6 +62,19 @@ class Confirmations(SimulatedCase):
         self.wait_until(100)
         self.assertEqual(self.renewals(), [(0, 100)])
 
+    def test_an_outage_behind_a_long_wait_is_logged_and_costs_no_turn(self):
+        waiter = self.queue_up()
+        self.wait(11)
+        self.world.sent("X")[0].link.deaf = True
+        self.free_the_taken_key()
+        self.world.kill(A, B, C)
+        self.wait(10)
+        self.assertIn("still trying", str(self.world.warnings))
+        self.world.members[A].down = False
+        self.wait(2)
+        self.assertHeld(waiter)
+        self.assertEqual((len(self.world.sent("X")), self.world.sent("W")), (1, []))
+
     def test_a_lock_that_renews_itself_needs_neither(self):
         self.granted_after(9, renew=True)
         self.assertEqual(self.renewals(), [])

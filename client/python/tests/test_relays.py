@@ -133,6 +133,18 @@ class Asking(RelayCase):
                 self.assertHeld(caller)
                 self.assertEqual(self.world.sent("Y"), [])
 
+    def test_a_dial_that_was_slow_to_connect_delays_no_relay(self):
+        """The first dial to the leader loses its SYNs, and connects just before a cut."""
+        self.setUp(A, B)
+        leader, follower = self.world.members[A], self.world.members[B]
+        leader.connect_time, follower.down = 3, True
+        caller = self.ask()
+        self.set_cut(A, True)
+        self.wait(leader.connect_time)
+        follower.down = False
+        self.wait(2 * timers.BACKOFF_MAX)
+        self.assertHeld(caller)
+
     def test_a_leader_whose_handshakes_hang_is_reached_through_a_relay(self):
         """Its port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial connected."""
         for is_cut_later, patience in (False, timers.DIAL_LIMIT), (True, timers.SECOND_DIAL_TIME):

@@ -51,6 +51,19 @@ for (const [name, wait, options, expected] of [
   });
 }
 
+test("an outage behind a long wait is logged, and costs no turn", async (t) => {
+  const world = new World(t, 1);
+  const call = world.client().acquire("taken");
+  await world.pass(11_000);
+  world.links[0].endWait(world.sent("acquire")[0]);
+  world.cut(world.leader, "down");
+  await world.pass(10_000);
+  assert.match(world.logged.join(), /cannot use the lock server/);
+  world.leader.state = "up";
+  await world.within(2000, call);
+  assert.deepEqual([world.sent("acquire").length, world.sent("release")], [1, []]);
+});
+
 for (const [name, answerMs] of [["slow", 2000], ["late", 8000]]) {
   test(`the deadline moves only with a ${name} answer, and counts from the request`, async (t) => {
     const { leader, passUntil, assertUnconfirmed, assertWholeLease } = await grantedAfter(t);

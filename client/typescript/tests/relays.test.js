@@ -1,7 +1,9 @@
 // A client that does not reach the leader is served through a follower. All times here are simulated.
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
-const { ANSWER_TIME, DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER, RELAY_CHECK_MAX, SECOND_DIAL_TIME } = require("../dist/timers.js");
+const {
+  ANSWER_TIME, BACKOFF_MAX, DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER, RELAY_CHECK_MAX, SECOND_DIAL_TIME,
+} = require("../dist/timers.js");
 const { World } = require("./simulation.js");
 
 const MINUTE = 60_000;
@@ -168,6 +170,20 @@ describe("Asking for a relay", () => {
       assert.equal(world.sent("relay").length, 0);
     });
   }
+
+  // The first dial to the leader loses its SYNs, and connects just before a cut.
+  test("a dial that was slow to connect delays no relay", async (t) => {
+    const world = new RelayingWorld(t);
+    const [leader, follower] = world.members;
+    [leader.connectMs, follower.state] = [3000, "down"];
+    const call = world.clientOf(0, 1).acquire("free");
+    await world.pass(10);
+    leader.state = "vanished";
+    await world.pass(leader.connectMs);
+    follower.state = "up";
+    await world.within(2 * BACKOFF_MAX, call);
+    assert.equal(world.relays.length, 1);
+  });
 
   // The leader's port drops large packets, such as a TLS hello. Or a cut has begun just after the first dial had connected.
   for (const [name, state, limit] of [

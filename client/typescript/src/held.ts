@@ -8,7 +8,10 @@ export interface Held extends AsyncDisposable {
   readonly keys: readonly string[];
   /** Your name for each of `keys`. Only an application's own `Held` may leave it out. */
   readonly names?: readonly string[];
-  /** The fencing token, which is higher than that of every earlier grant. Give it to whatever the lock protects. */
+  /**
+   * The fencing token, which is higher than that of every earlier grant. Give it to whatever the lock protects.
+   * `JSON.stringify` refuses a bigint, so send `String(held.token)`.
+   */
   readonly token: bigint;
   /** A number from 0 to `limit - 1` that no other holder of the key has. Undefined for a shared lock and for a set. */
   readonly place: number | undefined;
@@ -36,6 +39,7 @@ export interface Held extends AsyncDisposable {
    * Releases the lock, or with `atLeastMs` has the server do so when that time is over. Rejects with `LockLostError` if
    * the lock had been lost. It succeeds even if no server can be reached; the key is then free after one lease.
    * A second release does nothing. If the block of an `await using` threw too, you get a `SuppressedError` with both errors.
+   * Always await it, because an unhandled rejection ends the process.
    */
   release(): Promise<void>;
 

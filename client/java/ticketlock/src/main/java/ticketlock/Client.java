@@ -26,8 +26,8 @@ import javax.net.ssl.SSLContext;
  * }</pre>
  *
  * <p>It connects at the first request, so a program can start while the servers are down. Its threads do not keep the JVM alive, and end
- * when it has been idle for 20 s. It logs warnings to the {@link System.Logger} named {@code ticketlock}. A handler that blocks loses
- * lines, but delays no renewal.
+ * when it has been idle for 20 s. It logs warnings to the {@link System.Logger} named {@code ticketlock}, with the unprintable
+ * characters of keys and notes escaped. A handler that blocks loses lines, but delays no renewal.
  *
  * <p>It keeps an idle connection to every member other than the leader, so it learns of a new leader even if the old one's machine has
  * vanished, and needs no handshake then. While its name has only one address, it looks the name up once a minute, so it notices when a
@@ -235,8 +235,7 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Returns if a leader can be reached and accepts the secret, for a health check. It takes no lock, needs no right to any key, and
-     * works with any server.
+     * Returns if a leader can be reached and accepts the secret, for a health check. It takes no lock, and needs no right to any key.
      *
      * @throws UnavailableException if no leader answered
      * @throws AuthenticationException if the server refused the secret
@@ -266,6 +265,9 @@ public final class Client implements AutoCloseable {
      * Is like {@link #close}, but first gives other threads up to this long to close the locks that they hold, even if this thread is
      * interrupted. The client works as usual meanwhile. It closes at the first moment at which it holds no lock, so a waiter cannot be
      * left with a lock that it has just been granted.
+     *
+     * <p>If a shutdown hook calls this, do not call {@code System.exit} under a lock: that thread would wait for the hook, and the hook
+     * for it until the time is over.
      *
      * @return how many locks were still held at the end of that time. Those with a holder ID do not count
      */

@@ -96,6 +96,20 @@ class ConfirmationTest extends Scene {
         assertTrue(prompt.isValid() && tried.isValid());
     }
 
+    /** The server's port stays open during the outage, but nobody greets there. */
+    @Test
+    void anOutageBehindALongWaitIsLoggedAndCostsNoTurn() throws Exception {
+        Caller<Held> caller = new Caller<>(fixed()::acquire);
+        grantAfter(3 * SECOND);
+        expectRenewal(a, LEASE);
+        a.hangUp();
+        awaitConnections(0);
+        pass(2 * Timers.RETRY_TIME);
+        awaitWarning("a call is still waiting for a lock server");
+        a.answer(expectRenewal(a, LEASE), 'K');
+        assertEquals(FakeServer.TOKEN, caller.get().token());
+    }
+
     @Test
     void afterALongWaitItIsRenewedFirstAndOnlyThen() throws Exception {
         Caller<Held> caller = new Caller<>(fixed()::acquire);

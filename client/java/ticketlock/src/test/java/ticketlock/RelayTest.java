@@ -277,12 +277,10 @@ class RelayTest extends Scene {
         assertTrue(caller.get().isValid());
     }
 
-    /** The second dial to a distant leader takes a while to connect, which is no sign of a cut until it has had twice as long. */
-    @ParameterizedTest
-    @ValueSource(longs = {300 * MILLISECOND, SECOND})
-    void aLeaderThatIsSlowAndDistantGetsNoRelayedClients(long roundTrip) throws Exception {
+    /** Begins a call whose first dial takes this long to connect to the leader, and gets no greeting. */
+    private void connectJustBeforeACut(long connectTime) throws Exception {
         first.greeting = Greeting.NONE;
-        long connectsAt = clock.now + roundTrip;
+        long connectsAt = clock.now + connectTime;
         clock.onReading = () -> { // a dial on the loopback takes no time of its own
             if (count("dial") > 0) {
                 clock.now = connectsAt;
@@ -293,6 +291,20 @@ class RelayTest extends Scene {
         clock.onReading = () -> { };
         assertEquals(first, cluster.sessions.get(0).member);
         first.cut();
+    }
+
+    /** The first dial to the leader has lost its SYNs. */
+    @Test
+    void aDialThatWasSlowToConnectDelaysNoRelay() throws Exception {
+        connectJustBeforeACut(3 * SECOND);
+        assertTrue(runUntil(() -> cluster.grants > 0, 2 * Timers.BACKOFF_MAX));
+    }
+
+    /** The second dial to a distant leader takes a while to connect, which is no sign of a cut until it has had twice as long. */
+    @ParameterizedTest
+    @ValueSource(longs = {300 * MILLISECOND, SECOND})
+    void aLeaderThatIsSlowAndDistantGetsNoRelayedClients(long roundTrip) throws Exception {
+        connectJustBeforeACut(roundTrip);
         run(Timers.SECOND_DIAL_TIME - roundTrip - 1);
         int dials = count("dial");
         assertTrue(runUntil(() -> count("dial") > dials, 2 * Timers.BACKOFF_MAX));

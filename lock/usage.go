@@ -120,6 +120,16 @@ func (t *Table) UsageByUser(from, most int, f func(User, Usage)) (next int) {
 	})
 }
 
+// EachGrantTime calls f with the name and the time of each grant that is not done, in steps like those of
+// UsageByUser. It reads no keys and allocates nothing, so it is far cheaper than a Scan.
+func (t *Table) EachGrantTime(from, most int, f func(name string, granted Time)) (next int) {
+	return t.grants.Walk(from, most, func(g *grant) {
+		if p := t.profiles.At(g.profile); !p.done {
+			f(p.secretName, g.granted)
+		}
+	})
+}
+
 // SampleKeys calls f for the keys of about one in every so many grants, in steps like those of
 // UsageByUser. It does not touch the other grants, so passing them over costs little. The key is valid
 // only during the call.

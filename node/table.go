@@ -29,6 +29,7 @@ type TableReader interface {
 	LastToken() uint64
 	Detached() int
 	Stats() lock.Stats
+	EachGrantTime(from, most int, f func(name string, granted lock.Time)) (next int)
 	SampleKeys(from, most, every int, f func(key []byte)) (next int)
 	UsageOf(name string) lock.Usage
 	UsageByName(f func(name string, u lock.Usage))

@@ -165,6 +165,13 @@ func readingJobs() []job {
 				readTableMetrics(m.Node)
 			})
 		}},
+		{"the oldest lock of a name behind all others", usualTable, flat, func(b *testing.B, n int, w *stopwatch) {
+			m := nodeWithLocks(b, n)
+			m.acquireAs("late", "k")
+			for o := new(oldestLocks); !o.done; {
+				w.time(func() { o.visit(m.Node) })
+			}
+		}},
 		{"the holder in a 409", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			m := nodeWithReaders(b, n)
 			w.repeat(func() { (&listing{query: admin.Query{Key: "k", Limit: 1}}).visit(m.Node) })

@@ -23,45 +23,57 @@ func readTableMetrics(n *node.Node) tableMetrics {
 	return tableMetrics{Stats: n.Table().Stats(), detached: n.Table().Detached()}
 }
 
-// oldestLocks finds the age of each name's oldest lock, in short visits to the loop. It walks the
-// locks from the oldest on, until it has met every name that held one when it began.
+// visitGrantTimes is how many grants one visit of oldestLocks looks at: a few tenths of a millisecond.
+const visitGrantTimes = 16 << 10
+
+// oldestLocks finds the age of each name's oldest lock, in short visits to the loop. A holder that is done
+// is not stuck, so it does not count, and cannot set off the alert.
 type oldestLocks struct {
-	scan      *lock.Scan
-	lastToken uint64
-	unmet     map[string]bool      // nil before the first visit
-	ages      map[string]lock.Time // 0 for a name whose holders are all done
+	ages  map[string]lock.Time // 0 for a name whose holders are all done; nil before the first visit
+	unmet map[string]bool      // the names that the first visit has left open
+	next  int
+	done  bool
 }
 
+// visit begins with the oldest locks, which usually settle every name. But a name's oldest lock may be younger than a
+// million others, and listing those would cost each scrape too much. So the later visits compare only the grants' times.
 func (o *oldestLocks) visit(n *node.Node) {
-	table := n.Table()
-	if o.unmet == nil {
-		o.lastToken, o.unmet = table.LastToken(), map[string]bool{}
-		table.UsageByName(func(name string, u lock.Usage) {
-			if o.ages[name] = 0; u.Holds > 0 {
-				o.unmet[name] = true
-			}
-		})
+	table, now := n.Table(), n.LogTime()
+	if o.ages == nil {
+		o.begin(table, now)
+		return
 	}
-	atEnd := table.Step(o.scan, visitLocks, func(h *lock.LockInfo) bool {
-		if h.Token > o.lastToken {
-			clear(o.unmet)
+	o.next = table.EachGrantTime(o.next, visitGrantTimes, func(name string, granted lock.Time) {
+		if o.unmet[name] {
+			o.ages[name] = max(o.ages[name], now-granted)
 		}
-		if o.unmet[h.SecretName] && !h.Done { // a holder that is done is not stuck, so it must not set off the alert
-			o.ages[h.SecretName] = n.LogTime() - h.Granted
+	})
+	o.done = o.next == 0
+}
+
+func (o *oldestLocks) begin(table node.TableReader, now lock.Time) {
+	o.ages, o.unmet = map[string]lock.Time{}, map[string]bool{}
+	table.UsageByName(func(name string, u lock.Usage) {
+		if o.ages[name] = 0; u.Holds > 0 {
+			o.unmet[name] = true
+		}
+	})
+	left := visitLocks
+	table.List(func(h *lock.LockInfo) bool {
+		if o.unmet[h.SecretName] && !h.Done {
+			o.ages[h.SecretName] = now - h.Granted
 			delete(o.unmet, h.SecretName)
 		}
-		return len(o.unmet) > 0
+		left--
+		return left > 0 && len(o.unmet) > 0
 	})
-	if atEnd {
-		clear(o.unmet)
-	}
+	o.done = left > 0 || len(o.unmet) == 0
 }
 
 // writeOldestLocks is for the node that serves. One that is cut off would go on reporting a lock that has ended.
 func (b *Backend) writeOldestLocks(ctx context.Context, w io.Writer) {
-	o := oldestLocks{scan: lock.NewScan(0, ""), ages: map[string]lock.Time{}}
-	defer b.later(o.scan.Close)
-	for o.unmet == nil || len(o.unmet) > 0 {
+	var o oldestLocks
+	for !o.done {
 		if b.inSlice(ctx, o.visit) != nil {
 			return
 		}

@@ -132,8 +132,8 @@ func memberReady(n *node.Status, self consensus.NodeID) error {
 		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
 			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)
 	case n.Forming:
-		return errors.New("not a voting member yet: waiting for the other members to finish the founding. " +
-			"If all of them run and reach each other, a store was lost meanwhile. If they have a leader, replace this store; if all say this, " + bootstrap.RepairFounding)
+		return errors.New("not a voting member yet: waiting for the other members to finish the founding, which is normal at the first start. " +
+			"If it lasts a minute although all of them run and reach each other, a store was lost meanwhile. If they have a leader, replace this store; if all say this, " + bootstrap.RepairFounding)
 	case role == consensus.RoleLeader:
 		return errors.New("leader has lost contact with a majority")
 	case role == consensus.RoleLearner && n.Consensus.Leader != 0:

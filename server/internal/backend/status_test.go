@@ -33,6 +33,7 @@ func TestWhenAMemberIsReady(t *testing.T) {
 		{spare(2), ""},
 		{spare(0), "no leader"},
 		{&node.Status{Listening: true}, "has just started"},
+		{&node.Status{Forming: true}, "normal at the first start. If it lasts a minute"},
 	} {
 		got := ""
 		if err := memberReady(tc.status, 1); err != nil {

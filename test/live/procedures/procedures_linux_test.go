@@ -183,6 +183,24 @@ func TestALockIsKeptThroughEachProcedure(t *testing.T) {
 	}
 }
 
+func TestANewMachineServesTheTeams(t *testing.T) {
+	t.Parallel()
+	r, h := withCluster(t)
+	addTeams := strings.Join(rewritten(readBlocks(t, setupPage)[teamHeading][0], "$ ", ""), "\n")
+	rights := r.network.run(operator, "%s\ncat rights.toml", addTeams)
+	for _, host := range memberHosts {
+		r.write(r.machine(host).path("/etc/ticketd/rights.toml"), rights, 0o600)
+	}
+	r.follow([]string{
+		"a,b,c# chown ticketd: /etc/ticketd/rights.toml",
+		"a,b,c# echo TICKETD_RIGHTS_FILE=/etc/ticketd/rights.toml >>/etc/default/ticketd",
+	})
+	r.restartEach(h)
+	r.follow(r.blocks["Replace a machine"][1])
+	r.follow([]string{"$ ticket member lead d.example", "$ TICKET_SECRETS_DIR=billing ticket run billing/x -- true"})
+	h.expectKept()
+}
+
 func TestAStandaloneServerKeepsItsLockAsItGrows(t *testing.T) {
 	t.Parallel()
 	eachSite(t, func(r *reader) {

@@ -102,6 +102,8 @@ func (r *reader) follow(lines []string) {
 		switch m := prompt.FindStringSubmatch(line); {
 		case m == nil:
 			r.act(line)
+		case m[3] == "ticket doctor":
+			r.expectMembersAlike()
 		case strings.HasPrefix(m[3], "export "):
 			r.exports += r.expanded(m[3]) + "\n"
 		case m[1] == "":
@@ -111,6 +113,16 @@ func (r *reader) follow(lines []string) {
 				r.note(r.onMachine(r.machine(name), m[2], m[3]))
 			}
 		}
+	}
+}
+
+// expectMembersAlike runs the doctor. Its other findings, such as a slow leader, depend on the load of this machine.
+func (r *reader) expectMembersAlike() {
+	r.t.Helper()
+	out, _ := r.network.try(operator, r.exports+"ticket doctor --json")
+	r.note(out)
+	if !strings.Contains(out, `"findings"`) || strings.Contains(out, `_differ"`) {
+		r.t.Fatal("the doctor does not find the members alike")
 	}
 }
 
@@ -169,6 +181,7 @@ func actions() []action {
 			}
 		}},
 		{regexp.MustCompile(`^# Prepare (.+)\.$`), (*reader).prepare},
+		{regexp.MustCompile(`^# Give (.) any further settings of the others, and the files that those name, such as rights\.toml\.$`), (*reader).copySettings},
 		{regexp.MustCompile(`^# Copy ticketd-secrets/HOST to ~/` + homeSecrets + ` on (.+)\.$`), (*reader).copyToHomes},
 		{regexp.MustCompile(`^# Copy ticketd-secrets/HOST to ` + serviceSecrets + ` on (.+)\.$`), (*reader).copyToServices},
 		{regexp.MustCompile(`^# Copy the changed files to (.+), and wait until they log "reloaded"\.$`), (*reader).copyAndAwaitReload},
@@ -228,8 +241,16 @@ func withShortWait(lines []string) []string {
 
 func (r *reader) prepare(hosts []string) {
 	for _, host := range hosts {
-		r.follow(rewritten(r.blocks[prepareHeading][0], "d# ", host+"# ", " on d.", " on "+host+"."))
+		r.follow(rewritten(r.blocks[prepareHeading][0], "d# ", host+"# ", " on d.", " on "+host+".", "Give d ", "Give "+host+" "))
 	}
+}
+
+// copySettings takes them from a, which every procedure keeps. The member list is a step of its own.
+func (r *reader) copySettings(hosts []string) {
+	from, to := r.machine("a"), r.machine(hosts[0])
+	from.run(root, `grep ^TICKETD_ /etc/default/ticketd | grep -v ^TICKETD_MEMBERS= >$SITE/settings
+		tar -C /etc/ticketd -cf $SITE/files.tar --exclude ./secrets .`)
+	to.run(root, "cat $SITE/settings >>/etc/default/ticketd; tar -C /etc/ticketd -xf $SITE/files.tar")
 }
 
 // reimage destroys all these machines, and then sets up new ones at their addresses.

@@ -36,13 +36,13 @@ func withCluster(t *testing.T, settings ...string) (*reader, *holder) {
 }
 
 // restartAsWritten runs the rolling restart of the manual for at most limit, and returns the hosts that it has restarted.
-// prelude is shell code that runs first.
+// prelude is shell code that runs first. The shell has only the clients' directory, as docs/SETUP.md leaves it.
 func (r *reader) restartAsWritten(prelude string, limit time.Duration) (hosts []string) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), limit)
 	defer cancel()
 	script := strings.Join(readBlocks(r.t, operationsPage)[restartHeading][0], "\n")
-	shell := r.network.command(ctx, operator, r.exports+askTheTest+prelude+script)
+	shell := r.network.command(ctx, operator, askTheTest+prelude+script)
 	shell.Stderr = os.Stderr
 	answers, err := shell.StdinPipe()
 	r.must(err)

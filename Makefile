@@ -275,12 +275,13 @@ modules: need-go ## download the Go modules and staticcheck, and check the modul
 	for module in . $(TEST_MODULES); do .ci/retry $(GO) mod tidy -C $$module -diff || exit; done
 
 .PHONY: lint-other
-lint-other: modules ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the charts and the rival clients
+lint-other: modules ## vet what needs builds of its own: no build tags, macOS, ticket for FreeBSD, the client for Windows, the charts and the rival clients
 	$(GO) vet ./...
 	'$(CHECKER)' -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	GOOS=darwin $(GO) vet ./cmd/ticket/... ./server/servertest
 	for arch in arm64 amd64; do GOOS=darwin GOARCH=$$arch $(GO) build -o /dev/null ./cmd/ticketd ./cmd/ticket ./server/servertest || exit; done
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
+	GOOS=windows $(GO) build ./client
 	$(GO) vet -C benchmarks/charts .
 	$(GO) vet -C benchmarks/clients/go/rivals ./...
 

@@ -69,7 +69,7 @@ func TestTheBenchmarkingPage(t *testing.T) {
 }
 
 var (
-	figure = regexp.MustCompile(` *\d[\d.]*`)
+	figure = regexp.MustCompile(` *(\d[\d.]*|VERSION)`)
 	// loadRemark is what ticketbench adds on a busy machine.
 	loadRemark = regexp.MustCompile(`(?m) +(rate missed|generator limited).*$|^the generator was the limit.*\n`)
 )

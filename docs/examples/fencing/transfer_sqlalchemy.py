@@ -1,6 +1,7 @@
 """The fence for SQLAlchemy's ORM, on an engine that uses psycopg 3."""
 
 import logging
+from contextlib import contextmanager
 
 from sqlalchemy import BigInteger, event, select, update
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
@@ -32,13 +33,21 @@ def note_commit(session):
     session.committed = not session.in_nested_transaction()
 
 
+@contextmanager
 def psycopg_connection(session):
-    return session.connection().connection.driver_connection
+    connection = session.connection()
+    conn = connection.connection.driver_connection
+    try:
+        yield conn
+    finally:
+        if conn.broken:  # or SQLAlchemy's rollback would fail, and hide the reason
+            connection.invalidate()
 
 
 def transaction_id(session):
     """Fails if the transaction is aborted. A prepared statement would fail behind an older PgBouncer."""
-    return psycopg_connection(session).execute("SELECT txid_current()", prepare=False).fetchone()
+    with psycopg_connection(session) as conn:
+        return conn.execute("SELECT txid_current()", prepare=False).fetchone()
 
 
 def fenced(engine, held, work=lambda session: None):
@@ -49,7 +58,8 @@ def fenced(engine, held, work=lambda session: None):
         session = FencedSession(engine, expire_on_commit=False)
         try:
             with session, session.begin():
-                fence(psycopg_connection(session), held)
+                with psycopg_connection(session) as conn:
+                    fence(conn, held)
                 began = transaction_id(session)
                 result = work(session)
                 if transaction_id(session) != began:

@@ -16,7 +16,7 @@ import (
 func TestTodaysClientsKeepTheirContractWithTheLastRelease(t *testing.T) {
 	need.Nightly(t)
 	// That release lacks rules 7, and greets without its store's ID. The other scenarios of "Keeps its position" hold there too.
-	needRules7 := strings.Join([]string{lateReturn, missedTurn, killedWaiter, refusesSeparateServers}, "|")
+	needRules7 := strings.Join([]string{lateReturn, missedTurn, killedWaiter, refusesSeparateServers, acceptsOneServerTwice}, "|")
 	driver := exec.Command(cluster.Build(t, "ticketing/test/live/conformance"), "-ticketd", cluster.LastRelease.Program(t, "ticketd"),
 		"-clients", "go,python,typescript,java,ticket", "-skip", needRules7, "-seed", fmt.Sprint(need.Seed(t)))
 	driver.Dir = "../../.."

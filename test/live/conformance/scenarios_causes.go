@@ -137,8 +137,11 @@ var changingNothingInSilence = []scenario{
 	}},
 }
 
-// refusesSeparateServers is the name of the scenario that needs a standalone server to greet with its store's ID.
-const refusesSeparateServers = "separate servers are refused"
+// These scenarios need a standalone server to greet with its store's ID. Only that makes a client try its other addresses.
+const (
+	refusesSeparateServers = "separate servers are refused"
+	acceptsOneServerTwice  = "one server under two addresses is not refused, beside a dead one"
+)
 
 var separateServers = []scenario{
 	{name: refusesSeparateServers, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
@@ -163,7 +166,7 @@ var separateServers = []scenario{
 			}
 		}
 	}},
-	{name: "one server under two addresses is not refused, beside a dead one", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: acceptsOneServerTwice, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.startProxy(proxy.Config{MappedPorts: true, ShowsStandalone: true}, slices.Repeat(s.targets(), 3))
 		s.proxy.CloseFront(1)
 		a := s.start()

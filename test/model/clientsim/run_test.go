@@ -171,6 +171,33 @@ func TestAClientGainsNoTimeAfterAnElectionByBeingDeaf(t *testing.T) {
 	}
 }
 
+// A waiter is back within milliseconds of an election. A cut after that is as silent as any other.
+func TestAWayThatIsLostRightAfterAnElectionIsAFaultOfItsOwn(t *testing.T) {
+	victim := clientMachine(0)
+	for _, delay := range []time.Duration{millisecond, electionSpread / 2, electionSpread, second} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(planOf([]fault{{kind: vanishMember, at: 20 * second, lasts: 3 * second}}))
+			w.locked(w.begin)
+			stop := make(chan struct{})
+			defer close(stop)
+			go w.run(stop)
+			for isElected := false; !isElected; {
+				time.Sleep(millisecond)
+				w.locked(func() { isElected = w.judge.electedAt > 20*second })
+			}
+			time.Sleep(delay)
+			w.locked(func() {
+				before := w.judge.waitersDue(victim)
+				w.judge.breakWay(victim)
+				missed := w.now() + keepAliveMissed
+				if after := w.judge.waitersDue(victim); before >= missed || after < missed {
+					t.Errorf("a cut %v after the election at %v moves the due time from %v to %v", delay, w.judge.electedAt, before, after)
+				}
+			})
+		})
+	}
+}
+
 func TestOnlyAnAbsenceThatIsNotLateExcusesAPassedWaiter(t *testing.T) {
 	for name, test := range map[string]struct {
 		absentFor, sinceFault time.Duration

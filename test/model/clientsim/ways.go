@@ -146,7 +146,7 @@ func (j *judge) waitersDue(client machine) time.Duration {
 	ways, p := j.waysOf(client), j.w.plan
 	due := ways.changedAt + limits.KeepAlive + p.waiterBound() // if only its own packets are lost, one more keep-alive arrives
 	i, _ := slices.BinarySearch(ways.heard, j.electedAt-electionSpread)
-	if settledAt := j.electedAt + electionSpread; max(ways.lostAt[0], ways.noneUntil) < settledAt && i < len(ways.heard) {
+	if settledAt := j.electedAt + electionSpread; ways.lostAt[0] <= j.electedAt && ways.noneUntil < settledAt && i < len(ways.heard) {
 		return min(due, max(ways.heard[i], min(ways.changedAt, settledAt))+p.callBound(withoutLimit))
 	}
 	return due

@@ -2,7 +2,7 @@
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
 const {
-  ANSWER_TIME, BACKOFF_MAX, DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER, RELAY_CHECK_MAX, SECOND_DIAL_TIME,
+  ANSWER_TIME, BACKOFF_MAX, DIAL_HEAD_START, DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER, RELAY_CHECK_MAX, SECOND_DIAL_TIME,
 } = require("../dist/timers.js");
 const { World } = require("./simulation.js");
 
@@ -181,7 +181,8 @@ describe("Asking for a relay", () => {
     leader.state = "vanished";
     await world.pass(leader.connectMs);
     follower.state = "up";
-    await world.within(2 * BACKOFF_MAX, call);
+    // In one round the follower names the leader. In the next it is asked for a relay, after the head start of a dial to the leader.
+    await world.within(2 * BACKOFF_MAX + DIAL_HEAD_START + 10, call);
     assert.equal(world.relays.length, 1);
   });
 

@@ -137,7 +137,7 @@ class Deputy {
       stderr: true,
     });
     this.worker.on("error", (error) => {
-      failure = { error, at: now() };
+      failure = { error: asError(error), at: now() };
       this.retire();
     });
     this.worker.unref();

@@ -1,6 +1,5 @@
 // The fence for PostgreSQL through node-postgres, which the application installs. docs/FENCING.md has the rules.
 
-import { types } from "node:util";
 import { FencedOffError } from "./errors.js";
 import type { Held } from "./held.js";
 import { refuseLazyResult } from "./lazy.js";
@@ -173,7 +172,7 @@ function sqlState(error: unknown): unknown {
 
 /** Recognises how node-postgres refuses a query after the connection has failed. That error has neither a code nor a cause. */
 function isUnqueryable(error: unknown): boolean {
-  return types.isNativeError(error) && error.message.endsWith("is not queryable");
+  return Error.isError(error) && error.message.endsWith("is not queryable");
 }
 
 function ignore(): undefined {

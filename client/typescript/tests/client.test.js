@@ -231,8 +231,7 @@ test("the answer to a renewal counts although the client has sent another by the
   const { server } = await start(t);
   // The relay keeps the first renewal's answer until a second renewal arrives, and swallows all renewals after the first.
   let renewals = 0;
-  let resolve;
-  const secondRenewal = new Promise((resolver) => (resolve = resolver));
+  const { promise: secondRenewal, resolve } = Promise.withResolvers();
   const firstOnly = (frame) => (++renewals === 1 ? frame : (resolve(), ""));
   const relay = createServer((near) => {
     const far = connect(server.address.split(":")[1], "127.0.0.1").on("error", () => {});

@@ -16,9 +16,9 @@ const declarationsOf = (entryPoint) => fromPackage.resolve(entryPoint).replace(/
 const modules = entryPoints.filter((entryPoint) => !entryPoint.endsWith(".json"));
 const program = ts.createProgram(modules.map(declarationsOf), {
   strict: true,
-  target: ts.ScriptTarget.ES2022,
-  module: ts.ModuleKind.Node16,
-  lib: ["lib.es2023.d.ts", "lib.esnext.disposable.d.ts"],
+  target: ts.ScriptTarget.ES2025,
+  module: ts.ModuleKind.NodeNext,
+  lib: ["lib.es2025.d.ts", "lib.esnext.disposable.d.ts"],
   typeRoots: [path.join(tools, "@types")],
   types: ["node"],
 });

@@ -4,6 +4,5 @@
 // then while the leader is killed.
 // The npm package also runs beside third-party tools. "make installed" runs it.
 //
-// "make spring" runs the tests of the Spring Boot starter, in the applications in testdata/spring
-// and testdata/spring-boot-3.1.
+// "make spring" runs the tests of the Spring Boot starter, in the application in testdata/spring.
 package installed

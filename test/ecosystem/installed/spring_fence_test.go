@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"ticketing/test/kit/cluster"
-	"ticketing/test/kit/database"
 	"ticketing/test/kit/require"
 )
 
@@ -30,29 +29,6 @@ func TestSpringGuideShowsTheTestedExample(t *testing.T) {
 		if declaration == nil || !bytes.Contains(guide, declaration) {
 			t.Errorf("the guide does not show the class %s as it is tested:\n%s", class, declaration)
 		}
-	}
-}
-
-func TestSpringBoot31HasTheFence(t *testing.T) {
-	t.Setenv("JAVA_TOOL_OPTIONS", quickJVM)
-	dir := t.TempDir()
-	run(t, clone(t), "deploy/packaging/jars", "0", dir)
-	app := &springApplication{dir: dir}
-	app.useDatabase(t, database.PostgreSQLForSpring)
-	server := cluster.Serve(t, "--memory")
-
-	libraries := classPathOf(t, "org.springframework.boot:spring-boot-starter-data-jpa:3.1.12", "org.postgresql:postgresql:42.7.8")
-	classPath := dir + ":" + dir + "/*:" + libraries
-	run(t, ".", "javac", "-proc:none", "-cp", classPath, "-d", dir, "testdata/spring-boot-3.1/Shop.java")
-	_, err := app.database.Query(t.Context(), springDatabase, "CREATE TABLE refund AS SELECT 1::bigint AS id, 0::bigint AS version, 10::bigint AS amount")
-	require.NoError(t, err)
-
-	got := run(t, dir, "java", "-cp", classPath, "older.Shop", "--ticketlock.addresses="+server.Addr, "--logging.level.root=warn")
-	if want := "after claim(): 10\nafter the refresh: 20\n"; !strings.Contains(got, want) {
-		t.Errorf("want:\n%s\ngot:\n%s", want, got)
-	}
-	if amount := app.number(t, "SELECT amount FROM refund"); amount != 21 {
-		t.Errorf("the program has stored %d, want 21", amount)
 	}
 }
 

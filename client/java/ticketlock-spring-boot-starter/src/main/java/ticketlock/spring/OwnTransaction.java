@@ -37,7 +37,7 @@ final class OwnTransaction extends TransactionAspectSupport {
     TransactionManager manager() {
         try {
             return attributes.isEmpty() ? null : determineTransactionManager(attributes.get(0), type);
-        } catch (BeansException | NoSuchMethodError e) { // Spring has had the method since 6.2
+        } catch (BeansException e) {
             return null;
         }
     }

@@ -86,14 +86,12 @@ public class TicketLockAutoConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    @ConditionalOnClass(name = "org.springframework.boot.task.SimpleAsyncTaskSchedulerBuilder") // since Boot 3.2
     static PatientScheduler ticketlockPatientScheduler(ConfigurableListableBeanFactory beans, Environment environment) {
         return new PatientScheduler(beans, environment);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    @ConditionalOnClass(name = "org.springframework.transaction.TransactionExecutionListener") // since Spring 6.1
     static TransactionWatcher ticketlockTransactionWatcher() {
         return new TransactionWatcher();
     }

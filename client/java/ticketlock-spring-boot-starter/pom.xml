@@ -17,7 +17,7 @@
   -->
   <properties>
     <boot3.version>3.5.16</boot3.version>
-    <boot4.version>4.2.0</boot4.version>
+    <boot4.version>4.2.1</boot4.version>
     <spring.version>6.2.19</spring.version>
   </properties>
 

@@ -12,7 +12,7 @@
   <description>A throw-away ticketd for an application's tests</description>
 
   <properties>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
   </properties>
 
   <dependencies>

@@ -13,18 +13,18 @@ import (
 )
 
 func TestKotlinLocksFromCoroutines(t *testing.T) {
-	const kotlin = "2.1.21"
+	const kotlin = "2.5.0"
 	t.Setenv("JAVA_TOOL_OPTIONS", quickJVM)
 	compiler := classPathOf(t, "org.jetbrains.kotlin:kotlin-compiler-embeddable:"+kotlin)
 	// Kotlin's compiler does not expand a * in a class path.
 	libraries, err := filepath.Glob(classPathOf(t,
-		"org.jetbrains.kotlin:kotlin-stdlib:"+kotlin, "org.jetbrains.kotlinx:kotlinx-coroutines-core-jvm:1.10.2"))
+		"org.jetbrains.kotlin:kotlin-stdlib:"+kotlin, "org.jetbrains.kotlinx:kotlinx-coroutines-core-jvm:1.11.0"))
 	require.NoError(t, err)
 	classes := t.TempDir()
 	classPath := strings.Join(append(libraries, classes), ":")
 	run(t, ".", "../../../client/java/compile", classes, "")
 	run(t, ".", "java", "-cp", compiler, "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler", "-no-stdlib", "-no-reflect", "-Werror",
-		"-jvm-target", "17", "-cp", classPath, "-d", classes, "../../../docs/examples/WithLock.kt", "testdata/kotlin/Check.kt")
+		"-jvm-target", "25", "-cp", classPath, "-d", classes, "../../../docs/examples/WithLock.kt", "testdata/kotlin/Check.kt")
 
 	t.Setenv("TICKET_ADDR", cluster.Serve(t, "--memory", "--grant-after", "0").Addr)
 	run(t, ".", "java", "-cp", classPath, "CheckKt")

@@ -84,18 +84,18 @@ func (m maven) wantApplicationToChooseShedLock(version string) {
 	}
 	const shedLock = "net.javacrumbs.shedlock"
 	ours := dependency("ticketlock", "ticketlock-shedlock", version, "compile")
-	spring7 := dependency(shedLock, "shedlock-spring", "7.9.0", "compile")
+	spring7 := dependency(shedLock, "shedlock-spring", "7.12.0", "compile")
 	for dependencies, want := range map[string]string{
 		ours:           "6.6.1",
-		ours + spring7: "7.9.0",
-		spring7 + ours: "7.9.0",
+		ours + spring7: "7.12.0",
+		spring7 + ours: "7.12.0",
 		ours + dependency(shedLock, "shedlock-spring", "6.10.0", "compile"):        "6.10.0",
 		ours + dependency(shedLock, "shedlock-provider-inmemory", "6.6.1", "test"): "6.6.1",
 	} {
 		t, dir := m.t, m.t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "pom.xml"), []byte("<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"+
 			"<artifactId>application</artifactId><version>1</version><dependencies>"+dependencies+"</dependencies></project>"), 0o600))
-		m.run(dir, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile=libraries")
+		m.run(dir, "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile=libraries")
 		libraries, err := os.ReadFile(filepath.Join(dir, "libraries"))
 		require.NoError(t, err)
 		if !strings.Contains(string(libraries), "shedlock-core-"+want+".jar") {

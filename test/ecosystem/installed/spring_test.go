@@ -47,16 +47,16 @@ func TestSpring(t *testing.T) {
 	maven{t, repository}.installJars(version)
 
 	for _, with := range []struct {
-		boot, shedLock string
-		moreServers    []database.SpringServer
+		boot, shedLock, myBatisSpring string
+		moreServers                   []database.SpringServer
 	}{
-		{"3.5.16", "6.6.1", nil},
-		{"4.2.0", "7.9.0", need.Size(nil, []database.SpringServer{database.MySQLForSpring})},
+		{"3.5.16", "6.10.0", "3.0.5", nil},
+		{"4.2.1", "7.12.0", "4.1.0", need.Size(nil, []database.SpringServer{database.MySQLForSpring})},
 	} {
 		t.Run("Boot "+with.boot, func(t *testing.T) {
 			app := &springApplication{dir: t.TempDir()}
-			app.build(maven{t, repository}, strings.NewReplacer(
-				"BOOT_VERSION", with.boot, "SHEDLOCK_VERSION", with.shedLock, "TICKETLOCK_VERSION", version))
+			app.build(maven{t, repository}, strings.NewReplacer("BOOT_VERSION", with.boot, "SHEDLOCK_VERSION", with.shedLock,
+				"MYBATIS_SPRING_VERSION", with.myBatisSpring, "TICKETLOCK_VERSION", version))
 			t.Run("a lease above the limit", app.testLeaseAboveTheLimit)
 			for _, server := range slices.Concat(database.SpringServers, with.moreServers) {
 				t.Run(server.Name, func(t *testing.T) {
@@ -98,7 +98,7 @@ func (a *springApplication) build(m maven, versions *strings.Replacer) {
 	template, err := os.ReadFile(pom)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(pom, []byte(versions.Replace(string(template))), 0o600))
-	m.run(a.dir, "compile", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=runtime",
+	m.run(a.dir, "compile", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath", "-DincludeScope=runtime",
 		"-Dmdep.outputFile=libraries")
 	libraries, err := os.ReadFile(filepath.Join(a.dir, "libraries"))
 	require.NoError(t, err)

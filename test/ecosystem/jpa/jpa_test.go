@@ -21,7 +21,7 @@ import (
 const (
 	root     = "../../.."
 	boot3    = "3.5.16" // with Hibernate 6
-	boot4    = "4.2.0"  // with Hibernate 7
+	boot4    = "4.2.1"  // with Hibernate 7
 	quickJVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 )
 
@@ -62,13 +62,13 @@ func buildJars(t *testing.T) string {
 // compile returns the class path of the test, with the jars and a version of Spring Boot.
 func compile(t *testing.T, jars, boot string) string {
 	libraries := run(t, filepath.Join(root, "client/java/classpath"), "org.springframework.boot:spring-boot-starter-data-jpa:"+boot,
-		"org.postgresql:postgresql:42.7.8", "org.mariadb.jdbc:mariadb-java-client:3.5.8")
+		"org.postgresql:postgresql:42.7.15", "org.mariadb.jdbc:mariadb-java-client:4.0.0")
 	classes := t.TempDir()
 	classPath := strings.Join([]string{classes, jars, strings.TrimSpace(libraries)}, ":")
 	sources, err := filepath.Glob("src/*/*.java")
 	require.NoError(t, err)
 	run(t, "javac", append([]string{
-		"--release", "17", "-Xlint:all,-classfile,-path", "-Werror", "-proc:none", "-d", classes, "-cp", classPath,
+		"--release", "25", "-Xlint:all,-classfile,-path", "-Werror", "-proc:none", "-d", classes, "-cp", classPath,
 	}, sources...)...)
 	return classPath
 }

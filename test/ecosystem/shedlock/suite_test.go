@@ -17,7 +17,7 @@ const module = "ticketlock-shedlock"
 
 func TestShedLocksOwnSuite(t *testing.T) {
 	nodes := startCluster(t)
-	for _, version := range []string{"6.6.1", "7.9.0"} {
+	for _, version := range []string{"6.6.1", "7.12.0"} {
 		t.Run(version, func(t *testing.T) {
 			output := maven(t, copySources(t), nodes, "test", "-Dtested.shedlock.version="+version, "-Dtest=ShedLockSuite", "-Dsurefire.failIfNoSpecifiedTests=false")
 			if want := "Tests run: 15, Failures: 0, Errors: 0, Skipped: 0"; !strings.Contains(output, want) {
@@ -62,7 +62,7 @@ func environment(nodes *cluster.Cluster) []string {
 // testClassPath compiles the provider's tests, and returns what they need to run.
 func testClassPath(t *testing.T, nodes *cluster.Cluster) string {
 	dir := copySources(t)
-	maven(t, dir, nodes, "test-compile", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-Dmdep.outputFile=target/libraries")
+	maven(t, dir, nodes, "test-compile", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath", "-Dmdep.outputFile=target/libraries")
 	target := filepath.Join(dir, module, "target")
 	libraries, err := os.ReadFile(filepath.Join(target, "libraries"))
 	require.NoError(t, err)

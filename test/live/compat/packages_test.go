@@ -34,7 +34,7 @@ func observeJava(t *testing.T, v version, f *facts) {
 	shedLock := output(t, repositoryRoot, exec.Command("client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1"))
 	classes := t.TempDir()
 	classPath := classes + ":" + strings.TrimSpace(string(shedLock))
-	options := []string{"-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-proc:none", "-cp", classPath, "-d", classes}
+	options := []string{"-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classPath, "-d", classes}
 	output(t, "", exec.Command("javac", slices.Concat(options, sources, below, []string{"ObserveJava.java"})...))
 	f.addLines(output(t, "", exec.Command("java", "-cp", classPath, "ObserveJava", classes)))
 }
@@ -45,7 +45,7 @@ func observeSpringStarter(t *testing.T, v version, f *facts) {
 	java := filepath.Join(v.source(t), "client", "java")
 	listed := filepath.Join(t.TempDir(), "libraries")
 	maven := exec.Command("mvn", "--quiet", "--batch-mode", "--projects", module, "--also-make", "compile",
-		"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile="+listed)
+		"org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile="+listed)
 	maven.Env = append(os.Environ(), "MAVEN_OPTS=-XX:+UseSerialGC -XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
 	output(t, java, maven)
 	libraries, err := os.ReadFile(listed) // of the module that was built last, which is the starter

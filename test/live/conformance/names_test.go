@@ -149,7 +149,7 @@ func httpLocker(s *scene) locker {
 
 // shedLockJob compiles testdata/ShedLockJob.java with the client and the provider of the last release.
 func shedLockJob(t *testing.T) *client {
-	libraries, err := exec.Command("../../../client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1", "com.google.code.gson:gson:2.13.2").Output()
+	libraries, err := exec.Command("../../../client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1", "com.google.code.gson:gson:2.15.0").Output()
 	require.NoError(t, err)
 	released := filepath.Join(cluster.LastRelease.Source(t), "client/java")
 	provider, err := filepath.Glob(released + "/ticketlock-shedlock/src/main/java/ticketlock/shedlock/*.java")

@@ -83,7 +83,7 @@ var helpers = []helper{
 func javaDriver(t *testing.T, _ files, dir string) []string {
 	client, err := filepath.Abs("../../../../client/java")
 	require.NoError(t, err)
-	const script = `jars=$("$0/classpath" org.postgresql:postgresql:42.7.8 com.google.code.gson:gson:2.13.2)
+	const script = `jars=$("$0/classpath" org.postgresql:postgresql:42.7.15 com.google.code.gson:gson:2.15.0)
 		"$0/compile" "$1/classes" "$jars" "$1/Work.java"
 		cp "${jars%/*}"/postgresql-*.jar postgresql.jar
 		cp "${jars%/*}"/gson-*.jar gson.jar`

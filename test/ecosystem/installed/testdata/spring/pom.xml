@@ -14,6 +14,10 @@
   <artifactId>application</artifactId>
   <version>1</version>
 
+  <properties>
+    <java.version>25</java.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>ticketlock</groupId>
@@ -73,23 +77,21 @@
       <version>SHEDLOCK_VERSION</version>
       <scope>test</scope>
     </dependency>
-    <!-- The jOOQ that Boot 4 would choose needs Java 21. -->
     <dependency>
       <groupId>org.jooq</groupId>
       <artifactId>jooq</artifactId>
-      <version>3.19.24</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.mybatis</groupId>
       <artifactId>mybatis</artifactId>
-      <version>3.5.19</version>
+      <version>3.6.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.mybatis</groupId>
       <artifactId>mybatis-spring</artifactId>
-      <version>3.0.5</version>
+      <version>MYBATIS_SPRING_VERSION</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

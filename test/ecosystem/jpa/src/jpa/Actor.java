@@ -64,7 +64,7 @@ final class Actor {
     void inLockedMethod(Key key, List<Step> body) {
         locks.add(key);
         call(work -> application.methods.locked(key.toString(), work), body);
-        locks.remove(locks.size() - 1);
+        locks.removeLast();
     }
 
     void inLockedNewTransaction(Key key, List<Step> body) {

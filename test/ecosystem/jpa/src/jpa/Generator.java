@@ -191,7 +191,7 @@ final class Generator {
             look(body, key);
         }
 
-        calls.remove(calls.size() - 1);
+        calls.removeLast();
         if (outermost) {
             endTransaction();
         }

@@ -13,13 +13,9 @@ final class DefaultNote {
     }
 
     static String ofThisProcess() {
-        try {
-            String program = program(System.getProperty("sun.java.command", ""), System.getProperty("java.class.path", ""));
-            String host = host();
-            return program + (host == null ? "" : "@" + host) + " pid " + ProcessHandle.current().pid();
-        } catch (SecurityException e) { // a note is not worth a change of the application's policy
-            return "";
-        }
+        String program = program(System.getProperty("sun.java.command", ""), System.getProperty("java.class.path", ""));
+        String host = host();
+        return program + (host == null ? "" : "@" + host) + " pid " + ProcessHandle.current().pid();
     }
 
     /** Returns the jar or the main class with which the command begins. The arguments stay out, since they may be secret. */

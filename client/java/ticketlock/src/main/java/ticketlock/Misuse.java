@@ -77,7 +77,7 @@ final class Misuse {
                     search.setNoLaterThan(Math.max(dueAt, now + SEARCH_PAUSE));
                 } else {
                     call.mayWaitForItself = false;
-                    dueByThread.put(call.waiter.getId(), call);
+                    dueByThread.put(call.waiter.threadId(), call);
                 }
             }
         }

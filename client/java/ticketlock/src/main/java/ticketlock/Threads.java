@@ -31,10 +31,7 @@ class Threads {
         waitUntil(() -> started.stream().noneMatch(thread -> thread != Thread.currentThread() && thread.isAlive()), patience);
     }
 
-    /**
-     * An interrupt does not shorten the wait, and is kept for the caller. It polls, because Thread.join waits on a monitor, which pins a
-     * virtual thread before Java 24.
-     */
+    /** An interrupt does not shorten the wait, and is kept for the caller. */
     static void waitUntil(BooleanSupplier condition, long patience) {
         long until = System.nanoTime() + patience;
         boolean interrupted = false;

@@ -6,8 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
-import java.lang.management.ThreadInfo;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashSet;
@@ -307,22 +305,6 @@ class ClientTest {
         } finally {
             mayReturn.release();
         }
-    }
-
-    /** Before Java 24, a virtual thread that waits on a monitor keeps its carrier. Thread.join waits in that way. */
-    @Test
-    void closingDoesNotWaitOnAMonitor() throws Exception {
-        Caller<Held> waiter = new Caller<>(request()::acquire);
-        server.expect('X');
-        Caller<Void> closing = Caller.running(client::close);
-        waiter.failsWith(ClientClosedException.class);
-        Frame withdrawal = server.expect('W');
-        ThreadInfo info;
-        do {
-            info = ManagementFactory.getThreadMXBean().getThreadInfo(closing.thread.getId(), 1);
-        } while (info.getThreadState() != Thread.State.TIMED_WAITING);
-        server.answer(withdrawal, 'W');
-        assertEquals("park", info.getStackTrace()[0].getMethodName());
     }
 
     @Test

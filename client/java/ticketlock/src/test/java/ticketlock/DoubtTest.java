@@ -188,7 +188,7 @@ class DoubtTest extends Scene {
                 open.remove(1).expectReset();
             }
             open.add(a.another());
-            open.get(open.size() - 1).expect('P');
+            open.getLast().expect('P');
         }
         a.answer(first, 'K');
         settle();

@@ -161,7 +161,7 @@ class RelayTest extends Scene {
             run(MINUTE);
             assertRelays(leader == second ? 0 : 1);
         }
-        assertTrue(cluster.asked.get(cluster.asked.size() - 1).wantsReserve());
+        assertTrue(cluster.asked.getLast().wantsReserve());
     }
 
     /** A redirect would only lead back to the silent leader, and cost a short lease its last second. */

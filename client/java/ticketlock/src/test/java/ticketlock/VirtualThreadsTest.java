@@ -5,16 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 
 @Timeout(120)
-@EnabledForJreRange(min = JRE.JAVA_21, disabledReason = "virtual threads need Java 21")
 class VirtualThreadsTest {
     /** More than the scheduler ever has carrier threads. */
     private static final int CALLERS = 1000;
@@ -22,8 +18,9 @@ class VirtualThreadsTest {
     /** The server grants only once all callers wait, which they could not if each kept its carrier. */
     @Test
     void waitingCallersLetGoOfTheirCarriers() throws Exception {
-        var threads = (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
-        try (FakeServer server = new FakeServer(); Client client = server.client().build()) {
+        // The client closes first, which ends the calls that the executor waits for.
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                FakeServer server = new FakeServer(); Client client = server.client().build()) {
             List<Future<?>> calls = new ArrayList<>();
             List<FakeServer.Frame> requests = new ArrayList<>();
             for (int i = 0; i < CALLERS; i++) {
@@ -43,8 +40,6 @@ class VirtualThreadsTest {
             for (Future<?> call : calls) {
                 assertEquals(FakeServer.TOKEN, ((Held) call.get()).token());
             }
-        } finally {
-            threads.shutdownNow();
         }
     }
 }

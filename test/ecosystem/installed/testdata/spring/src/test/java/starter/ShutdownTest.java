@@ -14,11 +14,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration;
-import org.springframework.boot.task.SimpleAsyncTaskSchedulerBuilder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.SmartLifecycle;
-import org.springframework.context.annotation.Bean;
 import org.springframework.context.event.EventListener;
 import org.springframework.integration.leader.event.OnGrantedEvent;
 import org.springframework.scheduling.annotation.EnableScheduling;
@@ -71,18 +69,13 @@ class ShutdownTest extends WithServer {
         assertThat(isHeld("running job")).isFalse();
     }
 
-    /** Has the scheduler that Boot uses with virtual threads, which Java 17 lacks. A job with a fixed rate gets a thread of its own. */
+    /** With virtual threads, a job with a fixed rate gets a thread of its own. */
     @EnableScheduling
     static class JobOnItsOwnThread {
         private final Progress progress;
 
         JobOnItsOwnThread(Progress progress) {
             this.progress = progress;
-        }
-
-        @Bean
-        static SimpleAsyncTaskScheduler taskScheduler(SimpleAsyncTaskSchedulerBuilder builder) {
-            return builder.build();
         }
 
         @Scheduled(fixedRate = 3_600_000)
@@ -98,6 +91,7 @@ class ShutdownTest extends WithServer {
         for (boolean waits : new boolean[] {true, false}) {
             var progress = new Progress();
             starter().withConfiguration(AutoConfigurations.of(TaskSchedulingAutoConfiguration.class))
+                    .withPropertyValues("spring.threads.virtual.enabled=true")
                     .withPropertyValues(waits ? "unrelated=" : "spring.task.scheduling.shutdown.await-termination=false")
                     .withBean(Progress.class, () -> progress).withUserConfiguration(JobOnItsOwnThread.class).run(context -> {
                         progress.begun.await();

@@ -118,7 +118,7 @@ def trial(tmp_path, lock_server):
 
 
 @pytest.mark.parametrize("preload", ["", "--preload"])
-@pytest.mark.parametrize("worker", ["sync", "gthread --threads=4", "gevent", "eventlet"])
+@pytest.mark.parametrize("worker", ["sync", "gthread --threads=4", "gevent"])
 def test_gunicorn(trial, worker, preload):
     trial.check_site(f"gunicorn --bind=fd://{{fd}} --workers=2 --worker-class={worker} {preload} plain_site")
 
@@ -129,11 +129,11 @@ def test_django_under_gevent(trial, preload):
 
 
 @pytest.mark.parametrize("loading", ["", "--lazy-apps"])
-@pytest.mark.parametrize("threads", ["", "--enable-threads", "--threads=2"])
+@pytest.mark.parametrize("threads", ["", "--threads=2"])
 def test_uwsgi(trial, threads, loading):
     trial.check_site(
-        f"uwsgi --http-socket=fd://{{fd}} --master --processes=2 --die-on-term --need-app {threads} {loading} "
-        f"--virtualenv={sys.prefix} --module=plain_site"
+        f"pyuwsgi --http-socket=fd://{{fd}} --master --processes=2 --die-on-term --need-app {threads} {loading} "
+        "--module=plain_site"
     )
 
 

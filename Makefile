@@ -104,7 +104,14 @@ help:
 
 .PHONY: need-go
 need-go:
-	@command -v $(GO) >/dev/null || { echo "this target needs Go 1.26 or newer (go.dev/dl)" >&2; exit 1; }
+	@command -v $(GO) >/dev/null || { echo "this target needs Go 1.27 or newer (go.dev/dl)" >&2; exit 1; }
+
+# Debian's packages of these are too old, so .ci/install is of no help.
+.PHONY: need-node need-java
+need-node:
+	@command -v npm >/dev/null || { echo "this target needs Node.js 26 or newer, with npm (nodejs.org)" >&2; exit 1; }
+need-java:
+	@command -v javac >/dev/null && command -v mvn >/dev/null || { echo "this target needs JDK 25 and Maven 3.10, or newer ones" >&2; exit 1; }
 
 ##@ Begin here
 
@@ -161,14 +168,13 @@ targets: ## list all targets
 ##@ Run a group of the targets below (root on Debian; PARTS="race sim" runs only those)
 
 .PHONY: test-programs
-test-programs:
+test-programs: need-node need-java
 	@.ci/install openssl redis-server ip=iproute2 nft=nftables mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
-	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium shellcheck
+	@.ci/install curl jq chromium shellcheck
 
 .PHONY: nightly-programs
 nightly-programs: test-programs
-	@.ci/install strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby haproxy
-	@.ci/install mvn=maven npm gcc /usr/bin/python3-config=python3-dev
+	@.ci/install strace tmux zsh fish groff=groff-base prometheus promtool=prometheus php=php-cli ruby haproxy gcc
 
 # The verdicts of these targets do not depend on the clock, so they may run beside others, at the lowest priority.
 # lint-other, actionlint and release-check download too much for that: see FIRST_STAGE.
@@ -204,7 +210,7 @@ check-playbook: ## before a release: the playbook for Ansible
 	@$(LONG_RUN) $(call lanes,ansible-check)
 
 check-clients: ## before a release: today's clients, the last release's and the third-party ones, at full size
-	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,interop python-newest released-clients portable conformance-full)
+	@$(LONG_RUN) TICKETD_IO_LOOPS=3 $(call lanes,interop released-clients portable conformance-full)
 
 check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
 	@$(LONG_RUN) $(call lanes,pipelines installed shedlock spring jpa bank report-browser cross-site \
@@ -262,8 +268,7 @@ race-tools: need-go need-gcc $(if $(NIGHTLY),procedure-programs) ## the same for
 	.ci/race $(TEST) -race -short -tags invariants $(TOOLS)
 
 .PHONY: compat
-compat: need-go ## check today's programs against the last release, and against the stores of all releases
-	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
+compat: need-go need-node need-java ## check today's programs against the last release, and against the stores of all releases
 	$(TEST) -count=1 -tags compat $(if $(NIGHTLY),-skip $(OLD_CONTRACT)) ./test/live/compat/...
 	$(TEST) -count=1 -tags compat -run LastRelease ./test/live/membership
 
@@ -299,11 +304,10 @@ govulncheck: need-go ## look for known vulnerabilities in the Go code that we sh
 fuzz: fuzz-go fuzz-clients ## run every fuzz target
 
 .PHONY: fuzz-clients
-fuzz-clients: build ## fuzz the clients for Python, TypeScript and Java (FUZZ_RUNS=10000 inputs each)
-	FUZZ_RUNS=$(FUZZ_RUNS) NIGHTLY= client/python/tests/run -k Fuzz # with one version of Python
+fuzz-clients: build need-java ## fuzz the clients for Python, TypeScript and Java (FUZZ_RUNS=10000 inputs each)
+	FUZZ_RUNS=$(FUZZ_RUNS) client/python/tests/run -k Fuzz
 	client/typescript/build
 	FUZZ_RUNS=$(FUZZ_RUNS) node --test --test-reporter=spec client/typescript/tests/fuzz.test.js
-	@.ci/install javac=default-jdk-headless mvn=maven
 	mvn --quiet --batch-mode --file client/java --projects ticketlock test -Dtest=FuzzTest -Djqwik.tries.default=$(FUZZ_RUNS)
 
 .PHONY: fuzz-go
@@ -321,14 +325,10 @@ interop-python: build ## only our cases for the published Python client, which n
 	test/ecosystem/interop/run python
 
 .PHONY: python
-python: build ## test our Python package with the oldest Python
+python: build ## test our Python package
 	client/python/tests/run
 	@.ci/install redis-server
 	client/python/integration/run redis client/python/integration/test_{differential,fixture}.py # one installation serves all
-
-.PHONY: python-newest
-python-newest: build ## its own tests with the newest Python too
-	NIGHTLY=1 client/python/tests/run
 
 .PHONY: redis-py
 redis-py: build ## test our class with redis-py's own tests, with its older versions, and against Redis (NIGHTLY=1: 500 sequences)
@@ -337,7 +337,7 @@ redis-py: build ## test our class with redis-py's own tests, with its older vers
 
 .PHONY: python-frameworks
 python-frameworks: build ## test our Python package in web servers and task queues, and with AnyIO, joblib and pyfakefs
-	@.ci/install redis-server gcc
+	@.ci/install redis-server
 	client/python/integration/run frameworks client/python/integration/test_libraries.py --numprocesses 4
 
 .PHONY: opentelemetry
@@ -345,24 +345,20 @@ opentelemetry: need-go ## test the Go client's example for OpenTelemetry, with t
 	$(GO) test -C test/ecosystem/opentelemetry -count=1 .
 
 .PHONY: shedlock
-shedlock: need-go ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed
-	@.ci/install javac=default-jdk-headless mvn=maven
+shedlock: need-go need-java ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed
 	$(TEST) -count=1 -tags shedlock ./test/ecosystem/shedlock
 
 .PHONY: installed
-installed: need-go ## install the last commit's clients into projects outside the clone, and hold a lock there through a failover
-	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
+installed: need-go need-node need-java ## install the last commit's clients into projects outside the clone, and hold a lock there through a failover
 	$(TEST) -count=1 -tags installed -skip TestSpring ./test/ecosystem/installed
 
 .PHONY: spring
-spring: need-go ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, databases and faults
-	@.ci/install javac=default-jdk-headless mvn=maven
+spring: need-go need-java ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, databases and faults
 	$(if $(filter 1,$(NIGHTLY)),mysql=$$(test/kit/database/install mysql); PATH=$$mysql:$$PATH;) \
 	  $(WITH_DATABASES) $(TEST) -count=1 -tags installed -run TestSpring ./test/ecosystem/installed
 
 .PHONY: jpa
-jpa: need-go ## run random JPA programs with and without the starter's fence, on PostgreSQL and MariaDB (JPA_PROGRAMS=30)
-	@.ci/install javac=default-jdk-headless mvn=maven
+jpa: need-go need-java ## run random JPA programs with and without the starter's fence, on PostgreSQL and MariaDB (JPA_PROGRAMS=30)
 	$(WITH_DATABASES) $(TEST) -count=1 -tags jpa -v ./test/ecosystem/jpa -seed $(SEED) $(if $(JPA_PROGRAMS),-programs $(JPA_PROGRAMS))
 
 .PHONY: typescript
@@ -374,8 +370,7 @@ java: build ## lint, compile and test our Java artifacts
 	client/java/check
 
 .PHONY: handover
-handover: need-go ## send SIGTERM to the manual's services in Go, Python, TypeScript and Java, which must hand over
-	@.ci/install node=nodejs npm javac=default-jdk-headless
+handover: need-go need-node need-java ## send SIGTERM to the manual's services in Go, Python, TypeScript and Java, which must hand over
 	$(TEST) -count=1 -tags handover ./test/live/handover
 
 .PHONY: fencing
@@ -558,7 +553,7 @@ ansible-check: need-go ## run the playbook against two clusters, one of which is
 
 .PHONY: procedure-programs
 procedure-programs:
-	@.ci/install ip=iproute2 curl jq php=php-cli ruby /usr/bin/python3=python3
+	@.ci/install ip=iproute2 curl jq php=php-cli ruby
 	@.ci/install nft=nftables ssh=openssh-client /usr/sbin/dropbear=dropbear-bin redis-server etcd=etcd-server
 
 .PHONY: procedures
@@ -566,15 +561,15 @@ procedures: need-go procedure-programs ## follow docs/SETUP.md, MEMBERS.md, BENC
 	NIGHTLY=1 $(TEST) -count=1 ./test/live/procedures
 
 .PHONY: proxies
-proxies: need-go ## follow docs/PROXIES.md with HAProxy and nginx, and print how long a failover takes there (root)
-	@.ci/install ip=iproute2 curl haproxy nginx=nginx-light node=nodejs npm javac=default-jdk-headless mvn=maven
+proxies: need-go need-node need-java ## follow docs/PROXIES.md with HAProxy and nginx, and print how long a failover takes there (root)
+	@.ci/install ip=iproute2 curl haproxy nginx=nginx-light
 	@[ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || .ci/install libnginx-mod-stream
 	NIGHTLY=1 $(TEST) -count=1 -tags proxies -v -run TestProxies ./test/live/procedures
 
 # The higher priority keeps other work on this computer from costing a lock.
 .PHONY: together
-together: need-go ## rotations, restarts and cuts on a lossy network, while the four libraries hold locks (root; TOGETHER_SEEDS=2)
-	@.ci/install ip=iproute2 nft=nftables curl node=nodejs npm javac=default-jdk-headless mvn=maven
+together: need-go need-node need-java ## rotations, restarts and cuts on a lossy network, while the four libraries hold locks (root; TOGETHER_SEEDS=2)
+	@.ci/install ip=iproute2 nft=nftables curl
 	NIGHTLY=1 $(TEST) -count=1 -parallel $(TOGETHER_SEEDS) -tags together -exec 'nice -n -10' -v ./test/live/procedures \
 	  -run TestFeaturesTogether -seed $(SEED) -seeds $(TOGETHER_SEEDS)
 
@@ -584,7 +579,7 @@ image-check: need-go ## run the container image, alone and with Compose (Debian,
 
 .PHONY: kubernetes-check
 kubernetes-check: need-go ## check the Kubernetes files against a real API server, and run their pods (root, micromamba)
-	@.ci/install curl jq python3
+	@.ci/install curl jq
 	$(GO) mod download # the trial has no network
 	deploy/trials/released-programs
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/manifests

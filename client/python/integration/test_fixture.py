@@ -180,7 +180,7 @@ def test_it():
     with pytest.raises(ChildProcessError):
         os.waitpid(-1, os.WNOHANG)
 """
-    project.run(source, env={"PATH": ""})
+    project.run(source, "-pno:debugging", env={"PATH": ""})  # that plugin imports pdb, which imports asyncio
 
 
 @pytest.mark.parametrize(
@@ -240,8 +240,8 @@ def running(address, http_address):
 def test_as_a_user_other_than_root_with_the_program_from_the_variable(project):
     env = {"PATH": "", "TICKETLOCK_TICKETD": shutil.copy(shutil.which("ticketd"), project.folder)}
     options = {}
-    if os.geteuid() == 0:  # root's own Python may be in its home folder
-        options = {"user": NOBODY, "group": NOBODY, "extra_groups": [], "python": "/usr/bin/python3"}
+    if os.geteuid() == 0:  # a link on the way to Python, such as pyenv's, may be in root's home folder
+        options = {"user": NOBODY, "group": NOBODY, "extra_groups": [], "python": os.path.realpath(sys.executable)}
         env["PYTHONPATH"] = sysconfig.get_path("purelib")
     project.run(TAKES_A_LOCK, env=env, **options)
 

@@ -288,7 +288,6 @@ def load_copy(name):
     system.start_thread = lambda *args: package.world.start_thread(*args)
     importlib.import_module(f"{name}._client")
     importlib.import_module(f"{name}._retainer")
-    package._keeper.THREAD_STAYS = False
     package._keeper.Keeper.own = lambda _, sock: sock
     return package
 

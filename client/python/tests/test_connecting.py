@@ -7,7 +7,6 @@ import pickle
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import textwrap
 from unittest import mock
@@ -106,8 +105,7 @@ class Connecting(Case):
         host = self.dir / "ticketd-secrets" / "a.example"
         ca, address = host / "ca.crt", f"127.0.0.1:{free_port()}"
         context = ssl.create_default_context(cafile=ca)
-        if sys.version_info >= (3, 13):
-            self.assertIn(ssl.VERIFY_X509_STRICT, context.verify_flags)
+        self.assertIn(ssl.VERIFY_X509_STRICT, context.verify_flags)
         flags = f"--listen-tls={address}", f"--tls-cert={host}/tls.crt", f"--tls-key={host}/tls.key"
         with Server(*flags) as server:
             use(Client(address, tls=context))

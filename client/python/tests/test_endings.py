@@ -70,8 +70,7 @@ class Finalizers(ServerCase):
 
     def test_a_call_while_the_interpreter_shuts_down_does_not_wait_for_a_new_keeper(self):
         code = """
-            import ticketlock._keeper, ticketlock._router
-            ticketlock._keeper.THREAD_STAYS = False
+            import ticketlock._router
             ticketlock._router.IDLE_TIME, ticketlock._router.TICK = 0, 0.01
             client = ticketlock.Client()
             client.ping()

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import sys
 import unittest
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -168,7 +167,7 @@ class Tasks(ServerCase, unittest.IsolatedAsyncioTestCase):
                 await asyncio.wait_for(program(), PATIENCE)
 
     async def test_a_task_that_the_block_starts_waits_for_its_end(self) -> None:
-        for factory in [None, asyncio.eager_task_factory] if sys.version_info >= (3, 12) else [None]:
+        for factory in None, asyncio.eager_task_factory:
             asyncio.get_running_loop().set_task_factory(factory)
             async with self.lock():
                 child = asyncio.create_task(self.enter())

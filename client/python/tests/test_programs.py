@@ -41,7 +41,6 @@ class Programs(ServerCase):
     def test_the_thread_ends_with_the_connections_and_comes_back(self):
         program = self.script("""
             import time, ticketlock._router
-            ticketlock._keeper.THREAD_STAYS = False
             ticketlock._router.IDLE_TIME, ticketlock._router.TICK = 0, 0.001
             for step in range(100):
                 with lock(key, wait=0): pass

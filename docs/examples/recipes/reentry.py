@@ -5,7 +5,7 @@ would, although it has inherited the context. Otherwise a task that outlives the
 two sibling tasks would both enter.
 
 So a block must not await another task that needs its lock, or that task gets LockTimeout. asyncio.gather starts such
-tasks, and so does asyncio.wait_for in Python 3.11. Await the calls one by one instead.
+tasks. Await the calls one by one instead.
 """
 
 import asyncio

@@ -27,7 +27,7 @@ class Order:
     amount: int
 
     @classmethod
-    def parse(cls, line: str) -> "Order":
+    def parse(cls, line: str) -> Order:
         _, number, key, payer, payee, amount = line.split()
         return cls(int(number), key, int(payer), int(payee), int(amount))
 

@@ -30,11 +30,10 @@ func TestEveryCommandOfTheFaultsPageIsFollowed(t *testing.T) {
 func newFaultSite(t *testing.T) *reader {
 	seed := fmt.Sprint("TICKETJEPSEN_SEED=", need.Seed(t))
 	r := &reader{site: newSite(t, func(m *machine) { m.env = []string{seed} }), blocks: readBlocks(t, setupPage), runsTicketd: root}
-	for _, program := range []string{"/usr/bin/python3", "/usr/bin/ssh", "/usr/sbin/dropbear", "/usr/sbin/nft", "ss"} {
+	for _, program := range []string{"/usr/bin/ssh", "/usr/sbin/dropbear", "/usr/sbin/nft", "ss"} {
 		need.Program(t, program)
 	}
-	packages := r.network.run(root, `python3 -c 'import site; print(site.getsitepackages()[0])'`)
-	r.must(os.CopyFS(r.network.path(packages+"/ticketlock"), os.DirFS("../../../client/python/src/ticketlock")))
+	r.installPython()
 	r.share(memberHosts...)
 	r.allowSSH()
 	r.installTools(commandBlocks(t, faultsPage)[toolsHeading][0])

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,11 +41,19 @@ func TestTheSetupIsOneCommandAndTheSameLineOnEachMachine(t *testing.T) {
 func newSetup(t *testing.T) (*reader, *capture) {
 	r := &reader{site: newSite(t, func(m *machine) { m.run(root, "rm -f /usr/bin/openssl") }), blocks: readBlocks(t, setupPage), runsTicketd: root}
 	need.Program(t, "/usr/bin/curl")
-	need.Program(t, "/usr/bin/python3")
-	packages := r.network.run(root, `python3 -c 'import site; print(site.getsitepackages()[0])'`)
-	r.must(os.CopyFS(r.network.path(packages+"/ticketlock"), os.DirFS("../../../client/python/src/ticketlock")))
+	r.installPython()
 	r.share("a", "b", "c")
 	return r, r.capture()
+}
+
+// installPython gives the operator's machine the test's own Python, with our package. The system's may be too old.
+func (r *reader) installPython() {
+	// Other users may be unable to follow the links on the way, such as pyenv's.
+	python, err := exec.Command(need.Program(r.t, "python3"), "-c", "import os, sys; print(os.path.realpath(sys.executable), end='')").Output()
+	r.must(err)
+	packages := r.network.run(root, `rm -f /usr/bin/python /usr/bin/python3; %q -m venv --without-pip /usr
+		python3 -c 'import site; print(site.getsitepackages()[0])'`, python)
+	r.must(os.CopyFS(r.network.path(packages+"/ticketlock"), os.DirFS("../../../client/python/src/ticketlock")))
 }
 
 // startCluster follows the page up to the first locks.

@@ -98,7 +98,7 @@ class Keeper:
             if self._running:
                 self._empty()
             self._await_newest_rules()
-        except (Failure, OSError):
+        except Failure, OSError:
             self.stop()
             raise
         self._locks.target = locks

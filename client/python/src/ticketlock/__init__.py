@@ -6,8 +6,8 @@
 The manual is docs/PYTHON.md in ticketd's repository.
 
 One thread renews the leases of all clients in a process, and never calls your code. It starts with the first call and
-ends with the last connection, except on Python 3.12. Importing the package or decorating a function starts no thread,
-opens no socket, and imports neither ssl nor asyncio.
+ends with the last connection. Importing the package or decorating a function starts no thread, opens no socket, and
+imports neither ssl nor asyncio.
 
 - After a cancellation, KeyboardInterrupt, gevent.Timeout or another exception, a waiting request leaves its queue, and
   a block's lock is released. Your code waits up to a second for that, however often its task is cancelled. A release
@@ -23,8 +23,8 @@ opens no socket, and imports neither ssl nor asyncio.
   their positions.
 - A finalizer such as __del__ gets RuntimeError if it takes a lock on the renewing thread, or at the very end of the
   program. Use atexit instead.
-- In a forked child, check() on a lock of the parent raises, and a release does nothing. Python 3.12 and later warn if
-  you fork while the renewing thread is running.
+- In a forked child, check() on a lock of the parent raises, and a release does nothing. Python warns if you fork
+  while the renewing thread is running.
 - uWSGI works with and without lazy-apps. Release a lock that you take while the application loads before uWSGI forks.
   A release that fails there is not repeated.
 - gevent and eventlet may patch before or after the import, or not at all.

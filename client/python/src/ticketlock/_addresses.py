@@ -31,15 +31,15 @@ class Endpoint(NamedTuple):
     def is_called(self, address: str | None) -> bool:
         return address in (self.address, self.numeric)
 
-    def is_another_machine(self, other: "Endpoint") -> bool:
+    def is_another_machine(self, other: Endpoint) -> bool:
         """Compare two endpoints of one name. Its IPv4 and IPv6 address, as with localhost, count as one machine."""
         return other.family == self.family and other.numeric != self.numeric
 
-    def is_only_machine(self, endpoints: list["Endpoint"]) -> bool:
+    def is_only_machine(self, endpoints: list[Endpoint]) -> bool:
         """Report whether the endpoints of a name all stand for this machine."""
         return not any(self.is_another_machine(each) for each in endpoints)
 
-    def differs(self, other: "Endpoint") -> bool:
+    def differs(self, other: Endpoint) -> bool:
         """Report whether the other may be another member."""
         return self.is_another_machine(other) if other.address == self.address else other.numeric != self.numeric
 
@@ -124,7 +124,7 @@ class Lookup:
     """It runs in a thread of its own, which all clients of the process share that want the same address."""
 
     # The keeper is part of the key because a forked child has a new one, and none of its parent's threads.
-    _under_way: ClassVar[dict[tuple[Keeper, str], "Lookup"]] = {}
+    _under_way: ClassVar[dict[tuple[Keeper, str], Lookup]] = {}
 
     def __init__(self, keeper: Keeper, address: str) -> None:
         self.began_at = now()

@@ -3,7 +3,7 @@
 import heapq
 import math
 from collections.abc import Iterator
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 
 class Timed(Protocol):
@@ -12,10 +12,7 @@ class Timed(Protocol):
         """Infinite if nothing is due."""
 
 
-T = TypeVar("T", bound=Timed)
-
-
-class Alarms(Generic[T]):
+class Alarms[T: Timed]:
     """Whoever changes an item's due_at adds it to `changed`, and sees to a tick by that time. Any thread may do so.
 
     The methods run on the keeper. Renewals share their times, so the heap has only those, and a renewal leaves no

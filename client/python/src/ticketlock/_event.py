@@ -2,9 +2,9 @@
 
 import dataclasses
 from collections.abc import Callable
-from typing import Literal, TypeAlias
+from typing import Literal
 
-Outcome: TypeAlias = Literal["acquired", "held", "cancelled", "failed", "released", "lost", "expired", "detached"]
+type Outcome = Literal["acquired", "held", "cancelled", "failed", "released", "lost", "expired", "detached"]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -31,4 +31,4 @@ class LockEvent:
     error: BaseException | None
 
 
-Observer: TypeAlias = Callable[[LockEvent], object]
+type Observer = Callable[[LockEvent], object]

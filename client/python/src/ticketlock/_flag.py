@@ -5,13 +5,11 @@ import functools
 import math
 import operator
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+lazy import asyncio  # it imports ssl, which gevent has to patch first
 
 from ._green import current_hub
 from ._system import ThreadLocal, new_mutex, now
-
-if TYPE_CHECKING:
-    import asyncio
+lazy from ._cancelling import Cleanup
 
 # An exception that another thread raises in a waiting one, as Dramatiq's time limit does, arrives only when that wakes.
 # Among greenlets it may strike the very callback that was to wake the waiter.
@@ -22,14 +20,6 @@ HURRIED_EXIT_TIME = 1.0
 Callback = Callable[[], object]
 Scheduler = Callable[[Callback], object]  # has an event loop run a callback; any thread may call it
 _AT_ONCE: Scheduler = operator.call
-
-
-@functools.cache
-def for_asyncio() -> Any:
-    """Return the module _cancelling. It imports asyncio, and so ssl. An import statement in each call would be slow."""
-    from . import _cancelling
-
-    return _cancelling
 
 
 class Wakeups(ThreadLocal):
@@ -85,7 +75,7 @@ class Flag:
         if self.is_set:
             self._run_callbacks()
 
-    def then_on(self, loop: "asyncio.AbstractEventLoop", callback: Callback) -> None:
+    def then_on(self, loop: asyncio.AbstractEventLoop, callback: Callback) -> None:
         self._callbacks[callback] = loop.call_soon_threadsafe
         if self.is_set:
             self._run_callbacks()
@@ -108,7 +98,7 @@ class Flag:
 
     async def wait_async(self) -> None:
         if not self.is_set:
-            loop = for_asyncio().asyncio.get_running_loop()
+            loop = asyncio.get_running_loop()
             done = loop.create_future()
             self.then_on(loop, lambda: None if done.done() else done.set_result(None))
             await done
@@ -119,7 +109,7 @@ class Flag:
         AnyIO cancels every `await` of a cancelled scope. A program that then exits at once would leave its key held.
         """
         if not self.is_set:
-            cleanup = for_asyncio().Cleanup(timeout, HURRIED_EXIT_TIME)
+            cleanup = Cleanup(timeout, HURRIED_EXIT_TIME)
             self.then_on(cleanup.get_loop(), cleanup.end)
             await cleanup
 

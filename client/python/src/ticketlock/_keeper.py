@@ -31,8 +31,6 @@ from ._system import (
 )
 from ._threads import Threads
 
-# Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
-THREAD_STAYS = sys.version_info[:2] == (3, 12)
 PAUSE_AFTER_ERROR = 0.02
 # Of the inbox. Behind a longer burst, its first requests would time out unsent, and renewals would wait.
 CALLS_PER_TURN = 1000
@@ -169,7 +167,7 @@ class Keeper:
             self._failure = None
             self._work_on_inbox()
             self._end_turn()
-        while self._inbox or self.ticking or (THREAD_STAYS and not in_uwsgi_master()):
+        while self._inbox or self.ticking:
             self._turn()
 
     def _turn(self) -> None:

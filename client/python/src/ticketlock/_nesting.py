@@ -99,9 +99,7 @@ def _with_statements(code: CodeType) -> set[int]:
     offsets: set[int] = set()
     steps = [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
     for index, step in enumerate(steps):
-        if step.opname == "BEFORE_WITH":  # up to Python 3.13
-            offsets.add(step.offset)
-        elif step.opname == "LOAD_SPECIAL" and step.argrepr == "__enter__":  # a CALL follows
+        if step.opname == "LOAD_SPECIAL" and step.argrepr == "__enter__":  # a CALL follows
             offsets.update(range(step.offset, steps[index + 2].offset))
         elif step.opname == "GET_AWAITABLE" and step.arg == 1:  # that of __aenter__, which the next SEND runs
             end = next(each for each in steps[index:] if each.opname == "YIELD_VALUE")

@@ -6,29 +6,24 @@ import dataclasses
 import os
 import re
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
+lazy import ssl  # only when TLS is used, because gevent has to patch it before anybody imports it
 
 from ._event import Observer
 from ._folder import NO_FOLDER, Folder, read_variable
 from ._timers import RETRY_TIME
 
-if TYPE_CHECKING:
-    import ssl  # otherwise only when TLS is used, because gevent has to patch it before anybody imports it
-
-
-TLS: TypeAlias = "bool | str | os.PathLike[str] | ssl.SSLContext"
-T = TypeVar("T")
+type TLS = bool | str | os.PathLike[str] | ssl.SSLContext
 
 
 @dataclasses.dataclass(frozen=True)
-class Fixed(Generic[T]):
+class Fixed[T]:
     value: T = dataclasses.field(repr=False)
 
     def read(self) -> T:
         return self.value
 
 
-class FromFile(Generic[T]):
+class FromFile[T]:
     """A setting that follows its file, so that rotating it needs no restart. The first read raises its errors."""
 
     _path: str
@@ -60,17 +55,17 @@ class SystemCAs:
     """TLS with the certificate authorities that the system trusts."""
 
     def __init__(self) -> None:
-        self._context = _new_context(None)
+        self._context = ssl.create_default_context()
 
-    def read(self) -> "ssl.SSLContext":
+    def read(self) -> ssl.SSLContext:
         return self._context
 
-    def __reduce__(self) -> tuple[type["SystemCAs"], tuple[()]]:
+    def __reduce__(self) -> tuple[type[SystemCAs], tuple[()]]:
         return SystemCAs, ()
 
 
-SecretSource: TypeAlias = Fixed[bytes] | FromFile[bytes]
-TLSSource: TypeAlias = "Fixed[ssl.SSLContext | None] | FromFile[ssl.SSLContext] | SystemCAs"
+type SecretSource = Fixed[bytes] | FromFile[bytes]
+type TLSSource = Fixed[ssl.SSLContext | None] | FromFile[ssl.SSLContext] | SystemCAs
 
 
 @dataclasses.dataclass(frozen=True)
@@ -127,7 +122,7 @@ def _parse_secret(path: str, contents: bytes) -> bytes:
     raise ValueError(f"{path} contains no secret: it is empty or has only comments ({advice})")
 
 
-def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
+def load_tls(given: TLS | None, folder: Folder = NO_FOLDER) -> TLSSource:
     if given is None:
         given = _is_on("TICKET_TLS", default=folder.ca is not None)
     if given is False:
@@ -142,27 +137,17 @@ def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
     return Fixed(path)
 
 
-def _parse_certificates(path: str, contents: bytes) -> "ssl.SSLContext":
-    import ssl
-
+def _parse_certificates(path: str, contents: bytes) -> ssl.SSLContext:
     blocks = re.findall(rb"(?m)^[^#\n]*-----BEGIN CERTIFICATE-----([^-]*)", contents)
     if not blocks:
         raise ValueError(f"{path} contains no certificate in PEM format")
     with contextlib.suppress(ssl.SSLError):
-        context = _new_context(contents.decode("ascii", "backslashreplace"))  # ssl takes only ASCII
+        context = ssl.create_default_context(cadata=contents.decode("ascii", "backslashreplace"))  # it takes only ASCII
         # OpenSSL passes over a block whose first line it does not recognise, and keeps one of two that are equal.
         if context.cert_store_stats()["x509"] >= len({b"".join(block.split()) for block in blocks}):
             return context
     advice = "copy it again, with each BEGIN and END on a line of its own"
     raise ValueError(f"{path} contains a certificate that cannot be read: {advice}")
-
-
-def _new_context(authorities: str | None) -> "ssl.SSLContext":
-    import ssl
-
-    context = ssl.create_default_context(cadata=authorities)
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # an intermediate CA needs no root, as from Python 3.13 on
-    return context
 
 
 def _is_on(variable: str, *, default: bool) -> bool:

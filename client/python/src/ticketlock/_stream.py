@@ -5,18 +5,16 @@ import contextlib
 import errno
 import os
 import struct
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any
+lazy import ssl
 
 from ._addresses import Endpoint
 from ._system import Socket
 
-if TYPE_CHECKING:
-    import ssl
-
 CHUNK = 65536
 
 # A new CA file makes a new context, so a session is of no use once the file has changed.
-Sessions: TypeAlias = "dict[Endpoint, tuple[ssl.SSLContext, ssl.SSLSession | None]]"
+type Sessions = dict[Endpoint, tuple[ssl.SSLContext, ssl.SSLSession | None]]
 
 
 class Stream:
@@ -67,9 +65,7 @@ class Stream:
 class TLSStream(Stream):
     """TLS works on buffers here, because the sockets of the module ssl may be cooperative ones."""
 
-    def __init__(self, sock: Socket, context: "ssl.SSLContext", endpoint: Endpoint, sessions: Sessions) -> None:
-        import ssl
-
+    def __init__(self, sock: Socket, context: ssl.SSLContext, endpoint: Endpoint, sessions: Sessions) -> None:
         super().__init__(sock)
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         name = endpoint.host.removesuffix(".")  # the final dot is for the resolver; TLS forbids it

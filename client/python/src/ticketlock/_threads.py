@@ -25,7 +25,7 @@ class Threads:
         """Any thread may call this."""
         try:
             start_thread(_start, (thread,))  # Thread.start waits for the thread, which the keeper must not do
-        except (RuntimeError, MemoryError):
+        except RuntimeError, MemoryError:
             self._post(self._start_later, thread)
 
     def start_daemon(self, function: Callable[[], object], name: str) -> None:

@@ -15,7 +15,7 @@ of a TestCase do not count. Inside any other, fenced raises Django's "A durable 
 """
 
 from collections.abc import Callable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from django.db import DatabaseError, transaction  # type: ignore[import-not-found]
 
@@ -33,8 +33,6 @@ from ._fence import (
 from ._log import logger
 
 __all__ = ["fence", "fenced"]
-
-Result = TypeVar("Result")
 
 
 def fence(held: Fenceable, *, using: str | None = None) -> None:
@@ -62,7 +60,7 @@ def _claim(connection: Any, held: Fenceable) -> object:
 @overload
 def fenced(held: Fenceable, *, using: str | None = None) -> None: ...
 @overload
-def fenced(held: Fenceable, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
+def fenced[Result](held: Fenceable, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
 def fenced(held: Fenceable, work: Callable[[], object] = lambda: None, *, using: str | None = None) -> object:
     """Run work in a fenced transaction of its own, and return its result only if that was committed.
 

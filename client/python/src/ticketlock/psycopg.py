@@ -12,7 +12,7 @@ as a writer's. So fence a read lock with the receipt of acquire_as. A batch job 
 
 import sys
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from psycopg import AsyncConnection, AsyncCursor, Connection, Cursor, Error
 from psycopg.pq import TransactionStatus
@@ -32,7 +32,6 @@ from ._fence import (
 
 __all__ = ["fence", "fence_async", "fenced", "fenced_async"]
 
-Result = TypeVar("Result")
 
 _ROLLED_BACK = "the work has raised psycopg.Rollback"
 
@@ -57,7 +56,7 @@ async def fence_async(conn: AsyncConnection[Any], held: Fenceable) -> None:
 @overload
 def fenced(conn: Connection[Any], held: Fenceable) -> None: ...
 @overload
-def fenced(conn: Connection[Any], held: Fenceable, work: Callable[[], Result]) -> Result: ...
+def fenced[Result](conn: Connection[Any], held: Fenceable, work: Callable[[], Result]) -> Result: ...
 def fenced(conn: Connection[Any], held: Fenceable, work: Callable[[], object] = lambda: None) -> object:
     """Run work in a fenced transaction of its own, and return its result only if that was committed.
 
@@ -85,7 +84,7 @@ def fenced(conn: Connection[Any], held: Fenceable, work: Callable[[], object] = 
 @overload
 async def fenced_async(conn: AsyncConnection[Any], held: Fenceable) -> None: ...
 @overload
-async def fenced_async(
+async def fenced_async[Result](
     conn: AsyncConnection[Any], held: Fenceable, work: Callable[[], Awaitable[Result]]
 ) -> Result: ...
 async def fenced_async(

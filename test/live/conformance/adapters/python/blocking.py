@@ -26,7 +26,7 @@ import ticketlock
 
 Acquirer = Callable[[Callable[[], Any]], Any]  # runs a call that can be cancelled on some thread
 
-calls: dict[int, "Call"] = {}
+calls: dict[int, Call] = {}
 
 
 class Call:

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { context, metrics, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { AggregationTemporality, InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace";
 import { Client } from "ticketlock";
 import { openTelemetryObserver } from "./opentelemetry.mjs";
 
@@ -14,7 +14,7 @@ const WAIT_MS = 200;
 test("each wait is a span in its caller's trace, and waits and holds are counted by outcome", async () => {
   const spans = new InMemorySpanExporter();
   const measurements = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
-  const tracing = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] });
+  const tracing = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: spans })] });
   const metering = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter: measurements })] });
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   trace.setGlobalTracerProvider(tracing);

@@ -3,11 +3,11 @@ import { Client, FencedOffError } from "ticketlock";
 
 const locks = Client.fromEnvironment();
 
-/** Prisma wraps the errors of its adapter, except those of a commit. */
-const sqlState = (error) => (error?.meta?.driverAdapterError ?? error)?.cause?.originalCode;
+/** Prisma wraps the error of a commit. */
+const sqlState = (error) => error?.sqlState ?? error?.cause?.sqlState;
 
 /** Fails if the transaction is aborted. */
-const transactionId = async (tx) => (await tx.$queryRaw`SELECT txid_current() AS id`)[0].id;
+const transactionId = async (tx) => (await tx.query(tx.raw.sql`SELECT txid_current() AS id`.returnsRow({ id: "pg/int8@1" }).build()))[0].id;
 
 async function fence(tx, held) {
   const shared = held.limit === Infinity;
@@ -15,9 +15,9 @@ async function fence(tx, held) {
     throw new RangeError("the fence does not cover several names with a limit");
   }
   for (const key of held.keys) { // they are in byte order
+    const call = tx.raw.sql`SELECT ticket_fence(${Buffer.from(key)}, ${held.token}, ${held.place ?? 0}, ${shared})`;
     try {
-      // $queryRaw cannot read the void that the function returns.
-      await tx.$executeRaw`SELECT ticket_fence(${Buffer.from(key)}, ${held.token}, ${held.place ?? 0}, ${shared})`;
+      await tx.execute(call.affectedCount().build());
     } catch (error) {
       throw sqlState(error) === "TK001" ? new FencedOffError(key, held.token, { cause: error }) : error;
     }
@@ -28,7 +28,7 @@ async function fence(tx, held) {
 export async function fenced(prisma, held, work = () => {}) {
   for (;;) {
     try {
-      return await prisma.$transaction(async (tx) => {
+      return await prisma.transaction(async (tx) => {
         await fence(tx, held);
         const began = await transactionId(tx);
         const result = await work(tx);
@@ -36,7 +36,7 @@ export async function fenced(prisma, held, work = () => {}) {
           throw new Error("the work has ended the fenced transaction");
         }
         return result;
-      }, { maxWait: 30_000, timeout: 60_000 }); // the fence may wait for a stalled holder longer than Prisma's 5 s
+      });
     } catch (error) {
       if (sqlState(error) !== "40001") {
         throw error;
@@ -50,14 +50,14 @@ export async function transfer(prisma, source, target, amount, slowWork = async 
   let committed = false;
   await locks.withLock([`account/${source}`, `account/${target}`], { leaseMs: 30_000 }, async (held) => {
     await fenced(prisma, held); // the claim
-    const accounts = await fenced(prisma, held, (tx) => tx.account.findMany({ where: { name: { in: [source, target] } } }));
+    const accounts = await fenced(prisma, held, (tx) => tx.orm.public.Account.where(({ name }) => name.in([source, target])).all());
     if (accounts.length !== 2) {
       throw new Error("no such account");
     }
     await slowWork();
     await fenced(prisma, held, async (tx) => {
       for (const { name, balance } of accounts) {
-        await tx.account.update({ where: { name }, data: { balance: balance + (name === source ? -amount : amount) } });
+        await tx.orm.public.Account.where({ name }).updateFirst({ balance: balance + (name === source ? -amount : amount) });
       }
     });
     committed = true;

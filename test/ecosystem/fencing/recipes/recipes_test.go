@@ -156,6 +156,7 @@ func nodeDriver(args ...string) func(*testing.T, files, string) []string {
 		require.NoError(t, os.Mkdir(modules, 0o755))
 		require.NoError(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
 		require.NoError(t, os.Symlink(absolute(t, ".cache/fencing-prisma/node_modules/@prisma"), filepath.Join(modules, "@prisma")))
+		require.NoError(t, os.Symlink(absolute(t, ".cache/fencing-prisma/schema.json"), filepath.Join(dir, "schema.json")))
 		if edited := f[nodeFence]; edited != "" {
 			copied := t.TempDir()
 			require.NoError(t, os.CopyFS(copied, os.DirFS(filepath.Join(client, "dist"))))

@@ -8,7 +8,7 @@ const { fenced } = await import(usesPrisma ? "./transfer_prisma.mjs" : "ticketlo
 const locks = Client.fromEnvironment();
 
 async function work(db, steps) {
-  const send = (statement) => (usesPrisma ? db.$executeRawUnsafe(statement) : db.query(statement));
+  const send = (statement) => (usesPrisma ? db.execute(db.raw.sql([statement]).affectedCount().build()) : db.query(statement));
   for (const step of steps) {
     if (step === "raise()") {
       throw new Error("the work's own");

@@ -1,7 +1,7 @@
 # An image that contains only the static binaries ticketd and ticket, and their licences.
 # Releases build the same image without Docker, from deploy/packaging/image.json.
 #   docker build -f deploy/Dockerfile -t ticketd:VERSION --build-arg VERSION=VERSION .
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 ARG VERSION=""
 ARG SOURCE_DATE_EPOCH
 WORKDIR /src

@@ -22,7 +22,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
-  GO_VERSION: "1.26.x" # go.mod names the oldest release, which lacks the later security fixes
+  GO_VERSION: "1.27.x" # go.mod names the oldest release, which lacks the later security fixes
 
 jobs:
   linux:
@@ -53,7 +53,7 @@ jobs:
           go-version: ${{ env.GO_VERSION }}
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -101,7 +101,7 @@ func runGo(t *testing.T, program string) string {
 	}
 	for name, text := range map[string]string{
 		"main.go": program,
-		"go.mod":  "module example.org/example\n\ngo 1.26\n\nrequire ticketing v0.0.0\n\nreplace ticketing => " + root + "\n",
+		"go.mod":  "module example.org/example\n\ngo 1.27.0\n\nrequire ticketing v0.0.0\n\nreplace ticketing => " + root + "\n",
 		"go.sum":  string(sums),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666); err != nil {

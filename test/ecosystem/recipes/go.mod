@@ -1,7 +1,7 @@
 // A module of its own keeps gocron out of the main go.mod, whose versions applications inherit.
 module ticketing/test/ecosystem/recipes
 
-go 1.26.0
+go 1.27.0
 
 replace ticketing => ../../..
 

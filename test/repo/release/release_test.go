@@ -153,7 +153,7 @@ func TestReleaseRefusesMistakes(t *testing.T) {
 func TestGoInstallShowsTheNumberAndTheCommit(t *testing.T) {
 	need.Slow(t)
 	r := newRepository(t)
-	r.write("go.mod", "module ticketing\n\ngo 1.26.0\n")
+	r.write("go.mod", "module ticketing\n\ngo 1.27.0\n")
 	r.write("cmd/show/main.go", `package main; import "ticketing/cmd/internal/build"; func main() { print(build.Version()) }`)
 	r.run("git add .; git commit -qm program")
 	const show = "GOBIN=$PWD/bin go install -buildvcs=auto ./cmd/...; bin/show"

@@ -1,13 +1,13 @@
 // A module of its own keeps chromedp out of the main go.mod, whose versions applications inherit.
 module ticketing/test/kit/browser/driver
 
-go 1.26.0
+go 1.27.0
 
 replace ticketing => ../../../..
 
 require (
-	github.com/chromedp/cdproto v0.160.1
-	github.com/chromedp/chromedp v0.24.0
+	github.com/chromedp/cdproto v0.162.8
+	github.com/chromedp/chromedp v0.25.0
 	ticketing v0.0.0
 )
 

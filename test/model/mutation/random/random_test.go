@@ -146,7 +146,7 @@ func TestASmallModuleFromItsSourceToItsSurvivors(t *testing.T) {
 	chosen, err := os.ReadFile("chosen/chosen.go")
 	root := t.TempDir()
 	if err != nil || os.CopyFS(root, fstest.MapFS{
-		"go.mod": {Data: []byte("module ticketing\ngo 1.26")},
+		"go.mod": {Data: []byte("module ticketing\ngo 1.27")},
 		"test/model/mutation/random/chosen/chosen.go": {Data: chosen},
 		"p/p.go": {Data: []byte(`package p
 func Sum(n int) (sum int) {

@@ -38,7 +38,7 @@ func setSimulationSeed(seed uint64) { simulationSeed, simulationDraws = seed, 0 
 //go:nosplit
 func simulationRand(n uint64) uint64 {
 	x := simulationSeed*0x9e3779b97f4a7c15 + n*0xa0761d6478bd642f
-	hi, lo := math.Mul64(x, x^0xe7037ed1a0b428db)
+	hi, lo := bits.Mul64(x, x^0xe7037ed1a0b428db)
 	return hi ^ lo
 }
 `},

@@ -39,7 +39,7 @@ jobs:
     # The targets install Debian's packages, and need root for namespaces and disk faults. This
     # image also has gcc, and Rust for the third-party clients.
     container:
-      image: rust:1.90-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --tmpfs /dev/shm:rw,exec,size=6g
     env:
       TARGET: ${{ matrix.target }}
@@ -54,6 +54,13 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -61,8 +68,8 @@ jobs:
       - name: Prepare the container
         run: |
           chown -R root: . # git refuses a clone of another user
-          apt-get update
-          apt-get install -y --no-install-recommends python3-pip python3-venv
+          micromamba create --yes --prefix /opt/python --override-channels --channel conda-forge python=3.15 pip
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - run: make "$TARGET"
 
   macos:

@@ -39,11 +39,12 @@ func (p *PostgreSQL) CreateForSpring(ctx context.Context, database, schema strin
 
 // CreateForSpring implements ForSpring.
 func (m *MySQL) CreateForSpring(_ context.Context, database, schema string) ([]string, error) {
-	driver, fence := "mysql", fencing.MySQL
+	driver, options, fence := "mysql", "", fencing.MySQL
 	if m.client == "mariadb" {
-		driver, fence = "mariadb", fencing.MariaDB
+		// Since 4.0 the driver demands TLS by default, which this server does not offer.
+		driver, options, fence = "mariadb", "?sslMode=disable", fencing.MariaDB
 	}
-	return springEnvironment("jdbc:"+driver+"://"+m.Addr()+"/"+database, m.User, m.Password), m.Create(database, fence+schema)
+	return springEnvironment("jdbc:"+driver+"://"+m.Addr()+"/"+database+options, m.User, m.Password), m.Create(database, fence+schema)
 }
 
 func springEnvironment(url, user, password string) []string {

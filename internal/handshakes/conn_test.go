@@ -80,7 +80,7 @@ func TestEveryKindOfHandshakeSignsInASlotAndGivesItBack(t *testing.T) {
 		"TLS 1.2": {version: tls.VersionTLS12},
 		"TLS 1.3": {version: tls.VersionTLS13},
 		// The client's first hello has a key only for a curve that the server lacks.
-		"a second hello": {tls.VersionTLS13, []tls.CurveID{tls.CurveP256, tls.CurveP384}, true},
+		"a second hello": {tls.VersionTLS13, []tls.CurveID{tls.X25519MLKEM768, tls.CurveP384}, true},
 	} {
 		s := newSite(t)
 		s.client.MaxVersion, s.client.CurvePreferences = c.version, c.curves

@@ -57,7 +57,7 @@ TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/repo/li
 TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/ecosystem/fencing/demo test/ecosystem/fencing/recipes test/ecosystem/opentelemetry test/ecosystem/recipes
 # The scripts that ShellCheck lints. Add each new one.
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/ecosystem/pipelines/run
-SHELL_SCRIPTS += .ci/fuzz deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
+SHELL_SCRIPTS += .ci/fuzz client/java/need deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
 SHELL_SCRIPTS += deploy/trials/last-release deploy/trials/released-package deploy/trials/released-programs
 MUTATE      := $(GO) run ./test/model/mutation/mutate
 CONFORMANCE := $(GO) run ./test/live/conformance -ticketd bin/ticketd
@@ -111,7 +111,7 @@ need-go:
 need-node:
 	@command -v npm >/dev/null || { echo "this target needs Node.js 26 or newer, with npm (nodejs.org)" >&2; exit 1; }
 need-java:
-	@command -v javac >/dev/null && command -v mvn >/dev/null || { echo "this target needs JDK 25 and Maven 3.10, or newer ones" >&2; exit 1; }
+	@client/java/need maven
 
 ##@ Begin here
 
@@ -386,7 +386,7 @@ recipes: build ## test the recipes of docs/RECIPES.md, with PostgreSQL, PgBounce
 	test/ecosystem/recipes/run
 
 .PHONY: pipelines
-pipelines: build ## run the pipelines of docs/CI.md with act, gitlab-ci-local and Groovy (micromamba; root or user namespaces)
+pipelines: build need-node ## run the pipelines of docs/CI.md with act, gitlab-ci-local and Groovy (micromamba; root or user namespaces)
 	test/ecosystem/pipelines/run $(ACTIONLINT)
 
 .PHONY: conformance

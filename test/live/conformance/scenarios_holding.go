@@ -256,14 +256,9 @@ var lossIsAnError = []scenario{
 		s.release(s.key, c.token)
 		s.expectLoss(c.finish(), "not_held")
 	}},
-	{name: "the secret is refused", only: standalone, play: func(s *scene) {
-		s.ownServer()
-		c := s.start().hold(ask{lease: 2 * s.lease}) // a server takes a second to refuse a secret
-		s.rotateServerSecret("a-secret-that-the-client-never-gets")
-		s.cutAll()
-		s.take(s.key)
-		s.expectLoss(c.finish(), "secret")
-	}},
+	// A server takes a second to refuse a secret, and a renewal is late after a sixth of its lease.
+	{name: "the secret is refused", only: standalone, play: func(s *scene) { loseToAnotherSecret(s, 3*s.lease) }},
+	{name: "the secret is refused after the renewal is late", only: standalone, play: func(s *scene) { loseToAnotherSecret(s, 5*s.lease/3) }},
 	{name: "the work returns straight after a pause", play: func(s *scene) {
 		a := s.start()
 		c := a.hold(ask{})
@@ -385,4 +380,13 @@ func passFirstRenewals(count int) proxy.Rule {
 		}
 		return proxy.Action{}
 	}
+}
+
+func loseToAnotherSecret(s *scene, lease time.Duration) {
+	s.ownServer()
+	c := s.start().hold(ask{lease: lease})
+	s.rotateServerSecret("a-secret-that-the-client-never-gets")
+	s.cutAll()
+	s.take(s.key)
+	s.expectLoss(c.finish(), "secret")
 }

@@ -1,7 +1,9 @@
 """Whole programs: signals, fork, exit, and the documentation's examples."""
 
 import importlib.resources
+import os
 import textwrap
+from unittest import mock
 
 from documents import DOCUMENTED_ADDR, examples
 from support import PATIENCE, SHORT_LEASE, ServerCase, until
@@ -37,6 +39,23 @@ class Programs(ServerCase):
             print(len(threads), len(files), {"ssl", "asyncio"} & {*sys.modules})
         """)
         self.assertEqual(self.finish(program), "1 4 set()\n")
+
+    def test_the_renewing_thread_imports_nothing_even_if_all_imports_are_lazy(self):
+        code = """
+            import sys, threading
+            from ticketlock import lock
+            main, imported = threading.get_ident(), []
+            def note(event, arguments):
+                if event == "import" and threading.get_ident() != main:
+                    imported.append(arguments[0])
+            sys.addaudithook(note)
+            with lock(sys.argv[1]) as held:
+                held.renew(30)
+            print(sys.get_lazy_imports(), imported, {"ssl", "asyncio"} & {*sys.modules})
+        """
+        for mode in "normal", "all":
+            with self.subTest(mode), mock.patch.dict(os.environ, PYTHON_LAZY_IMPORTS=mode):
+                self.assertEqual(self.finish(self.start(textwrap.dedent(code))), f"{mode} [] set()\n")
 
     def test_the_thread_ends_with_the_connections_and_comes_back(self):
         program = self.script("""

@@ -34,6 +34,9 @@ has found none for five seconds. Like warnings about many locks are summed up in
 The ticket command's lock options, such as TICKET_SHARED, are ignored.
 """
 
+import importlib as _importlib
+import sys as _sys
+
 from ._client import Client, reset_default_client, set_default_client
 from ._errors import (
     AuthFailed,
@@ -78,6 +81,15 @@ from ._functions import inspect as inspect
 from ._lock import Lock, current_lock
 from ._names import key_for
 from ._receipt import Receipt
+
+# With -X lazy_imports=all, the renewing thread would import modules as it first needs them. If the process had no free
+# descriptor by then, no lease would be renewed.
+if _sys.get_lazy_imports() == "all":
+    _sys.set_lazy_imports("normal")
+    try:
+        _importlib.import_module("._client", __name__)
+    finally:
+        _sys.set_lazy_imports("all")
 
 __version__ = "1.10.0"  # deploy/packaging/wheel puts the version of its build here
 

@@ -86,8 +86,9 @@ var limitedDefaults = []scenario{
 	{name: "the deadline of a grant follows the limit", needs: needs(lockProtocol), play: func(s *scene) {
 		limit, _ := s.twoLimits()
 		s.announceLimit(limit)
-		s.setRule(proxy.OutageFrom(proxy.Renew))
-		expectInvalidOnceTaken(s.start().hold(ask{defaultLease: true}))
+		c := s.start().hold(ask{defaultLease: true}) // a client that is slow to start renews before it lets the work begin
+		s.setRule(proxy.Outage)
+		expectInvalidOnceTaken(c)
 	}},
 	{name: "the limit is lowered under a holder", needs: needs(lockProtocol), play: func(s *scene) {
 		low, high := s.twoLimits()
@@ -163,9 +164,9 @@ var limitedDefaults = []scenario{
 		c := s.start().call(ask{defaultLease: true})
 		s.awaitFrame(proxy.Granted)
 		s.announceLimit(limit)
-		s.setRule(proxy.OutageFrom(proxy.Renew))
 		s.cutAll()
 		c.awaitWorking()
+		s.setRule(proxy.Outage)
 		expectInvalidOnceTaken(c)
 	}},
 	{name: "a waiter's retry is granted under a lower limit", needs: needs(lockProtocol), play: func(s *scene) {

@@ -169,9 +169,7 @@ func (l *load) check() {
 	l.share()
 	l.forceRelease()
 	l.releaseLater()
-	if l.leader().status().Rules.Active > rulesOfAStayingRelease {
-		l.runJob()
-	}
+	l.runJob()
 	require.Eventually(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
 		if errors.Is(err, client.ErrLost) {

@@ -3,36 +3,23 @@
 package compat
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"strings"
+	"net/http"
 	"syscall"
 	"testing"
 	"time"
-
-	"ticketing/client"
-	"ticketing/test/kit/require"
 )
 
 // rulesOfAStayingRelease are those with which the last release begins a store under --stay-on-version.
-// They have neither pools nor holder IDs, and today's server does not lead under them.
-const rulesOfAStayingRelease = 4
+// Today's server follows under them, but does not lead.
+const rulesOfAStayingRelease = 6
 
 // startOnOldRules starts the last release on new stores, and a load on it.
 func startOnOldRules(d *deployment) *load {
 	d.t.Helper()
 	d.startAll(lastRelease.server(d.t, "--stay-on-version"))
 	d.awaitRules(rulesOfAStayingRelease)
-	l := startLoad(d)
-	require.Eventually(d.t, "a holder ID to be refused as unsupported", func() bool {
-		receipt, err := l.c.AcquireAs(patiently(d.t), jobID, []string{"too-early"}, time.Hour)
-		if err == nil {
-			d.t.Fatalf("before the switch, a job has got %+v", receipt)
-		}
-		return errors.Is(err, client.ErrUnsupported)
-	})
-	return l
+	return startLoad(d)
 }
 
 // One member is enough, and --stay-on-version does not hold it back.
@@ -52,15 +39,26 @@ func TestTodaysLeaderEndsOldRulesAndTheReleaseCanStillTakeOver(t *testing.T) {
 	})
 }
 
+// Today's followers apply the old rules, and serve their clients, for as long as the release leads.
+func TestTodaysMemberFollowsUnderOldRules(t *testing.T) {
+	t.Parallel()
+	d := newCluster(t, lastRelease)
+	l := startOnOldRules(d)
+	follower := d.except(d.leader())[0]
+	// With the longer time-out, only a member of the release wins an election that a stall causes.
+	follower.start(today.server(t, "--election-timeout", "1m"))
+	l.check()
+	if r := request(t, follower.HTTP, "POST /acquire?key=through-the-follower&holder_id=job&lease=1m"); r.code != http.StatusOK {
+		t.Errorf("a job that asks today's follower: %d %s", r.code, r.body)
+	}
+	d.awaitRules(rulesOfAStayingRelease)
+	follower.start(lastRelease.server(t, "--stay-on-version"))
+	l.check()
+}
+
 func TestTodaysTicketSwitchesTheRulesOfTheRelease(t *testing.T) {
 	inBothModes(t, lastRelease, func(t *testing.T, d *deployment) {
 		l := startOnOldRules(d)
-		for _, line := range []string{"acquire a --take 1", "acquire a --holder-id j --lease 1m", "renew a --holder-id j --lease 1m", "release a --holder-id j"} {
-			require.Eventually(t, "ticket "+line+" to advise the switch, and to say that it is final", func() bool {
-				r := run(t, today.ticketFor(t, d, strings.Fields(line)...))
-				return r.end == "exit status 75" && bytes.Contains(r.stderr, []byte("`ticket upgrade`; a switch to new rules is final"))
-			})
-		}
 		upgrade(t, d)
 		d.awaitRules(lastRelease.Rules)
 		l.check()

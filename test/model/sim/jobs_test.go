@@ -56,14 +56,14 @@ func TestRunsWithAbsencesKeepTheirPromises(t *testing.T) {
 
 func TestRunsThatSwitchFromRules6KeepTheirPromises(t *testing.T) {
 	need.Slow(t)
-	seeds := seedsWith(need.Size(3, 20), func(p *Params) bool { return p.OldRules == lock.StampsVersion })
+	seeds := seedsWith(need.Size(3, 20), func(p *Params) bool { return p.OldRules == lock.StampsVersion && !p.SwitchAtOnce })
 	requireSituations(t, seeds, "UpgradesFromRules6", "RolledBack", "SentAway")
 }
 
 func TestRunsThatSwitchAtOnceKeepTheirPromises(t *testing.T) {
 	need.Slow(t)
 	seeds := seedsWith(need.Size(4, 40), func(p *Params) bool { return p.SwitchAtOnce })
-	requireSituations(t, seeds, "UpgradesAtOnce", "UpgradesFromRules6")
+	requireSituations(t, seeds, "UpgradesAtOnce")
 }
 
 func TestMembersChangeUnderRules4(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -158,7 +157,7 @@ func TestAServerThatNeverGreetsIsLeft(t *testing.T) {
 
 // Each of these greetings lacks something that the client needs of every server.
 func TestAGreetingThatOffersTooLittleIsTriedAgainAndThenNamed(t *testing.T) {
-	for _, offers := range []proto.Capabilities{{}, {Extended: true}, {Detailed: true}} {
+	for _, offers := range []proto.Capabilities{{}, {Extended: true}, {Detailed: true}, {Inspect: true}, {Jobs: true}} {
 		withServer(t, func(t *testing.T, env *testEnv) {
 			env.offer(func(string) proto.Capabilities { return offers })
 			env.serve("a:1", (*session).wantEnd)
@@ -193,7 +192,7 @@ func TestAFreshMemberIsUsedOnceItKnowsItsRules(t *testing.T) {
 }
 
 func TestALaggingMemberIsNotTakenForAnOldServer(t *testing.T) {
-	for _, lagging := range []proto.Capabilities{{}, rules4} {
+	for _, lagging := range []proto.Capabilities{{}, {Jobs: true, Relays: true}} {
 		withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 			env.offer(func(addr string) proto.Capabilities {
 				return map[string]proto.Capabilities{"a:1": lagging, "b:1": today}[addr]
@@ -204,21 +203,4 @@ func TestALaggingMemberIsNotTakenForAnOldServer(t *testing.T) {
 			wantErrors(t, err)
 		})
 	}
-}
-
-func TestAnUpgradeDoesNotCloseTheConnectionThatHoldsALock(t *testing.T) {
-	withServer(t, func(t *testing.T, env *testEnv) {
-		var firstEnded atomic.Bool
-		env.offer(func(string) proto.Capabilities { return rules4 })
-		env.serveInTurn("a:1",
-			func(s *session) { grantAll(s); firstEnded.Store(true) },
-			func(s *session) { s.send(receiptFor(s.want(opS), 7, "a", time.Minute)); s.wantEnd() })
-		env.mustAcquire()
-		env.offer(func(string) proto.Capabilities { return today })
-		_, err := env.client.TryAcquireSet(t.Context(), abc, WithTake(1))
-		wantErrors(t, err)
-		if pass(2 * lingerTime); firstEnded.Load() {
-			t.Error("the first connection has ended")
-		}
-	})
 }

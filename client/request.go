@@ -100,17 +100,6 @@ func (r *request) findsByHolder() bool {
 // isJobRequest reports whether r needs one of the frames for pools and holder IDs.
 func (r *request) isJobRequest() bool { return r.take != 0 || r.holderID != "" }
 
-// needs returns what a server must offer for r.
-func (r *request) needs() features {
-	switch {
-	case r.turn != nil && r.turn.Arrival != nil:
-		return stampFeatures
-	case r.isJobRequest():
-		return jobFeatures
-	}
-	return lockFeatures
-}
-
 // nowFor is the present time, or a little earlier.
 func (c *Client) nowFor(r *request) time.Duration {
 	if r.readAt != 0 {

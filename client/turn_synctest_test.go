@@ -76,35 +76,16 @@ func TestEachTryOfAJobHasTheLowestTimeThatItWasTold(t *testing.T) {
 }
 
 func TestAJobHasNoStampWithoutAnArrival(t *testing.T) {
-	for _, offers := range []proto.Capabilities{today, rules5} {
-		withServer(t, func(t *testing.T, env *testEnv) {
-			env.offer(func(string) proto.Capabilities { return offers })
-			env.serveInTurn("a:1", func(s *session) {
-				s.send(receiptFor(s.want(opS), 7, "a", time.Hour))
-				s.swallow()
-			})
-			sent := 0
-			_, err := env.acquireInTurn(t.Context(), &caller.Turn{Ahead: true, Sent: func() { sent++ }})
-			if dials := len(env.dialled("a:1")); err != nil || sent != 1 || dials != 1 {
-				t.Errorf("got %v after %d tries and %d dials", err, sent, dials)
-			}
-		})
-	}
-}
-
-func TestAJobWithAnArrivalIsRefusedUntilTheServerHasStamps(t *testing.T) {
 	withServer(t, func(t *testing.T, env *testEnv) {
-		env.offer(func(string) proto.Capabilities { return rules5 })
-		env.serve("a:1", (*session).answerProbes)
-		turn := caller.Turn{Arrival: new(caller.Arrival)}
-		_, err := env.acquireInTurn(t.Context(), &turn)
-		wantErrors(t, err, ErrUnsupported)
-		wantText(t, err, "rules 6", true)
-
-		env.offer(func(string) proto.Capabilities { return today })
-		env.serve("a:1", func(s *session) { s.send(receiptFor(s.tellTime(50, 50), 7, "a", time.Hour)); s.swallow() })
-		_, err = env.acquireInTurn(t.Context(), &turn)
-		wantErrors(t, err)
+		env.serveInTurn("a:1", func(s *session) {
+			s.send(receiptFor(s.want(opS), 7, "a", time.Hour))
+			s.swallow()
+		})
+		sent := 0
+		_, err := env.acquireInTurn(t.Context(), &caller.Turn{Ahead: true, Sent: func() { sent++ }})
+		if dials := len(env.dialled("a:1")); err != nil || sent != 1 || dials != 1 {
+			t.Errorf("got %v after %d tries and %d dials", err, sent, dials)
+		}
 	})
 }
 

@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
@@ -92,19 +90,6 @@ func TestABulkReleaseNeedsASelector(t *testing.T) {
 	if len(heldLocks(t, s)) != 1 {
 		t.Error("the lock is gone")
 	}
-}
-
-func TestABulkReleaseByNameIsRefusedWhileLocksHaveNoNames(t *testing.T) {
-	t.Parallel()
-	// One response does for the status and for a preview that has found nothing.
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"role":"single","ready":true,"rules":{"active":2}}`)
-	}))
-	defer s.Close()
-	if _, stderr := wantCode(t, ticket(t, nil, "force-release", "--secret-name", "a", "--http", s.URL), exit.No); !strings.Contains(stderr, "ticket upgrade") {
-		t.Error(stderr)
-	}
-	wantCode(t, ticket(t, nil, "force-release", "--prefix", "a", "--http", s.URL), 0)
 }
 
 func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {

@@ -33,7 +33,7 @@ class Causes(SimulatedCase):
     def test_a_server_that_only_ever_greets_bare_is_named(self):
         self.world.members[A].rejection = b"sha256 nonce\n"
         message = self.failure()
-        self.assertRegex(message, f"{A}:1: .* lacks rules 4")
+        self.assertRegex(message, f"{A}:1: .* is too old")
         self.assertNotIn("HTTP port", message)
         self.assertEqual(self.world.frames, [])
 

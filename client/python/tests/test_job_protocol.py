@@ -11,10 +11,9 @@ from concurrent.futures import Future
 from scripted import NONCE, TOKEN, ScriptedCase
 from support import PATIENCE, in_thread
 
-from ticketlock import Busy, Client, LeaseTooLong, LockLost, Receipt, Unavailable, Unsupported, _wire, lock
+from ticketlock import Busy, Client, LeaseTooLong, LockLost, Receipt, Unavailable, _wire, lock
 from ticketlock._stream import Stream
 
-RULES_4 = b"nonce.ir.d.q"
 LEASE = 1000
 VECTORS = pathlib.Path(__file__).parents[3] / "proto/testdata/jobs.txt"
 
@@ -202,44 +201,3 @@ class JobProtocol(ScriptedCase):
         self.accept(b"nonce.ijsrm60000.d.q")
         self.answer(b"U", b"B")
         self.assertRaises(LeaseTooLong, caller.result, PATIENCE)
-
-    def test_a_server_without_rules_5_is_dialled_once_more(self) -> None:
-        for call in (
-            lambda client: client.acquire("a", take=1),
-            lambda client: client.acquire_as("j", "a", lease=LEASE),
-            lambda client: client.renew_as("j", "a", lease=LEASE),
-            lambda client: client.release_as("j", "a"),
-        ):
-            caller = in_thread(call, self.new_client())
-            self.accept(RULES_4)
-            self.answer(b"R", b"N")
-            self.accept(RULES_4)
-            self.assertRaisesRegex(Unsupported, "rules 5", caller.result, PATIENCE)
-        caller = self.acquire_as(RULES_4)
-        self.answer(b"R", b"N")
-        self.accept()
-        self.send_receipt(self.expect(b"S").number)
-        self.assertEqual(caller.result(PATIENCE).names, ("b",))
-
-    def test_an_upgrade_is_found_without_closing_the_connection(self) -> None:
-        client = self.new_client()
-        acquiring = in_thread(lambda: client.acquire("k", lease=LEASE))
-        self.accept(RULES_4)
-        self.grant()
-        held, first = acquiring.result(PATIENCE), self.peer
-        releasing = in_thread(client.release_as, "j", "a")
-        self.answer(b"R", b"N")
-        self.accept()
-        self.send(b"H" + self.expect(b"O") + bytes([_wire.REASON_NOTHING_HELD]) + bytes(16))
-        self.assertFalse(releasing.result(PATIENCE))
-        first.setblocking(False)
-        self.assertRaises(BlockingIOError, first.recv, 1)
-        held.detach()
-
-    def test_a_follower_without_rules_5_does_not_keep_a_call_from_the_leader(self) -> None:
-        caller = self.acquire_as(RULES_4)
-        self.expect(b"R")
-        self.peer.sendall(f"M{self.address}\n".encode())
-        self.accept()
-        self.send_receipt(self.expect(b"S").number)
-        self.assertEqual(caller.result(PATIENCE).names, ("b",))

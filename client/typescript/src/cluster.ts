@@ -135,7 +135,7 @@ export class Cluster {
     return tries.sort((a, b) => (a.triedSince ?? 0) - (b.triedSince ?? 0)).pop();
   }
 
-  /** Returns the newest connection that can take requests. An older one may predate an upgrade of the server. */
+  /** Returns the newest connection that can take requests. */
   usableTo(endpoint: Endpoint): Connection | undefined {
     const time = now();
     return [...this.connections].findLast((each) => each.endpoint === endpoint && each.isUsable(time, jumps(time)) && !each.isProbed);

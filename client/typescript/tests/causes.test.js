@@ -43,7 +43,7 @@ test("a server that only ever greets bare is named, and a call outlasts such gre
   world.leader.greeting = "sha256 nonce\n";
   const { name, message } = await failure(world, client);
   assert.equal(name, "UnavailableError");
-  assert.match(message, /192.0.2.1:5225: .* lacks rules 4/);
+  assert.match(message, /192.0.2.1:5225: .* is too old/);
   assert.doesNotMatch(message, /HTTP port/);
   assert.deepEqual(world.requests, []);
   world.after(1000, () => (world.leader.greeting = greeting));

@@ -3,7 +3,7 @@ const assert = require("node:assert/strict");
 const { getEventListeners } = require("node:events");
 const { test } = require("node:test");
 const { inspect } = require("node:util");
-const { HolderConflictError, keyFor, LockHeldError, LockLostError, ProtocolError, SupersededError, UnsupportedError } = require("ticketlock");
+const { HolderConflictError, keyFor, LockHeldError, LockLostError, ProtocolError, SupersededError } = require("ticketlock");
 const { block, isFree, start, until } = require("./helpers.js");
 const { World } = require("./simulation.js");
 
@@ -174,7 +174,6 @@ test("bad arguments are refused, and nothing is sent", async (t) => {
 });
 
 const LEASE = 100_000;
-const RULES_4 = "sha256 nonce.ir.d.q\n";
 
 /** The simulated leader grants the last keys of a pool. */
 function simulate(t) {
@@ -273,47 +272,6 @@ test("a signal ends a renewal or a release, and keeps no listener", async (t) =>
   const calls = [client.renewAs("job", "a", { leaseMs: LEASE, signal }), client.releaseAs("job", "a", { signal })];
   controller.abort();
   await Promise.all(calls.map((call) => assert.rejects(call, { name: "AbortError" })));
-});
-
-test("a server without rules 5 is dialled once more, so a client needs no restart after the switch", async (t) => {
-  const world = new World(t, 1);
-  const { greeting } = world.leader;
-  world.leader.greeting = RULES_4;
-  const client = world.client();
-  const calls = [
-    () => client.acquire("a", { take: 1 }),
-    () => client.acquireAs("job", "a", forAnHour),
-    () => client.renewAs("job", "a", forAnHour),
-    () => client.releaseAs("job", "a"),
-  ];
-  for (const call of calls) {
-    await assert.rejects(world.within(1000, call()), UnsupportedError);
-  }
-  assert.ok(world.requests.every(({ operation }) => operation === "probe"));
-  world.leader.greeting = greeting;
-  for (const call of calls) {
-    await world.within(1000, call());
-  }
-});
-
-test("the leader decides whether rules 5 are lacking", async (t) => {
-  const world = new World(t, 3);
-  const [upgraded, lagging] = world.members;
-  lagging.greeting = RULES_4;
-  world.leader = lagging;
-  const client = world.client();
-  await assert.rejects(world.within(1000, client.acquireAs("job", "a", forAnHour)), { name: "UnsupportedError", message: /rules 5/ });
-  assert.ok(world.sent("acquire").every(({ link }) => link.member !== lagging));
-  world.leader = upgraded;
-  await world.within(1000, client.acquireAs("job", "a", forAnHour));
-});
-
-test("a server without rules 5 is not dialled again while nobody needs them", async (t) => {
-  const world = new World(t, 1);
-  world.leader.greeting = RULES_4;
-  await world.within(100, world.client().acquire("k"));
-  await world.pass(200_000);
-  assert.deepEqual([world.links.length, world.sent("probe")], [1, []]);
 });
 
 test("a pool waits for itself only if the client's own locks leave too few keys", async (t) => {

@@ -84,13 +84,11 @@ const replies = {
 
 /** This client sends no A, K or Q, and answers no bare challenge. A keep-alive is only a newline. */
 const unused = [...vectors.keys()].filter((name) => /^c (acquire|keep|no lease|no key|extended|digest)/.test(name));
-// Each says whether the server is full.
-const challenges = { "s challenge, .i.d.q": false, "s challenge, .if.d.q": true };
-const bareChallenges = ["s challenge", "s challenge, .q", "s challenge, .d.q", "s challenge, .f"];
+const bareChallenges = ["", ", .q", ", .d.q", ", .i.d.q", ", .if.d.q", ", .f"].map((ending) => `s challenge${ending}`);
 const rejections = ["s rejected", "s shutting down"];
 
 test("every vector is known", () => {
-  const known = [...Object.keys({ ...requests, ...replies, ...challenges }), ...bareChallenges, ...rejections, ...unused];
+  const known = [...Object.keys({ ...requests, ...replies }), ...bareChallenges, ...rejections, ...unused];
   assert.deepEqual(known.sort(), [...vectors.keys()].sort());
 });
 
@@ -124,7 +122,7 @@ test("a request for a relay says whether it wants the reserve", () => {
 
 test("only the letter r offers a relay", () => {
   const offers = (nonce) => answerChallenge(`sha256 ${nonce}`, Buffer.alloc(0)).offersRelay;
-  assert.deepEqual(["n.ir.d.q", "n.ijrm60000.d.q", "r.ij.d.q"].filter(offers), ["n.ir.d.q", "n.ijrm60000.d.q"]);
+  assert.deepEqual(["n.ijr.d.q", "n.ijrm60000.d.q", "r.ij.d.q"].filter(offers), ["n.ijr.d.q", "n.ijrm60000.d.q"]);
 });
 
 test("a refusal can name the waiting period", () => {
@@ -150,13 +148,10 @@ test("the handshake", () => {
   const secret = Buffer.from("secret");
   const line = (name) => vectors.get(name).toString("latin1").trimEnd();
   assert.equal(answerChallenge("sha256 aB3dEf_g.ijs.d.q", secret).answer, "vynJIky0Ey8CXrgodz-6aZPsTFjHnhi-YiNKZDDpPBA\n");
-  for (const [name, full] of Object.entries(challenges)) {
-    assert.equal(answerChallenge(line(name), secret).full, full, name);
-  }
-  const offersJobs = (nonce) => answerChallenge(`sha256 ${nonce}`, secret).offersJobs;
-  assert.deepEqual(["nonce.xiz.d.q", "nonce.ij.d.q", "j.i.d.q"].filter(offersJobs), ["nonce.ij.d.q"]);
-  for (const greeting of [...bareChallenges.map(line), "sha256 if.d.q", "sha256 nonce.j.d.q", "sha256 nonce.i.q"]) {
-    assert.throws(() => answerChallenge(greeting, secret), { name: "Error", message: /lacks rules 4/ }, greeting);
+  const isFull = (nonce) => answerChallenge(`sha256 ${nonce}`, secret).full;
+  assert.deepEqual(["nonce.xjiz.d.q", "nonce.ijf.d.q", "f.ij.d.q"].filter(isFull), ["nonce.ijf.d.q"]);
+  for (const greeting of [...bareChallenges.map(line), "sha256 if.d.q", "sha256 nonce.j.d.q", "sha256 j.i.d.q", "sha256 nonce.i.q"]) {
+    assert.throws(() => answerChallenge(greeting, secret), { name: "Error", message: /is too old/ }, greeting);
   }
   for (const name of rejections) {
     assert.throws(() => answerChallenge(line(name), secret), { name: "Error", message: new RegExp(line(name)) });

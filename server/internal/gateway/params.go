@@ -65,7 +65,7 @@ func (p *params) lockNames() []string {
 	return p.allKeys()
 }
 
-// isForJob reports whether the call needs rules 5.
+// isForJob reports whether the call has a pool or a holder ID.
 func (p *params) isForJob() bool { return p.take != 0 || p.holderID != "" }
 
 func (rt *route) parse(r *http.Request) (params, error) {

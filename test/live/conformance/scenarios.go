@@ -76,7 +76,6 @@ var jobRules = []group{
 	{"No late release", noLateRelease},
 	{"Superseded is final", supersededIsFinal},
 	{"Bad input takes nothing", badInputTakesNothing},
-	{"No restart", noRestart},
 }
 
 type group struct {

@@ -102,7 +102,7 @@ var nothingLeftBehind = []scenario{
 		a.kill()
 		s.awaitWaiters(s.key, 0)
 	}},
-	{name: killedWaiter, needs: needs(lockProtocol), only: standalone, play: passKilledWaiter},
+	{name: "a killed waiter gets no key, uses up no token, and holds nobody up", needs: needs(lockProtocol), only: standalone, play: passKilledWaiter},
 	{name: "a lost grant is replaced", play: func(s *scene) { loseGrant(s, ask{lease: longLease}) }},
 	{name: "a lost grant is replaced in a single try", play: func(s *scene) { loseGrant(s, ask{lease: longLease, once: true}) }},
 	{name: "a stuck try is discarded when its retry is granted", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {

@@ -137,14 +137,8 @@ var changingNothingInSilence = []scenario{
 	}},
 }
 
-// These scenarios need a standalone server to greet with its store's ID. Only that makes a client try its other addresses.
-const (
-	refusesSeparateServers = "separate servers are refused"
-	acceptsOneServerTwice  = "one server under two addresses is not refused, beside a dead one"
-)
-
 var separateServers = []scenario{
-	{name: refusesSeparateServers, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "separate servers are refused", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		first := s.targets()[0]
 		s.ownServer()
 		second := s.targets()[0]
@@ -166,7 +160,7 @@ var separateServers = []scenario{
 			}
 		}
 	}},
-	{name: acceptsOneServerTwice, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "one server under two addresses is not refused, beside a dead one", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		s.startProxy(proxy.Config{MappedPorts: true, ShowsStandalone: true}, slices.Repeat(s.targets(), 3))
 		s.proxy.CloseFront(1)
 		a := s.start()

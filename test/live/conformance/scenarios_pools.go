@@ -138,36 +138,3 @@ var badInputTakesNothing = []scenario{
 		}
 	}},
 }
-
-var noRestart = []scenario{
-	{name: "older rules are an error, and the switch ends that", needs: needs(hasPools, hasHolderIDs, lockProtocol), play: func(s *scene) {
-		s.startProxy(proxy.Config{}, s.targets())
-		s.proxy.WithholdJobs(true)
-		a, p := s.start(), s.newPool("host")
-		bystander := a.hold(ask{lease: longLease}) // its connection stays open
-		jobs, cleanedUp := s.key+"-job", s.key+"-cleaned-up"
-		s.actAs(jobID, cleanedUp)
-		for _, c := range []*call{
-			a.call(ask{keys: p.names, take: new(2)}),
-			a.call(ask{keys: p.names, take: new(len(p.names))}),
-			a.acquireAs(jobID, ask{keys: []string{jobs}}),
-			a.renewAs(jobID, longLease, cleanedUp),
-			a.releaseAs(jobID, cleanedUp),
-		} {
-			s.expect(c.expectRefusal(), "unsupported")
-		}
-		for _, f := range s.frames(proxy.Acquire) {
-			s.forbid(f.Text != s.key, "the client asked a server with older rules for %s", f.Text)
-		}
-		s.forbid(len(s.frames(proxy.RenewByID))+len(s.frames(proxy.FindByID)) > 0, "the client sent a holder ID to a server with older rules")
-
-		s.proxy.WithholdJobs(false)
-		fromPool := a.call(ask{keys: p.names, take: new(2), lease: longLease})
-		forJob := a.acquireAs(jobID, ask{keys: []string{jobs}, lease: longLease})
-		cleanUp := a.releaseAs(jobID, cleanedUp)
-		fromPool.awaitDevices(p.part(0, 2)).succeed()
-		s.expectTokens(jobs, forJob.awaitReceipt().Token)
-		cleanUp.expectReleased(true)
-		bystander.succeed()
-	}},
-}

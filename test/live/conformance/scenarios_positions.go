@@ -12,11 +12,6 @@ import (
 const (
 	keepsItsPosition = "Keeps its position"
 
-	// These scenarios need a server with rules 7.
-	lateReturn   = "it is back only after it has left the queue"
-	missedTurn   = "its turn comes while it is away"
-	killedWaiter = "a killed waiter gets no key, uses up no token, and holds nobody up"
-
 	// awayTime is for how long the waiters of a connection that has ended stay in their queues.
 	awayTime = 3 * time.Second
 	// gracePeriod is for how long a new leader keeps all positions, whatever becomes of their connections.
@@ -54,7 +49,7 @@ var keepingItsPosition = []scenario{
 		q.expectFirstAfterRetry()
 		try.succeed()
 	}},
-	{name: lateReturn, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "it is back only after it has left the queue", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		q := s.queueAtOwnServer()
 		s.resetEverything()
 		s.awaitWaiters(s.key, 1)
@@ -62,7 +57,7 @@ var keepingItsPosition = []scenario{
 		s.awaitWaiters(s.key, 2)
 		q.expectFirst()
 	}},
-	{name: missedTurn, needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
+	{name: "its turn comes while it is away", needs: needs(lockProtocol), only: standalone, play: func(s *scene) {
 		q := s.queueAtOwnServer()
 		last := s.challenge(s.key, longLease)
 		s.awaitWaiters(s.key, 3)

@@ -102,7 +102,7 @@ class AuthFailed(LockError):
 
 
 class Unsupported(LockError):
-    """The server lacks rules 5, which pools and holder IDs need."""
+    """Deprecated: no call raises it. A server that is too old for the client counts as Unavailable."""
 
 
 def waiting_period(refusal: str, left: float) -> WaitingPeriod:

@@ -80,7 +80,7 @@ func Report(o *output.Streams, err error) int {
 	var coded Error
 	var signalled SignalError
 	switch {
-	case errors.Is(err, client.ErrArgument) && !errors.Is(err, client.ErrUnsupported):
+	case errors.Is(err, client.ErrArgument):
 		code = Usage
 	case errors.As(err, &coded):
 		code = coded.Code

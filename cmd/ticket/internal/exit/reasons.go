@@ -53,7 +53,7 @@ func Diagnose(err error) (reason string) {
 		return reasonHolderConflict
 	case errors.As(err, new(x509.HostnameError)), errors.As(err, new(x509.CertificateInvalidError)), errors.As(err, new(*tls.CertificateVerificationError)),
 		errors.Is(err, client.ErrAuth), errors.Is(err, client.ErrDenied), errors.Is(err, client.ErrLeaseTooLong), errors.Is(err, client.ErrProtocol),
-		errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported),
+		errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld),
 		response.Code/100 == 4 && response.Code != http.StatusMisdirectedRequest:
 		return ReasonRefused
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ticketing/cmd/ticket/internal/output"
-	"ticketing/cmd/ticket/internal/remote"
 	"ticketing/internal/api"
 )
 
@@ -154,9 +153,6 @@ func storyRemarks(s *api.Story, since time.Time) (remarks []string) {
 		remarks = append(remarks, cutShort("refusals", s.Refusals[len(s.Refusals)-1].EndedAt))
 	}
 	reach := s.CompleteSince
-	if reach.Refusals.IsZero() {
-		remarks = append(remarks, "refusals are recorded only under rules version 4 or later; see ticket status and ticket upgrade; "+remote.UpgradeIsFinal)
-	}
 	if reach.Holds.IsZero() {
 		return remarks
 	}

@@ -17,5 +17,4 @@ func TestAStorySaysWhatItLeavesOut(t *testing.T) {
 	}
 	require.Lines(t, strings.Join(storyRemarks(&story, time.Time{}), "\n"),
 		"holds before "+localTime(then)+" are not shown", "; refusals since "+localTime(then.Add(-time.Hour)))
-	require.Lines(t, strings.Join(storyRemarks(&api.Story{}, then), "\n"), "only under rules version 4")
 }

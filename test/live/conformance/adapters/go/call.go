@@ -293,7 +293,7 @@ func describe(err error) adapter.Fields {
 	end := adapter.Fields{"message": err.Error()}
 	found := matching(err, map[string]error{
 		"held": client.ErrTimeout, "lost": client.ErrLost, "work": errWork, "cancelled": context.Canceled,
-		"unavailable": client.ErrUnavailable, "secret": client.ErrAuth, "unsupported": client.ErrUnsupported,
+		"unavailable": client.ErrUnavailable, "secret": client.ErrAuth,
 		"superseded": client.ErrSuperseded, "holder_conflict": client.ErrHolderConflict,
 	})
 	if end["errors"] = found; found == nil {

@@ -17,7 +17,6 @@ import ticketlock.LockHeldException;
 import ticketlock.LockLostException;
 import ticketlock.LockRequest;
 import ticketlock.Receipt;
-import ticketlock.ServerTooOldException;
 import ticketlock.SupersededException;
 import ticketlock.UnavailableException;
 
@@ -303,7 +302,7 @@ final class Work {
         } else if (error instanceof HolderConflictException) {
             return "holder_conflict";
         }
-        return error instanceof ServerTooOldException ? "unsupported" : "other";
+        return "other";
     }
 
     private static void addHolder(Holder holder, JsonObject ended) {

@@ -22,7 +22,6 @@ ERRORS = {
     ticketlock.Unavailable: "unavailable",
     ticketlock.WaitingPeriod: "unavailable",
     ticketlock.AuthFailed: "secret",
-    ticketlock.Unsupported: "unsupported",
     ticketlock.Superseded: "superseded",
     ticketlock.HolderConflict: "holder_conflict",
 }

@@ -166,8 +166,6 @@ func describe(code int, lastLine string) adapter.Fields {
 		kinds = []string{"secret"}
 	case code == exitNotAcquired && (says("no server answered") || says("in a waiting period") || says("is a standalone server")):
 		kinds = []string{"unavailable"}
-	case code == exitNotAcquired && says("ticket upgrade"):
-		kinds = []string{"unsupported"}
 	case code == exitSuperseded:
 		kinds = []string{"superseded"}
 	case code == exitHolderConflict:

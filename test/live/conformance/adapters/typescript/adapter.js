@@ -15,7 +15,6 @@ const ERRORS = {
   lost: ticketlock.LockLostError,
   unavailable: ticketlock.UnavailableError,
   secret: ticketlock.AuthenticationError,
-  unsupported: ticketlock.UnsupportedError,
   superseded: ticketlock.SupersededError,
   holder_conflict: ticketlock.HolderConflictError,
   work: class WorkError extends Error {},

@@ -55,7 +55,7 @@ func (c *conn) serve(client net.Conn) {
 		client = tls.Server(client, c.proxy.tls)
 	}
 	var frames codec = &wire2{
-		proxy: c.proxy, fresh: c.proxy.config.FreshAtFirst && c.number == 1, withoutJobs: c.proxy.withoutJobs, limit: c.proxy.limit,
+		proxy: c.proxy, fresh: c.proxy.config.FreshAtFirst && c.number == 1, limit: c.proxy.limit,
 	}
 	c.proxy.mu.Unlock()
 

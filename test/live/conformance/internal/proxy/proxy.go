@@ -55,8 +55,6 @@ type Proxy struct {
 	granted map[uint64]bool // the tokens that have passed
 	conns   []*conn         // all so far
 	limit   time.Duration   // see AnnounceLimit
-
-	withoutJobs bool // see WithholdJobs
 }
 
 // codec splits the two directions of one connection into frames.
@@ -106,14 +104,6 @@ func (p *Proxy) AnnounceLimit(limit time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.limit = limit
-}
-
-// WithholdJobs says whether new connections announce neither pools nor holder IDs, as under rules 4. Those that are open
-// go on as before, as they do when a cluster switches to newer rules. It needs Config.Secret.
-func (p *Proxy) WithholdJobs(withhold bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.withoutJobs = withhold
 }
 
 // SetCertificate makes new connections use TLS. The proxy is the other end of it, so that

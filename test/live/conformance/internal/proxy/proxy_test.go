@@ -186,7 +186,7 @@ func TestTheAnswersToARequestForARelayNameTheProxy(t *testing.T) {
 
 func TestAnAnnouncedLimitKeepsTheOfferOfRelays(t *testing.T) {
 	w := wire2{limit: time.Second}
-	for own, want := range map[string]string{"r.ij.d.q": ".ijm1000.d.q", "x.ijr.d.q": ".ijrm1000.d.q"} {
+	for own, want := range map[string]string{"r.ijs.d.q": ".ijsm1000.d.q", "x.ijsr.d.q": ".ijsrm1000.d.q"} {
 		if got := w.nonceSuffix(&proto.Challenge{Nonce: []byte(own)}); got != want {
 			t.Errorf("%s: got %s, want %s", own, got, want)
 		}

@@ -34,7 +34,6 @@ var replyKinds = map[byte]Kind{
 type wire2 struct {
 	proxy                *Proxy
 	fresh                bool          // see Config.FreshAtFirst
-	withoutJobs          bool          // see Proxy.WithholdJobs
 	limit                time.Duration // see Proxy.AnnounceLimit
 	challenged, answered bool
 	changed              atomic.Pointer[changedNonce] // see Config.Secret
@@ -157,7 +156,7 @@ func (w *wire2) addressForClient(server string) string {
 // nonceFor returns the nonce that the client gets in place of the server's own.
 func (w *wire2) nonceFor(own []byte) []byte {
 	switch config := &w.proxy.config; {
-	case w.fresh || w.withoutJobs || w.limit != 0:
+	case w.fresh || w.limit != 0:
 		random, _, _ := bytes.Cut(own, []byte("."))
 		return slices.Concat(random, []byte(w.nonceSuffix(&proto.Challenge{Nonce: own})))
 	case len(config.Fronts) > 1 && !config.ShowsStandalone:
@@ -168,13 +167,10 @@ func (w *wire2) nonceFor(own []byte) []byte {
 
 // nonceSuffix returns what the proxy announces in place of the server's own challenge.
 func (w *wire2) nonceSuffix(own *proto.Challenge) string {
-	switch {
-	case w.fresh:
+	if w.fresh {
 		return ""
-	case w.withoutJobs:
-		return ".i.d.q"
 	}
-	letters := "ij"
+	letters := "ijs"
 	if own.Relays() {
 		letters += "r"
 	}

@@ -43,7 +43,7 @@ public final class Client implements AutoCloseable {
 
     static {
         // A class whose initializer has failed for lack of memory stays unusable, so none may be left to run while a lock is held.
-        for (Class<?> host : List.of(Frames.class, Reply.class, Request.class, Features.class, Search.class, LockLostException.class,
+        for (Class<?> host : List.of(Frames.class, Reply.class, Request.class, Search.class, LockLostException.class,
                 LockEvent.class)) {
             for (Class<?> member : host.getNestMembers()) {
                 try {
@@ -170,7 +170,6 @@ public final class Client implements AutoCloseable {
      * @throws HolderConflictException if the ID has several locks at the keys; none is renewed then
      * @throws UnavailableException if no server answered; the renewal may have taken effect
      * @throws LeaseTooLongException if the lease is above the server's limit
-     * @throws ServerTooOldException if the servers have not switched to rules 5
      */
     public Receipt renewAs(String holderId, String name, Duration lease) throws InterruptedException {
         return renewAs(holderId, List.of(name), lease);
@@ -191,7 +190,6 @@ public final class Client implements AutoCloseable {
      * @return whether there was a lock. It is no error if there was none
      * @throws HolderConflictException if the ID has several locks at the keys; nothing has changed then
      * @throws UnavailableException if no server answered; the release may have taken effect, and is not repeated in the background
-     * @throws ServerTooOldException if the servers have not switched to rules 5
      */
     public boolean releaseAs(String holderId, String name) {
         return releaseAs(holderId, List.of(name));

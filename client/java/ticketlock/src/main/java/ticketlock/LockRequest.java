@@ -189,7 +189,6 @@ public final class LockRequest {
      * @throws IllegalArgumentException if the ID is empty, the request has no {@link #lease}, or it has an option that needs a {@link Held}
      * @throws SupersededException if a later acquire or a release with this ID has ended the wait
      * @throws HolderConflictException if the ID holds or waits for any of the keys with other keys, another limit or another take
-     * @throws ServerTooOldException if the servers have not switched to rules 5
      */
     public Receipt acquireAs(String holderId) throws InterruptedException {
         Options forHolder = new Options(options);

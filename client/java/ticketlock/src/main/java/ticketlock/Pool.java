@@ -10,9 +10,6 @@ import java.util.function.Predicate;
 
 /** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
 final class Pool {
-    /** The shortest time between two dials that ask a server for its features. */
-    private static final long FEATURE_CHECK_PAUSE = 250 * Limits.MILLISECOND;
-
     final Search search;
     final Survey survey;
 
@@ -37,7 +34,6 @@ final class Pool {
     private Endpoint leader;
     /** When the client was last seen to have a lock or a request. */
     private long busyAt;
-    private Dial featureCheck;
     private boolean secretRefused;
 
     Pool(Router router, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
@@ -153,14 +149,6 @@ final class Pool {
         return dial;
     }
 
-    /** Dials the current server again to see whether it has been upgraded, and returns when to ask again. */
-    long checkFeatures(long now) {
-        if (featureCheck == null || !dials.contains(featureCheck) && now >= featureCheck.beganAt + FEATURE_CHECK_PAUSE) {
-            featureCheck = dial(current.endpoint, now);
-        }
-        return now + FEATURE_CHECK_PAUSE;
-    }
-
     /** Takes the results of the lookups and dials that have ended, and returns when to call it again. */
     long collect(long now) {
         directory.collect(now);
@@ -192,15 +180,6 @@ final class Pool {
 
     private void dialOpened(Dial dial, long now) {
         survey.meet(dial.endpoint, dial.store);
-        boolean toCurrent = current != null && current.endpoint.equals(dial.endpoint);
-        boolean upgraded = toCurrent && dial.features.compareTo(current.features) > 0;
-        if (dial == featureCheck && !upgraded) {
-            if (toCurrent) {
-                current.featuresCheckedAt = dial.beganAt;
-            }
-            cancel(dial);
-            return;
-        }
         Connection connection;
         try {
             connection = new Connection(router, this, dial, now);
@@ -220,7 +199,7 @@ final class Pool {
                 || asksForRelay(connection, now) && !mayBeStalledLeader(dial.endpoint);
         if (current == null && router.hasWaiting() && needsProbe) {
             probe(connection, now); // a redirect would close it, and each round would need another handshake
-        } else if (upgraded || current == null && search.isUnderWay()) {
+        } else if (current == null && search.isUnderWay()) {
             use(connection, now);
         }
     }

@@ -20,8 +20,6 @@ final class FakeServer implements AutoCloseable {
     static final long TOKEN = 42;
     /** How the nonce of a member of today's cluster ends. See proto/handshake.go. */
     static final String TODAY = ".ijsr.d.q";
-    /** The same for a cluster that stays on rules 4. */
-    static final String RULES_4 = ".ir.d.q";
     /** The same for a member that has yet to apply its first log entry. */
     static final String BARE = "";
     private static final int DIGEST_LINE_BYTES = 44;

@@ -133,13 +133,11 @@ class FramesTest {
 
     @Test
     void readsTheLettersOfANonce() throws IOException {
-        for (String nonce : List.of("if", "if.f", "if.i.q", "if.d.q", "if.f.d.q", "if.j.d.q")) {
-            assertThrows(IOException.class, () -> Features.of(nonce), nonce);
+        for (String nonce : List.of("if", "if.f", "if.i.q", "if.d.q", "if.f.d.q", "if.j.d.q", "if.i.d.q", "j.i.d.q")) {
+            assertThrows(IOException.class, () -> Features.require(nonce), nonce);
         }
-        for (String nonce : List.of("if.i.d.q", "if.zfi.d.q", "j.i.d.q")) {
-            assertEquals(Features.BASE, Features.of(nonce), nonce);
-        }
-        assertEquals(Features.JOBS, Features.of("if.ijm50.d.q"));
+        Features.require("if.zjfi.d.q");
+        Features.require("if.ijm50.d.q");
         Map.of("if", false, "is-full-x.d.q", false, "if.i.d.q", false, "x.f", true, "x.f.q", true, "x.if.d.q", true)
                 .forEach((nonce, full) -> assertEquals(full, Features.hasLetter(nonce, 'f'), nonce));
     }

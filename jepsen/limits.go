@@ -2,9 +2,6 @@ package jepsen
 
 import "time"
 
-// rulesLeast is the oldest version of the rules that has all requests of the workloads.
-const rulesLeast = 6
-
 const (
 	// roundTypical is how long a round is wanted to be. The length of a run is
 	// divided by it, so that rounds last from about 24 to 40 seconds.

@@ -23,7 +23,7 @@ type flawed struct {
 func (c flawed) Size() int { return c.size }
 
 func (c flawed) Status(_ context.Context, n int) (api.Status, error) {
-	s := api.Status{Node: n, Role: "follower", Ready: true, Rules: api.Rules{Active: rulesLeast}}
+	s := api.Status{Node: n, Role: "follower", Ready: true}
 	if n == 1 {
 		s.Role = "leader"
 	}
@@ -80,16 +80,6 @@ func TestOnlyARunWithAScriptRefusesAnAttachedClusterThatCannotLoseAMember(t *tes
 			}
 		})
 	}
-}
-
-func TestARunRefusesAClusterWithOldRules(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := Options{Plan: twoRoundsOf(KindClient), Attached: true, Workloads: []string{"contend"}, Log: t.Output()}
-		c := flawed{newFake(), 3, func(s *api.Status) { s.Rules.Active-- }}
-		if _, err := Run(t.Context(), c, o); err == nil || !strings.Contains(err.Error(), "ticket upgrade") {
-			t.Errorf("got %v", err)
-		}
-	})
 }
 
 func TestARunEndsIfItsFaultsLeaveTheClusterUnableToLoseAMember(t *testing.T) {

@@ -38,9 +38,6 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	if status.Rules.Active < rulesLeast {
-		return nil, fmt.Errorf("the cluster has rules %d, but a run requires rules %d: see \"ticket upgrade\"", status.Rules.Active, rulesLeast)
-	}
 	relays := status.Settings["release-on-disconnect"] != api.Set
 	if !relays {
 		fmt.Fprintln(o.Log, "no client is relayed, because the servers run with --release-on-disconnect")

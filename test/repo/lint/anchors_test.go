@@ -11,7 +11,9 @@ import (
 // releasedAnchors are the sections to which the alerts and messages of the last release send their readers.
 // Those files and programs stay in use during an upgrade, so the list is made anew only after a release.
 var releasedAnchors = []string{
+	"docs/CONCEPTS.md#tokens",
 	"docs/DEPLOY.md#monitoring",
+	"docs/FENCING.md#lock-more-than-16-keys",
 	"docs/MEMBERS.md#watch-a-change",
 	"docs/OPERATIONS.md#a-server-keeps-crashing",
 	"docs/OPERATIONS.md#clocks",
@@ -27,6 +29,8 @@ var releasedAnchors = []string{
 	"docs/OPERATIONS.md#upgrade",
 	"docs/SECURITY.md#rotating-secrets-and-certificates",
 	"docs/SIZING.md#election-timeout",
+	"docs/STORAGE.md#corruption",
+	"docs/UPGRADING.md#from-an-older-release",
 }
 
 // manualAnchor matches a section of the manual, named by its path from the root of the project.

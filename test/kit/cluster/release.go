@@ -16,7 +16,7 @@ import (
 // Release is a released version of the project. Its programs are built from its commit,
 // which a shallow clone lacks, so tests that use one carry the build tag compat.
 type Release struct {
-	Name   string // such as "1.9.0"
+	Name   string // such as "1.10.0"
 	Commit string
 	Rules  int // the newest version of the rules that it knows
 }

@@ -129,8 +129,7 @@ func (f *loadFlags) checkPassword(a access) error {
 	}
 	for _, addr := range a.addrs {
 		if host, _, _ := net.SplitHostPort(addr); !clientenv.IsLocal(host) {
-			return fmt.Errorf(`the password would go to %s in clear: pass --tls, or --tls=false to allow that `+
-				`(upgrade step "Write http:// to send a secret in clear" in CHANGELOG.md)`, addr)
+			return fmt.Errorf("the password would go to %s in clear: pass --tls, or --tls=false to allow that", addr)
 		}
 	}
 	return nil

@@ -110,7 +110,7 @@ func CheckPort(port string) error {
 
 // ErrInClear says why a secret was kept out of an HTTP request.
 var ErrInClear = errors.New(`a secret is sent to another machine in clear only if you write http:// before the server's address; ` +
-	`or else use TLS (upgrade step "Write http:// to send a secret in clear" in CHANGELOG.md)`)
+	`or else use TLS`)
 
 // IsLocal reports whether a host, without a port, is this machine.
 func IsLocal(host string) bool {

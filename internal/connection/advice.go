@@ -25,7 +25,7 @@ func (f *Folder) AdviceOnCredentials(err error) string {
 	case response.TakesClientSecrets && f.GivesClientSecret:
 		return f.adviceOnFile(clientenv.ClientSecretFile, "a secret that the server accepts")
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return `this port has no TLS, so write http:// before its address (upgrade step "Write http:// to send a secret in clear" in CHANGELOG.md)`
+		return "this port has no TLS, so write http:// before its address"
 	case errors.As(err, new(x509.HostnameError)):
 		return "address the server by a name in its certificate"
 	case errors.As(err, new(x509.CertificateInvalidError)):

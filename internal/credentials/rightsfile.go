@@ -45,7 +45,7 @@ func (r *Rights) checkListed(path string, text []byte) error {
 	for _, s := range secrets {
 		if r.identities[hashSecret(s.written)] == nil {
 			return fmt.Errorf(`it does not list the secret in line %d of %s: add a table such as [everybody], with secrets = ["THAT SECRET"] `+
-				`and, for all rights, write = [""] (upgrade step "List the client secret in the rights file" in CHANGELOG.md)`, s.line, path)
+				`and, for all rights, write = [""]`, s.line, path)
 		}
 	}
 	return err
@@ -110,7 +110,7 @@ func checkFieldsDiffer(text []byte, decode TOMLDecoder) error {
 		seen := map[string]string{}
 		for _, field := range slices.Sorted(maps.Keys(tables[name])) {
 			if other, ok := seen[strings.ToLower(field)]; ok {
-				return fmt.Errorf("[%s]: %s and %s are the same field: keep one %s", name, other, field, filesStep)
+				return fmt.Errorf("[%s]: %s and %s are the same field: keep one", name, other, field)
 			}
 			seen[strings.ToLower(field)] = field
 		}

@@ -8,9 +8,6 @@ import (
 	"fmt"
 )
 
-// filesStep ends the errors about files that release 1.9.0 has accepted.
-const filesStep = `(upgrade step "Check your secret, rights and PEM files" in CHANGELOG.md)`
-
 // byteOrderMark starts a UTF-8 file saved by Notepad.
 const byteOrderMark = "\ufeff"
 
@@ -33,8 +30,7 @@ func ParseCertificates(path string, text []byte) (certs []*x509.Certificate, err
 	}
 	switch {
 	case len(certs) < countCertificates(text): // package pem skips a damaged block in silence
-		return nil, fmt.Errorf("%s contains a certificate that cannot be read: copy it again, with each BEGIN and END on a line of its own %s",
-			path, filesStep)
+		return nil, fmt.Errorf("%s contains a certificate that cannot be read: copy it again, with each BEGIN and END on a line of its own", path)
 	case certs == nil:
 		return nil, fmt.Errorf("%s contains no certificate in PEM format", path)
 	}

@@ -83,7 +83,7 @@ func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
 	challenge, problem := api.SecretsChallenge, "the client secret or admin secret is missing or wrong"
 	switch {
 	case ofClients:
-		problem = `a change needs the client secret, which is missing or wrong (upgrade step "Send a secret with each change" in CHANGELOG.md)`
+		problem = "a change needs the client secret, which is missing or wrong"
 	case a.clients == nil:
 		challenge, problem = "Bearer", "the admin secret is missing or wrong"
 	}

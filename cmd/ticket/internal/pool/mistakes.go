@@ -32,7 +32,7 @@ func (ds Devices) checkPaths() error {
 }
 
 // share reports whether a comment says that jobs may use path together. The comment names the path, so that a copied
-// line allows nothing more. And unlike a new word, it can be in a file that the last release reads too.
+// line allows nothing more.
 func (ds Devices) share(path string) bool {
 	return slices.ContainsFunc(ds, func(d Device) bool {
 		_, paths, _ := strings.Cut(" "+d.Comment, " shares ")

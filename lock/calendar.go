@@ -7,7 +7,8 @@ import "slices"
 // when it ends, and needs no date of its own.
 type calendar struct {
 	eras []era // by their beginnings
-	// leaderFrom is the first log time that belongs to this leader alone.
+	// leaderFrom is the first log time that belongs to this leader alone. From rules 8 on, it takes over
+	// the time of the leaders before it that have logged no clock.
 	leaderFrom Time
 }
 
@@ -46,6 +47,17 @@ func (t *Table) setClock(unixNanos int64) {
 	if t.bounded() {
 		h.calendar.set(from, h.epoch)
 	}
+}
+
+// IsDated reports whether the latest leader has logged its clock.
+func (t *Table) IsDated() bool { return t.history.epoch != 0 }
+
+// LastDate returns the Date of the last entry whose leader has logged its clock, or 0 if none has.
+func (t *Table) LastDate() int64 {
+	if t.IsDated() {
+		return t.Date(t.now)
+	}
+	return t.Date(max(t.history.calendar.leaderFrom, 1) - 1)
 }
 
 // Date returns a log time by the wall clock in Unix nanoseconds, or 0 if that is not known. For a

@@ -34,6 +34,8 @@ const (
 	opClock           = 'C' // unix-nanoseconds:8
 	opDrain           = 'D'
 	opRejection       = 'J' // conn:8 keys note
+	opWait            = 'Z' // nanoseconds:8 token-floor:8 reason:1
+	opWaive           = 'z'
 )
 
 // Conn names a client connection of one leadership. 0 is none: no grant is bound to it.

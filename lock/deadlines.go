@@ -16,8 +16,8 @@ func (t *Table) NextWait() (Time, bool) {
 	if t.Detached() > 0 && (!ok || t.graceEnd < Time(at)) {
 		at, ok = uint64(t.graceEnd), true
 	}
-	if t.inWaitingPeriod() && (!ok || t.grantsFrom < Time(at)) {
-		return t.grantsFrom, true
+	if t.inWaitingPeriod() && (!ok || t.period.end < Time(at)) {
+		return t.period.end, true
 	}
 	return Time(at), ok
 }

@@ -52,6 +52,8 @@ var layouts = [256]layout{
 	opClock:           {head: 9, since: ExtendedVersion},
 	opDrain:           {head: 1, since: ExtendedVersion},
 	opRejection:       {head: 9, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
+	opWait:            {head: 18, since: WaitVersion},
+	opWaive:           {head: 1, since: WaitVersion},
 	OpInspect:         {head: 17, keys: 1, since: neverApplied},
 }
 
@@ -60,13 +62,14 @@ type command struct {
 	op          byte  // opAcquireExtended also for opAcquireDetailed, opAcquireCall, opAcquireJob and opAcquireStamped
 	since       uint8 // the version of the rules that it needs
 	detailed    bool
-	take        uint8 // 0 unless it is an opAcquireJob
+	take        uint8      // 0 unless it is an opAcquireJob
+	reason      WaitReason // of an opWait
 	limit       limit
 	try         uint16
 	conn        Conn
 	owner       uint64    // or request number
-	token       uint64    // or the time of an opClock
-	wait, lease Time      // lease is also the delay of an opReleaseLater
+	token       uint64    // or the time of an opClock, or the floor of an opWait
+	wait, lease Time      // wait is also the length of an opWait, and lease the delay of an opReleaseLater
 	stamp       Time      // 0 unless it is an opAcquireStamped, which is an opAcquireJob in all else
 	id          *callerID // nil if it has none
 	hasHolder   bool      // it is an opAcquireJob, and id is a holder ID
@@ -108,6 +111,8 @@ func (c *command) decode(b []byte) int {
 		return end
 	case l.keys > 1:
 		end = c.keys.decode(b, end, int(l.keys))
+	case c.op == opWait && !c.decodeWait(b):
+		return 0
 	}
 	for i, begin := uint8(0), end; i < l.texts && end > 0; i++ {
 		var text []byte
@@ -156,7 +161,7 @@ func (c *command) decodeID(b []byte, head, end int) int {
 func (c *command) decodeHead(b []byte) {
 	be := binary.BigEndian
 	switch c.op {
-	case opDrain:
+	case opDrain, opWait, opWaive:
 		return
 	case opExpire, opClock:
 		c.token = be.Uint64(b[1:])
@@ -286,6 +291,8 @@ type Command struct {
 	Take   int      // S
 	Holder HolderID // S, U, O
 	Stamp  Time     // S
+
+	Period Wait // Z
 }
 
 // Answered reports whether a client waits for the outcome of c. An Expire, a disconnect and
@@ -310,6 +317,8 @@ func Decode(batch []byte) ([]Command, error) {
 func (c *command) exported() Command {
 	e := Command{Op: c.op, Conn: c.conn, Owner: c.owner, Token: c.token, Key: string(c.keys.first)}
 	switch c.op {
+	case opWait:
+		e.Token, e.Period = 0, Wait{c.wait, c.reason, c.token}
 	case opAcquire, opKeep:
 		e.Wait, e.Lease = uint16(c.wait/second), uint16(c.lease/second)
 	case opAcquireSet:

@@ -71,6 +71,6 @@
 //	holder.go   holder IDs
 //
 // table.go takes an entry through them, leadership.go has the change of leader, and
-// waitingperiod.go the time in which a new log grants nothing. The
-// comment at the top of key.go explains the records and their links.
+// waitingperiod.go the time in which no token is issued. The comment at the top of key.go
+// explains the records and their links.
 package lock

@@ -160,6 +160,8 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	ended := t.now
 	if p.done {
 		reason, ended = t.endOfDone(g, reason)
+	} else if reason == EndExpired && t.settings.TakeOverExpired && t.hasWaits() {
+		ended = g.deadline() // any acquire could have its keys from then on
 	}
 	if !t.observers.untimed {
 		t.observers.stats.Held.add(ended - g.granted)

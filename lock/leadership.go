@@ -19,13 +19,13 @@ func (t *Table) Start(now Time, s Settings) {
 	t.shelveHistory()
 	t.removals = 0
 	t.forestallRevival()
-	if t.bounded() {
+	if t.bounded() && (t.IsDated() || !t.hasWaits()) {
 		t.history.calendar.leaderFrom = t.now + 1
 	}
 	t.advance(now)
 	t.history.epoch = 0 // log time was paused while there was no leader
 	if first {
-		t.beginWaitingPeriod(s.GrantAfter)
+		t.beginFirstPeriod(&s)
 	}
 	t.detachAll()
 	t.unbindAll()
@@ -51,7 +51,7 @@ func (t *Table) adopt(s Settings) {
 	case s.raisesTokens() && s.TokenSeed != TokenMax:
 		t.grants.lastToken = max(t.grants.lastToken, s.TokenSeed) // the store may be a restored copy
 	}
-	s.GrantAfter = 0 // the table keeps the end of the waiting period instead
+	s.GrantAfter, s.MayWaive = 0, false // the table keeps the waiting period instead
 	t.settings = s
 }
 

@@ -25,6 +25,9 @@ type Settings struct {
 	RaiseTokens bool
 	// GrantAfter is the length of the waiting period. It counts only in the first entry of a log.
 	GrantAfter Time
+
+	// MayWaive lets a later leader end that period. It needs rules 8.
+	MayWaive bool
 }
 
 // raisesTokens reports whether the token counter rises to the seed.
@@ -43,6 +46,7 @@ const (
 	flagTakeOverExpired
 	flagRaiseTokens
 	flagGrantAfter
+	flagMayWaive
 	flagsKnown = 1<<iota - 1
 )
 
@@ -76,6 +80,9 @@ func (s *Settings) flags() byte {
 	}
 	if s.GrantAfter != 0 {
 		f |= flagGrantAfter
+	}
+	if s.MayWaive {
+		f |= flagMayWaive
 	}
 	return f
 }
@@ -112,6 +119,7 @@ func DecodeSettings(b []byte) (Settings, error) {
 		TakeOverExpired:     flags&flagTakeOverExpired != 0,
 		TokenSeed:           binary.BigEndian.Uint64(b[17:]),
 		RaiseTokens:         flags&flagRaiseTokens != 0,
+		MayWaive:            flags&flagMayWaive != 0,
 	}
 	if flags&flagGrantAfter != 0 {
 		if s.GrantAfter = Time(binary.BigEndian.Uint64(b[settingsLen:])); s.GrantAfter == 0 {

@@ -1,33 +1,129 @@
 package lock
 
-// A log that replaces a lost one knows nothing of the locks that are still held. So its first entry
-// may begin a waiting period, in which nothing is granted and the old leases run out. Acquires
-// wait as they would behind a holder. Renewals and releases get NotHeld, as the table is empty.
+import "encoding/binary"
+
+// A log may lack locks that are still held: it replaces a lost one, or it is not the latest. So in a
+// waiting period no token is issued, and the old leases run out. Acquires wait as they would behind a
+// holder. The grants that the table has are renewed and released as usual.
 //
 // Every key that has a queue is paused meanwhile. The entries after the end then grant the
 // waiters a slice at a time, however many have gathered.
 
+// WaitReason is why a log may lack locks. Logs and snapshots contain it.
+type WaitReason uint8
+
+const (
+	WaitNewLog   WaitReason = iota + 1 // there may have been another before it
+	WaitGap                            // it was not written for a while, most likely in an outage
+	WaitCopy                           // its store is a copy, which may be an old one
+	WaitReplaced                       // a server without it has used its address
+)
+
+func (r WaitReason) valid() bool { return r >= WaitNewLog && r <= WaitReplaced }
+
+// Wait is a leader's demand for a waiting period.
+type Wait struct {
+	Length     Time // that is to be left at least
+	Reason     WaitReason
+	TokenFloor uint64 // later tokens are above it
+}
+
+// AppendWait appends the command to wait. It needs WaitVersion, a length and a reason.
+func AppendWait(b []byte, w Wait) []byte {
+	return append(appendNumbers(append(b, opWait), uint64(w.Length), w.TokenFloor), byte(w.Reason))
+}
+
+// AppendWaive appends the command to end the waiting period, unless that is firm. It needs WaitVersion.
+func AppendWaive(b []byte) []byte { return append(b, opWaive) }
+
+// decodeWait reads the fields of an opWait, and reports whether they are valid.
+func (c *command) decodeWait(b []byte) bool {
+	c.wait, c.token = Time(binary.BigEndian.Uint64(b[1:])), binary.BigEndian.Uint64(b[9:])
+	c.reason = WaitReason(b[17])
+	return c.wait > 0 && c.reason.valid()
+}
+
+// period is the waiting period, or zero if there is none.
+type period struct {
+	end     Time
+	firmEnd Time // no waiver ends it sooner
+	reason  WaitReason
+}
+
+// firmPeriod returns the only kind of period that the rules before WaitVersion have.
+func firmPeriod(end Time) period { return period{end, end, WaitNewLog} }
+
 // WaitingPeriod returns how much of the waiting period was left at the last entry, or 0.
-func (t *Table) WaitingPeriod() Time { return max(t.grantsFrom, t.now) - t.now }
+func (t *Table) WaitingPeriod() Time { return max(t.period.end, t.now) - t.now }
 
-func (t *Table) inWaitingPeriod() bool { return t.grantsFrom != 0 }
+// WaitReason returns the reason of the waiting period, or 0 if there is none.
+func (t *Table) WaitReason() WaitReason { return t.period.reason }
 
-// beginWaitingPeriod is for the first entry of a log. A later one must not begin it again, or a
-// server that restarts now and then would never grant anything.
-func (t *Table) beginWaitingPeriod(length Time) {
-	if length > 0 && t.bounded() {
-		t.grantsFrom = t.after(length)
+func (t *Table) inWaitingPeriod() bool { return t.period.end != 0 }
+
+// beginFirstPeriod is for the settings of a log's first entry.
+func (t *Table) beginFirstPeriod(s *Settings) {
+	if s.GrantAfter == 0 || !t.bounded() {
+		return
+	}
+	t.period = firmPeriod(t.after(s.GrantAfter))
+	if s.MayWaive && t.hasWaits() {
+		t.period.firmEnd = 0
+	}
+}
+
+// wait never shortens a period. Nor does it let a gap, which is most likely harmless, hide a graver reason.
+func (t *Table) wait(c *command) {
+	t.raiseTokens(c.token)
+	switch p, end := &t.period, t.after(c.wait); {
+	case !t.inWaitingPeriod():
+		*p = period{end: end, reason: c.reason}
+		t.pauseAllQueues()
+	case end > p.end:
+		p.end = end
+		if c.reason != WaitGap {
+			p.reason = c.reason
+		}
+	}
+}
+
+// pauseAllQueues leaves exactly the keys paused that have a queue. A leader's wait is the first
+// command of its term, so no waiter is attached then, and this takes no time.
+func (t *Table) pauseAllQueues() {
+	t.handOffs.paused = newKeySet()
+	for id := t.waiters.all.First; id != 0 && t.Waiters() > 0; id = t.waiters.allLinks(id).Next {
+		if w := t.waiters.At(id); t.attached(w) {
+			for _, key := range t.waiterKeys(w, new(keyBuffer)) {
+				t.pause(key)
+			}
+		}
+	}
+}
+
+// waive leaves the end to the next entry, which goes on at the paused keys.
+func (t *Table) waive() {
+	p := &t.period
+	switch {
+	case p.firmEnd > t.now:
+		*p = firmPeriod(p.firmEnd)
+	case t.inWaitingPeriod():
+		p.end = max(t.now, 1)
 	}
 }
 
 func (t *Table) endWaitingPeriodIfDue() {
-	if t.now >= t.grantsFrom {
-		t.grantsFrom = 0
+	if t.now >= t.period.end {
+		t.period = period{}
 	}
 }
 
 // refuseForWaitingPeriod answers an acquire that asks why it has timed out.
 func (t *Table) refuseForWaitingPeriod(o *Outcome, firstKey []byte) {
-	o.Refusal = &Refusal{Reason: RefusedWaitingPeriod, Key: string(firstKey), Remaining: t.WaitingPeriod()}
+	o.Refusal = &Refusal{Key: string(firstKey)}
+	t.describePeriod(o.Refusal)
 	t.observers.sink.Outcome(o)
+}
+
+func (t *Table) describePeriod(r *Refusal) {
+	r.Reason, r.Remaining, r.WaitReason = RefusedWaitingPeriod, t.WaitingPeriod(), t.period.reason
 }

@@ -115,6 +115,9 @@ func (c *Core) PeerDisconnected(from NodeID) {
 	}
 }
 
+// LeaderHeardAt returns when a message of a leader last arrived, or 0. It may have been on its way for any time.
+func (c *Core) LeaderHeardAt() MonotonicTime { return c.timers.heardAt }
+
 // stalled reports whether a write has been pending for too long for this node to lead.
 func (c *Core) stalled() bool { return c.barrier.stalled(c.now, c.cfg.ElectionTimeout/2) }
 

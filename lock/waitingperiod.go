@@ -1,6 +1,10 @@
 package lock
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"ticketing/internal/waitreason"
+)
 
 // A log may lack locks that are still held: it replaces a lost one, or it is not the latest. So in a
 // waiting period no token is issued, and the old leases run out. Acquires wait as they would behind a
@@ -20,6 +24,11 @@ const (
 )
 
 func (r WaitReason) valid() bool { return r >= WaitNewLog && r <= WaitReplaced }
+
+// Name returns the reason as users know it, or "" for 0.
+func (r WaitReason) Name() waitreason.Reason {
+	return [...]waitreason.Reason{"", waitreason.NewStore, waitreason.Outage, waitreason.Copy, waitreason.Replaced}[r]
+}
 
 // Wait is a leader's demand for a waiting period.
 type Wait struct {

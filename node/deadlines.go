@@ -51,8 +51,8 @@ func (n *Node) sweepIsDue() bool {
 
 // timeIsDue reports whether an entry is needed although no command waits, because the table
 // sees time pass only through entries. That is so if a wait is over, if the last entry has left
-// work over, or if nothing has been logged for idleInterval while a lease or wait
-// runs. A draining node leaves all of that to the next leader.
+// work over, or if nothing has been logged for idleMax. A draining node leaves all of that to
+// the next leader.
 func (n *Node) timeIsDue() bool {
 	if n.drain.begun() {
 		return false
@@ -60,19 +60,22 @@ func (n *Node) timeIsDue() bool {
 	if at, ok := n.table.NextWait(); ok && at <= n.logTime() && !n.inFlight() {
 		return true
 	}
-	return n.needsLogTime() && n.now >= n.expiry.lastEntry+idleInterval
+	idle := n.idleMax()
+	return idle != 0 && n.now >= n.expiry.lastEntry+idle
 }
 
-// needsLogTime reports whether a lease, a grace period or the waiting period is running. A restart goes
-// on from the time of the last entry, so without regular entries it would extend them by all the idle time.
-func (n *Node) needsLogTime() bool {
-	return n.table.Keys() > 0 || n.table.Detached() > 0 || n.WaitingPeriod() > 0
-}
-
-// WaitingPeriod returns for how much longer nothing is granted, or 0. It is as of the last entry that
-// this node has applied, and the leader writes one every second. Only the leader knows of its own hold-back.
-func (n *Node) WaitingPeriod() consensus.MonotonicTime {
-	return max(consensus.MonotonicTime(n.table.WaitingPeriod()), n.holdBackLeft())
+// idleMax returns for how long the log may go without an entry. 0 is for ever.
+//
+// A restart goes on from the time of the last entry, so without regular entries it would extend a lease, a grace
+// period or the waiting period by all the idle time. It would also take that time for a gap.
+func (n *Node) idleMax() consensus.MonotonicTime {
+	switch {
+	case n.table.Keys() > 0 || n.table.Detached() > 0 || n.WaitingPeriod().Left > 0:
+		return idleInterval
+	case n.looksForGaps():
+		return consensus.MonotonicTime(n.gaps.policy.IdleMax())
+	}
+	return 0
 }
 
 // inFlight reports whether the log has an entry that is not applied yet. Any entry ends the
@@ -128,8 +131,8 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if !n.expiry.throttle.underWay() {
 		n.wakeForExpiry(func(t consensus.MonotonicTime) { earlier(max(t, n.expiry.throttle.next)) })
 	}
-	if n.needsLogTime() {
-		earlier(n.expiry.lastEntry + idleInterval)
+	if idle := n.idleMax(); idle != 0 {
+		earlier(n.expiry.lastEntry + idle)
 	}
 	return at
 }

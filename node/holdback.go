@@ -15,9 +15,9 @@ import (
 // The hold-back
 //
 // A store that may be an old copy lacks the grants that were made since, so its node must grant nothing until their
-// leases have ended. The table cannot do that: it begins a waiting period only at a log's first entry, and only this node
-// knows of the doubt. So while this node leads, it keeps acquires out of the log, and answers them as the table does in
-// its waiting period. All other commands pass, so a store that was merely moved loses no lock.
+// leases have ended. Under rules 7 the table cannot do that: it begins a waiting period only at a log's first entry. So
+// while this node leads, it keeps acquires out of the log, and answers them as the table does in its waiting period. All
+// other commands pass, so a store that was merely moved loses no lock. This goes once lock.OldestLedVersion is rules 8.
 //
 // That is enough, because a leader's first entry detaches all waiters, and only an acquire attaches one again.
 
@@ -173,6 +173,10 @@ func (n *Node) tickHoldBack() {
 	if !h.running() {
 		return
 	}
+	if n.looksForGaps() { // the wait is for the log, so the doubt stays
+		n.admitHeld()
+		return
+	}
 	if n.now >= h.until {
 		n.endHoldBack()
 		return
@@ -192,14 +196,25 @@ func (n *Node) timeOutHeld() {
 		a := h.acquires[0]
 		var why *lock.Refusal
 		if a.sent.AsksWhy() {
-			why = &lock.Refusal{Reason: lock.RefusedWaitingPeriod, Key: string(a.sent.FirstKey), Remaining: lock.Time(n.WaitingPeriod())}
+			why = n.heldBack(a.sent.FirstKey)
 		}
 		n.refuseHeld(a, why)
 	}
 }
 
-// endHoldBack admits the held acquires in the order of their arrival, each with what is left of its wait.
+// heldBack is the answer about a key while this node holds acquires back.
+func (n *Node) heldBack(key []byte) *lock.Refusal {
+	left := lock.Time(n.WaitingPeriod().Left)
+	return &lock.Refusal{Reason: lock.RefusedWaitingPeriod, Key: string(key), Remaining: left, WaitReason: n.gaps.policy.Doubt}
+}
+
 func (n *Node) endHoldBack() {
+	n.admitHeld()
+	n.endDoubt()
+}
+
+// admitHeld admits the held acquires in the order of their arrival, each with what is left of its wait.
+func (n *Node) admitHeld() {
 	n.timeOutHeld()
 	h := n.holdBack
 	n.holdBack = holdBack{}
@@ -212,9 +227,6 @@ func (n *Node) endHoldBack() {
 		if c := h.conns[a.origin.Conn]; c.latest.Identify != a.origin.Identify {
 			n.admit(&exchange.Batch{Origin: c.latest}, []byte(c.latest.Identify))
 		}
-	}
-	if n.cfg.HoldBackEnded != nil {
-		n.cfg.HoldBackEnded()
 	}
 }
 

@@ -8,10 +8,15 @@ import (
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node/edge"
+	"ticketing/node/waitingperiod"
 	"ticketing/proto"
 )
 
-func holdBackAMinute(c *Config) { c.HoldBack = 60 * second }
+func holdBackAMinute(c *Config) {
+	onRules7(c)
+	c.Wait.Policy = &waitingperiod.Policy{GrantAfter: lock.Time(minute), Doubt: lock.WaitNewLog} // the reason of the model
+	c.Wait.ClockSeed = func(lock.Time) uint64 { return 0 }
+}
 
 // The table's waiting period is the model: each story must give the same answers and the same status in both.
 func TestAHoldBackLooksLikeAWaitingPeriod(t *testing.T) {
@@ -83,13 +88,13 @@ func TestAHoldBackLooksLikeAWaitingPeriod(t *testing.T) {
 }
 
 func TestAHoldBackCostsNoLockAndLogsNoAcquire(t *testing.T) {
-	r := newReplica(t)
+	r := newReplica(t, onRules7)
 	c := r.open(detailed)
 	r.acquire(c, "a", 0, 9, 1)
 	r.acquire(c, "b", 0, 9, 2)
 	r.settle()
 	ended := 0
-	r.reopen(holdBackAMinute, func(c *Config) { c.HoldBackEnded = func() { ended++ } })
+	r.reopen(holdBackAMinute, func(c *Config) { c.Wait.DoubtEnded = func() { ended++ } })
 	r.disk = nil
 	c = r.open(detailed)
 	r.keep(c, "a", 1001, 600)
@@ -135,13 +140,13 @@ func TestADeposedLeaderSendsItsHeldAcquiresOn(t *testing.T) {
 	tr.handOver(old, next)
 	tr.pass(func() bool { return len(old.got[c]) > 0 })
 	old.expect(c, fmt.Sprintf("L %s, M %[1]s, end", next.address()))
-	if old.node.WaitingPeriod() != 0 || old.node.Status().Waiters != 0 || next.node.WaitingPeriod() == 0 {
+	if old.node.WaitingPeriod().Left != 0 || old.node.Status().Waiters != 0 || next.node.WaitingPeriod().Left == 0 {
 		t.Error("only the one that leads holds anything back")
 	}
 }
 
 func TestAFollowerThatHasSeenItsLeaderGrantHoldsNothingBack(t *testing.T) {
-	tr := newTrio(t)
+	tr := newTrio(t, onRules7)
 	leader := tr.leader(nil)
 	moved := tr.follower(leader)
 	moved.node.holdBack = newHoldBack(moved.now + 3600*second)
@@ -152,7 +157,7 @@ func TestAFollowerThatHasSeenItsLeaderGrantHoldsNothingBack(t *testing.T) {
 	leader.acquire(leader.open(detailed), "a", 0, 9, 1)
 	tr.pass(func() bool { return moved.node.table.LastToken() != 0 })
 	tr.handOver(leader, moved)
-	if left := lock.Time(moved.node.WaitingPeriod()); left != 0 {
+	if left := moved.node.WaitingPeriod().Left; left != 0 {
 		t.Errorf("%d ns are left", left)
 	}
 }

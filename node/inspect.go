@@ -63,7 +63,7 @@ func (n *Node) answerInspects(r *router, slot consensus.Slot) {
 
 func (n *Node) inspect(key []byte) *lock.Refusal {
 	if n.holdBackLeft() > 0 { // the table may not know who holds the key
-		return &lock.Refusal{Reason: lock.RefusedWaitingPeriod, Key: string(key), Remaining: lock.Time(n.WaitingPeriod())}
+		return n.heldBack(key)
 	}
 	return n.table.Inspect(key)
 }

@@ -24,7 +24,7 @@ type Config struct {
 	MaxInflight int
 	// TLSOnClientPort says that a member without an address for TLS serves it at its client address.
 	TLSOnClientPort bool
-	// WallClock returns Unix nanoseconds. It only dates the history, and may be nil.
+	// WallClock returns Unix nanoseconds. It dates the log, and may be nil.
 	WallClock func() int64
 	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.
 	StoreCondition func() Condition
@@ -53,10 +53,7 @@ type Config struct {
 	OvershootKeys int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
 	Quotas func() Quotas
-	// HoldBack is for how long after New this node grants nothing, because its store may have forgotten locks.
-	HoldBack consensus.MonotonicTime
-	// HoldBackEnded is called once at its end, and must return at once. It may be nil.
-	HoldBackEnded func()
+	Wait   WaitConfig
 }
 
 // Node is the sequencer of a replica. One goroutine at a time may call it.
@@ -74,6 +71,7 @@ type Node struct {
 	renewals   renewals
 	deferral   deferral
 	quotas     quotas
+	gaps       gaps
 	holdBack   holdBack
 
 	list         consensus.MemberList // in force, as of the last round or hello
@@ -120,8 +118,12 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},
 	}
-	if cfg.HoldBack > 0 {
-		n.holdBack = newHoldBack(now + cfg.HoldBack)
+	n.gaps.started = now
+	if n.hasStore() {
+		n.gaps.policy = *cfg.Wait.Policy
+	}
+	if wait := n.gaps.policy.ForDoubt(); wait.Length > 0 && !n.looksForGaps() {
+		n.holdBack = newHoldBack(now + consensus.MonotonicTime(wait.Length))
 	}
 	cfg.Consensus.Start = n.leaderStart
 	n.core = consensus.New(cfg.Consensus, rec, now)
@@ -138,8 +140,12 @@ func (n *Node) Persisted(seq uint64) {
 // ChunkRead answers a ChunkRead of an Output. The node keeps data.
 func (n *Node) ChunkRead(r consensus.ChunkRead, data []byte) { n.core.ChunkRead(r, data) }
 
-// Serving reports whether requests are answered here: this node leads, its own
-// LeaderStart is applied, and it is neither draining nor listening.
+// Serving reports whether requests are answered here: this node leads, its own LeaderStart
+// and any wait for a gap are applied, and it is neither draining nor listening.
 func (n *Node) Serving() bool {
-	return !n.drain.begun() && !n.listening() && n.core.Leading() && n.core.State().LeaderBallot == n.lead.ballot
+	if n.drain.begun() || n.listening() || n.mustLookForGap() || !n.core.Leading() {
+		return false
+	}
+	st := n.core.State()
+	return st.LeaderBallot == n.lead.ballot && st.Applied >= n.gaps.loggedIn
 }

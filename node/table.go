@@ -40,6 +40,9 @@ type TableReader interface {
 // replace it.
 func (n *Node) Table() TableReader { return n.table }
 
+// HoldsNothing reports whether no lease and no waiting period is running. It looks at every lock.
+func (n *Node) HoldsNothing() bool { return n.table.LongestLease().Length == 0 }
+
 // HasBoundLock reports whether closing a connection of this node would end a lock. A follower's
 // table has the leader's connections, whose numbers may be the same.
 func (n *Node) HasBoundLock(conn lock.Conn) bool { return n.isLeader() && n.table.HasBoundGrant(conn) }

@@ -17,22 +17,22 @@ func TestInTheWaitingPeriodAcquiresWaitOrLearnWhyNot(t *testing.T) {
 	r.acquire(c, "a", 99, 9, 3)
 	r.keep(c, "a", 77, 9)
 	r.settle()
-	r.expect(c, "H 1 a waiting period by 0 for 0 left 50000, N 77 a")
+	r.expect(c, "H 1 a waiting period by 0 for 0 left 50000  after a start without stored locks, N 77 a")
 	r.pass(50*second - 1)
-	r.expect(c, "H 2 a waiting period by 0 for 0 left 45000")
+	r.expect(c, "H 2 a waiting period by 0 for 0 left 45000  after a start without stored locks")
 	r.pass(1)
 	r.expect(c, "A 1001 3 a")
 }
 
-func TestARestartOfAnIdleServerDoesNotBeginTheWaitingPeriodAgain(t *testing.T) {
-	r := newReplica(t, waitAMinute)
-	r.pass(40 * second)
+func TestARestartOfAnIdleServerDoesNotBeginALongWaitingPeriodAgain(t *testing.T) {
+	r := newWorld().standalone(t, waitAMinute)
+	r.pass(20 * second)
 	r.reopen()
-	if left := r.node.WaitingPeriod(); left != 20*second {
+	if left := r.node.WaitingPeriod().Left; left != 40*second {
 		t.Errorf("%d ns are left", left)
 	}
-	r.pass(20 * second)
-	if left := r.node.WaitingPeriod(); left != 0 {
+	r.pass(40 * second)
+	if left := r.node.WaitingPeriod().Left; left != 0 {
 		t.Errorf("at the end %d ns are left", left)
 	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"time"
 
 	"ticketing/consensus"
 	"ticketing/lock"
@@ -12,8 +13,8 @@ import (
 // depend on who that is, each founder asks the others for theirs, and takes the longest and the highest.
 
 // safeguards returns this server's own.
-func (c *Config) safeguards() peer.Safeguards {
-	return peer.Safeguards{WaitingPeriod: c.OwnWaitingPeriod(), TokenFloor: c.TokenFloor}
+func (s *Server) safeguards() peer.Safeguards {
+	return peer.Safeguards{WaitingPeriod: time.Duration(s.replica.policy.Own()), TokenFloor: s.cfg.TokenFloor}
 }
 
 // restoreSafeguards takes those that an earlier process has adopted. It must precede the first round.
@@ -37,7 +38,7 @@ func (s *Server) adoptSafeguards(from consensus.NodeID, theirs peer.Safeguards) 
 	if theirs.TokenFloor > TokenFloorMax { // usableFloor ignores it there too
 		theirs.TokenFloor = 0
 	}
-	before := r.adopted.Max(s.cfg.safeguards())
+	before := r.adopted.Max(s.safeguards())
 	if before.Max(theirs) == before {
 		return
 	}

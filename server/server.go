@@ -33,6 +33,7 @@ type Server struct {
 	cfg        Config
 	backend    *backend.Backend
 	historyLog *backend.HistoryLog // nil without Config.LogHistory
+	marks      marks
 	web        *web
 	replica    *replica
 	loop       *loop.Server
@@ -65,11 +66,9 @@ func Start(cfg Config) (*Server, error) {
 		return nil, errors.Join(err, s.close())
 	}
 	s.backend.Attach(&backend.Replica{Node: s.replica.node, Loop: s.loop, Store: s.replica.health})
-	if cfg.Listening != nil {
-		cfg.Listening(ctx, s.Addresses())
-	}
+	s.keepMarks(ctx)
 	s.logReady()
-	if s.replica.holdBackEnded != nil {
+	if s.replica.doubtEnded != nil {
 		s.jobs.Go(func() { s.endDoubt(ctx) })
 	}
 	s.jobs.Go(func() { s.closeRevokedAtReloads(ctx, watcher) })
@@ -92,12 +91,13 @@ func Start(cfg Config) (*Server, error) {
 // open starts the parts. The HTTP ports come first, so that probes see "starting" during a long
 // recovery, and a second server that is started by accident fails before it touches the store.
 func (s *Server) open(set *metrics.Set) (err error) {
+	s.marks = readMarks(&s.cfg)
 	queue := handshakes.NewQueue(s.cfg.HandshakeSlots, set, s.cfg.Log.Logger)
 	s.web = newWeb(&s.cfg, s.backend, set, queue)
 	if err := s.web.listen(); err != nil {
 		return err
 	}
-	if s.replica, err = openReplica(&s.cfg); err != nil {
+	if s.replica, err = openReplica(&s.cfg, &s.marks); err != nil {
 		return err
 	}
 	if err := s.cfg.retiredError(s.replica.node.Retired()); err != nil {
@@ -171,6 +171,7 @@ func (s *Server) close() error {
 	if s.historyLog != nil {
 		s.historyLog.Finish(s.replica.node)
 	}
+	s.leaveMarks()
 	if s.replica == nil {
 		return nil
 	}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"syscall"
+	"time"
 )
 
 // An old copy of a store is valid, and only its files give it away: they have other inodes and birth times than the
@@ -29,8 +29,7 @@ type Doubt int
 
 const (
 	NoDoubt Doubt = iota
-	// BrokenRecord: the log has ended in a broken record. A power cut during a write looks the same.
-	BrokenRecord
+	_             // release 1.10.0 has recorded a broken last record here, which counts for nothing
 	// Copied: the files are not those that the store has written. It has been moved, or restored from a backup.
 	Copied
 	// Overtaken: another store has served in its place. Only the caller can know that.
@@ -49,6 +48,26 @@ func (s *Store) SetDoubt(doubt Doubt) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.doubt = doubt
+	return s.writeOrigin()
+}
+
+// Stopped returns what SetStopped has last recorded in these files, or zero.
+func (s *Store) Stopped() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, s.stopped)
+}
+
+// SetStopped records the time of a clean stop, or with zero that the store is in use again. Not after Close.
+func (s *Store) SetStopped(at time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped = 0; !at.IsZero() {
+		s.stopped = at.UnixNano()
+	}
 	return s.writeOrigin()
 }
 
@@ -78,20 +97,8 @@ func (b fileBirth) replaces(recorded fileBirth) bool {
 	return b.inode != 0 && (b.inode != recorded.inode || b.nanos != recorded.nanos && b.nanos != 0 && recorded.nanos != 0)
 }
 
-// findDoubt judges a store that v has verified, before anything is written.
-func (s *Store) findDoubt(v *verifier) (Doubt, error) {
-	var doubt Doubt
-	var err error
-	if slices.Contains(v.names, originFile) {
-		doubt, err = s.recordedDoubt()
-	}
-	if n := len(v.logs); n > 0 && v.logs[n-1].found.broken {
-		doubt = max(doubt, BrokenRecord)
-	}
-	return doubt, err
-}
-
-func (s *Store) recordedDoubt() (Doubt, error) {
+// readOrigin judges the store before anything is written, and sets s.stopped.
+func (s *Store) readOrigin() (Doubt, error) {
 	file := s.opt.FS.PathJoin(s.dir, originFile)
 	text, err := readTextFile(s.opt.FS, file)
 	if err != nil {
@@ -99,9 +106,10 @@ func (s *Store) recordedDoubt() (Doubt, error) {
 	}
 	var doubt Doubt
 	var own, log fileBirth
+	var stopped int64
 	f, err := parseTextFile(file, text, originTitle, "store", "doubt", "this file", "log", "log file")
 	if err == nil {
-		_, err = fmt.Sscan(f["doubt"]+" "+f["this file"]+" "+f["log file"], &doubt, &own.inode, &own.nanos, &log.inode, &log.nanos)
+		_, err = fmt.Sscan(f["doubt"]+" "+f["this file"]+" "+f["log file"]+" 0", &doubt, &own.inode, &own.nanos, &log.inode, &log.nanos, &stopped)
 	}
 	switch {
 	case err != nil: // the locks are all there, so this is no reason to refuse the store
@@ -109,6 +117,7 @@ func (s *Store) recordedDoubt() (Doubt, error) {
 	case f["store"] != s.identity.Store.String(): // a recovery has set that one aside
 		return NoDoubt, nil
 	}
+	s.stopped = stopped
 	for name, recorded := range map[string]fileBirth{originFile: own, f["log"]: log} {
 		if b, err := s.birthOf(name); err != nil || b.replaces(recorded) {
 			return Copied, err
@@ -124,15 +133,17 @@ func (s *Store) recordedDoubt() (Doubt, error) {
 //	doubt: 0
 //	this file: inode and birth time
 //	log: 000012.log, or none while an Open is under way
-//	log file: inode and birth time
+//	log file: inode and birth time, and then the time of a clean stop, or 0
 //	check: as in identityFile
+//
+// That time has no line of its own, since release 1.10.0 would take such a file for a copy's.
 func (s *Store) writeOrigin() error {
 	logName := cmp.Or(s.logFile, "none")
 	err := writeTextFileFrom(s.files, s.opt.FS.PathJoin(s.dir, originTemp), func() ([]byte, error) {
 		own, ownErr := s.birthOf(originTemp)
 		log, logErr := s.birthOf(logName)
-		return appendCheck(fmt.Appendf(nil, "%s%d\nstore: %s\ndoubt: %d\nthis file: %d %d\nlog: %s\nlog file: %d %d\n",
-			originTitle, FormatReleased, s.identity.Store, s.doubt, own.inode, own.nanos, logName, log.inode, log.nanos)), cmp.Or(ownErr, logErr)
+		return appendCheck(fmt.Appendf(nil, "%s%d\nstore: %s\ndoubt: %d\nthis file: %d %d\nlog: %s\nlog file: %d %d %d\n",
+			originTitle, FormatReleased, s.identity.Store, s.doubt, own.inode, own.nanos, logName, log.inode, log.nanos, s.stopped)), cmp.Or(ownErr, logErr)
 	})
 	if err != nil {
 		return err

@@ -1,10 +1,10 @@
 package storage
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"ticketing/test/kit/require"
 )
@@ -96,33 +96,21 @@ func TestAFileThatGotTheOldInodeAgainIsACopy(t *testing.T) {
 	}
 }
 
-func TestDamageToAnyByteOfTheLastRecordIsDoubted(t *testing.T) {
+func TestTheTimeOfAStopLastsUntilItIsCleared(t *testing.T) {
 	dir := t.TempDir()
-	w := openWatched(t, dir, nil)
-	defer func() { require.NoError(t, w.Close()) }()
-	log := filepath.Join(dir, w.logFile)
-	w.append(10)
-	before := require.Value(os.ReadFile(log))
-	w.append(10)
-	crashed := map[string][]byte{}
-	for _, path := range require.Value(filepath.Glob(dir + "/*")) {
-		crashed[filepath.Base(path)] = require.Value(os.ReadFile(path))
-	}
-	doubtWith := func(data []byte) Doubt {
-		s := openWatched(t, "/data", putFiles(t, with(crashed, w.logFile, data)))
-		defer func() { require.NoError(t, s.Close()) }()
-		return s.Doubt()
-	}
-	whole := crashed[w.logFile]
-	if got := doubtWith(whole); got != NoDoubt {
-		t.Errorf("doubt %d after a crash between two writes", got)
-	}
-	from, to := difference(before, whole)
-	for at := from; at < to; at++ {
-		damaged := bytes.Clone(whole)
-		damaged[at] ^= 0x10
-		if got := doubtWith(damaged); got != BrokenRecord {
-			t.Errorf("byte %d of the record: doubt %d", at-from, got)
+	stop := time.Unix(1_800_000_000, 7)
+	var want time.Time
+	for _, step := range []func(*Store) error{
+		func(s *Store) error { want = stop; return s.SetStopped(stop) },
+		func(s *Store) error { return s.SetDoubt(Overtaken) },
+		func(s *Store) error { want = time.Time{}; return s.SetStopped(time.Time{}) },
+		func(*Store) error { return nil },
+	} {
+		w := openWatched(t, dir, nil)
+		if got := w.Stopped(); !got.Equal(want) {
+			t.Errorf("it has stopped at %v, want %v", got, want)
 		}
+		require.NoError(t, step(w.Store))
+		require.NoError(t, w.Close())
 	}
 }

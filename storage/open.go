@@ -136,8 +136,10 @@ func (s *Store) start() (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.doubt, err = s.findDoubt(&v); err != nil {
-		return nil, err
+	if slices.Contains(v.names, originFile) {
+		if s.doubt, err = s.readOrigin(); err != nil {
+			return nil, err
+		}
 	}
 	if err := s.removeDrafts(v.names); err != nil {
 		return nil, err

@@ -52,8 +52,6 @@ type scanned struct {
 	// suspect is the offset of the first invalid bytes, or -1. In a closed log they are its end mark.
 	suspect int64
 	closed  bool
-	// broken says that the first invalid bytes are part of a record of this log, and not just what was there before.
-	broken bool
 }
 
 // scanner reads one file.
@@ -82,7 +80,6 @@ func scan(fsys vfs.FS, path string, log uint32, record func(head []byte)) (scann
 		}
 		s.block(block[:n], base)
 		if n < scanBlock {
-			s.result.broken = s.result.broken || s.inside
 			return s.result, nil
 		}
 	}
@@ -98,7 +95,6 @@ func (s *scanner) block(b []byte, base int64) {
 			}
 			if s.result.suspect < 0 {
 				s.result.suspect, s.result.closed = base+int64(at), s.endMark(b[at:])
-				s.result.broken = s.inside || s.brokenChunk(b[at:])
 			}
 			s.inside = false
 			at++
@@ -134,25 +130,6 @@ func (s *scanner) chunk(b []byte) (kind int, payload []byte, end int) {
 		return 0, nil, 0
 	}
 	return kind, b[header:end], end
-}
-
-// brokenChunk reports whether the invalid bytes at the beginning of b have been a chunk of this log. Its type and the log's
-// number show that. If the damage is in those, the checksum fits once they are put right.
-func (s *scanner) brokenChunk(b []byte) bool {
-	if s.log == 0 || len(b) < syncLogHeader {
-		return false
-	}
-	if b[6] >= plainLogTypes && b[6] < syncLogTypes+chunkKinds && binary.LittleEndian.Uint32(b[manifestHeader:]) == s.log {
-		return true
-	}
-	mended := bytes.Clone(b)
-	binary.LittleEndian.PutUint32(mended[manifestHeader:], s.log)
-	for mended[6] = plainLogTypes; mended[6] < syncLogTypes+chunkKinds; mended[6]++ {
-		if _, _, end := s.chunk(mended); end != 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // endMark reports whether b begins with what the engine closes a log with: a

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/portmarks"
 	"ticketing/proto"
 	"ticketing/server"
 	"ticketing/test/kit/cluster"
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) {
 			cfg.FS = stallingFS(trigger)
 		}
 		if dir := os.Getenv(marksVariable); dir != "" {
-			machineMarks = func() portMarks { return portMarks(dir) }
+			machineMarks = func() portmarks.Dir { return portmarks.Dir(dir) }
 		}
 		os.Exit(run(os.Args[1:], os.Stdout, os.Stderr, cfg))
 	}

@@ -89,7 +89,7 @@ func (f *serveFlags) awaitAddresses(cfg *server.Config, n network, log *slog.Log
 type lateError struct{ error }
 
 // checkNetwork looks at the addresses once. A missing secret is reported before a
-// missing address, because waiting would not help. The addresses also decide whether the default waiting period is needed.
+// missing address, because waiting would not help. The addresses also decide whether the server is local.
 func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n network) error {
 	var missing error
 	loopback := map[string]bool{}
@@ -107,11 +107,7 @@ func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n net
 				a.flag, a.value, ip.String())}
 		}
 	}
-	if cfg.GrantAfterIsDefault {
-		local := len(f.TrustedProxies) == 0 && !slices.Contains(slices.Collect(maps.Values(loopback)), false)
-		cfg.NothingHeld = local && machineMarks().showUnused(cfg.Addresses)
-	}
-	cfg.StoreIsOvertaken = machineMarks().showOvertaken(cfg)
+	cfg.IsLocal = cfg.GrantAfterIsDefault && len(f.TrustedProxies) == 0 && !slices.Contains(slices.Collect(maps.Values(loopback)), false)
 	if err := cmp.Or(f.checkClear(cfg.Addresses, loopback), f.checkReach(cfg.Addresses, cfg.Credentials, loopback)); err != nil {
 		return err
 	}

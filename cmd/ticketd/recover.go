@@ -69,8 +69,7 @@ func (f *recoverFlags) waitingPeriod() (time.Duration, error) {
 	} else if f.MaxLease == 0 {
 		return 0, usage("--grant-after or --max-lease is required: give the longest lease that any client uses")
 	}
-	config := server.Config{GrantAfter: grantAfter, MaxLease: f.MaxLease}
-	return config.OwnWaitingPeriod(), checkLeaseFlags(grantAfter, f.MaxLease)
+	return max(grantAfter, f.MaxLease), checkLeaseFlags(grantAfter, f.MaxLease)
 }
 
 func printLongestLease(out *output, longest provision.Lease, unreadable error) {

@@ -9,12 +9,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
+	"ticketing/internal/portmarks"
+	"ticketing/internal/waitreason"
 	"ticketing/proto"
 	"ticketing/server"
 	"ticketing/test/kit/cluster"
@@ -41,16 +44,56 @@ func (m *ownMachine) serve(args ...string) *process {
 	return serveEnv(m.t, env, append([]string{"--listen", "127.0.0.1:" + m.port}, args...)...)
 }
 
-// expectWait checks for how long s grants nothing, by its status, its log and a try.
+// expectWait checks for how long s grants nothing, by its status, its log and a try. It leaves no lock held.
 func (s *process) expectWait(want time.Duration) *process {
 	s.t.Helper()
-	got := must(s.t)(s.connect().Ask(acquire(0, 1, 1, fmt.Sprint("free-", s.PID()))))
+	c, key := s.connect(), fmt.Sprint("free-", s.PID())
+	got := must(s.t)(c.Ask(acquire(0, 1, 1, key)))
+	if got.Op == 'A' {
+		must(s.t)(c.Ask(release(got.Token, key)))
+	}
+	left := time.Duration(s.readStatus().GrantsInS * float64(time.Second))
+	if waits := want > 0; (got.Op == 'T') != waits || (left > 0) != waits || left > want {
+		s.t.Fatalf("want a wait of %v, got %c and %v:\n%s", want, got.Op, left, &s.Log)
+	}
+	if want > 0 {
+		s.expectLogged(want)
+	}
+	return s
+}
+
+// expectLogged allows for the time between the wait's entry and the next, after which it is logged.
+func (s *process) expectLogged(want time.Duration) {
+	s.t.Helper()
+	said := regexp.MustCompile(`msg="waiting period .* grants_in=(\S+)`)
+	require.Eventually(s.t, "the log to name the wait", func() bool { return said.MatchString(s.Log.String()) })
+	if got := require.Value(time.ParseDuration(said.FindStringSubmatch(s.Log.String())[1])); got > want || got < want*2/3 {
+		s.t.Errorf("want a wait of %v:\n%s", want, &s.Log)
+	}
+}
+
+func (s *process) readStatus() (status api.Status) {
+	s.t.Helper()
 	_, body := s.get("/status")
-	var status api.Status
 	require.NoError(s.t, json.Unmarshal([]byte(body), &status))
-	said := strings.Contains(s.Log.String(), "grant_after="+want.String())
-	if waits := want > 0; (got.Op == 'T') != waits || (status.GrantsInS > 0) != waits || said != waits {
-		s.t.Errorf("want a wait of %v, got %c and %v s:\n%s", want, got.Op, status.GrantsInS, &s.Log)
+	return status
+}
+
+func (s *process) because(want waitreason.Reason) *process {
+	s.t.Helper()
+	_, metrics := s.get("/metrics")
+	got := s.readStatus().WaitReason
+	if got != want || !strings.Contains(s.Log.String(), want.After()) || !strings.Contains(metrics, fmt.Sprintf("reason=%q} 1", want)) {
+		s.t.Errorf("the reason is %q, want %q there, in the metrics and in the log:\n%s", got, want, &s.Log)
+	}
+	return s
+}
+
+// hold takes a lock that outlasts the test.
+func (s *process) hold() *process {
+	s.t.Helper()
+	if got := must(s.t)(s.connect().Ask(acquire(60, 3600, 1, fmt.Sprint("held-", s.PID())))); got.Op != 'A' {
+		s.t.Fatalf("no lock: %+v", got)
 	}
 	return s
 }
@@ -63,13 +106,13 @@ func TestOnlyANewcomerSkipsTheDefaultWaitingPeriod(t *testing.T) {
 		"a restart on disk, and then another directory": func(m *ownMachine) {
 			dir := m.t.TempDir()
 			m.serve("--data-dir", dir).expectWait(0).kill()
-			m.serve("--data-dir", dir).expectWait(0).stop()
-			m.serve("--data-dir", m.t.TempDir()).expectWait(period)
+			m.serve("--data-dir", dir).expectWait(0).hold().stop()
+			m.serve("--data-dir", m.t.TempDir()).expectWait(period).because(waitreason.NewStore)
 		},
 		"a restart in memory, soon and late": func(m *ownMachine) {
 			m.serve("--memory").expectWait(0).kill()
 			m.serve("--memory").expectWait(period).kill()
-			old := time.Now().Add(-markLifetime)
+			old := time.Now().Add(-portmarks.Lifetime)
 			require.NoError(m.t, os.Chtimes(m.marks+"/ticketd-port-"+m.port, old, old))
 			m.serve("--memory").expectWait(0).kill()
 			m.serve("--memory").expectWait(period)
@@ -80,8 +123,14 @@ func TestOnlyANewcomerSkipsTheDefaultWaitingPeriod(t *testing.T) {
 		},
 		"one that is told that nothing is held leaves none": func(m *ownMachine) {
 			m.serve("--memory", "--grant-after=0").expectWait(0).kill()
-			m.serve("--memory").expectWait(0).kill()
-			m.serve("--memory", "--grant-after=0").expectWait(0)
+			if marks := require.Value(os.ReadDir(m.marks)); len(marks) > 0 {
+				m.t.Errorf("it has left %v", marks)
+			}
+		},
+		"marks that are private to each server": func(m *ownMachine) {
+			m.serve("--memory").kill() // without a client, whose connection would leave a trace too
+			m.marks = m.t.TempDir()
+			m.serve("--memory").expectWait(period)
 		},
 		"nowhere to keep a mark": func(m *ownMachine) {
 			m.marks += "/missing"
@@ -90,13 +139,67 @@ func TestOnlyANewcomerSkipsTheDefaultWaitingPeriod(t *testing.T) {
 		},
 		"behind a proxy": func(m *ownMachine) {
 			s := m.serve("--memory", "--trusted-proxies=192.0.2.1", "--auth-token-file", secret, "--admin-token-file", adminSecret)
-			if s.stop(); !strings.Contains(s.Log.String(), "grant_after=30s") {
-				m.t.Errorf("no wait:\n%s", &s.Log)
-			}
+			s.expectLogged(period)
 		},
 	} {
 		t.Run(name, func(t *testing.T) { story(newOwnMachine(t)) })
 	}
+}
+
+func TestADeveloperWaitsOnlyForALockThatMayBeHeld(t *testing.T) {
+	const period = 30 * time.Second
+	for name, story := range map[string]func(m *ownMachine, dir string){
+		"clean stops with nothing held": func(m *ownMachine, dir string) {
+			m.serve("--memory").expectWait(0).stop()
+			m.serve("--data-dir", dir).expectWait(0).stop()
+			m.serve("--data-dir", m.t.TempDir()).expectWait(0).stop()
+			m.serve("--memory").expectWait(0).stop()
+			m.serve("--data-dir", dir).expectWait(0)
+		},
+		"a clean stop with a lock": func(m *ownMachine, dir string) {
+			m.serve("--memory").hold().stop()
+			m.serve("--memory").expectWait(period).stop()
+			m.serve("--memory").expectWait(period)
+		},
+		"its own lock": func(m *ownMachine, dir string) {
+			m.serve("--data-dir", dir).hold().stop()
+			m.serve("--data-dir", dir).expectWait(0).kill()
+			m.serve("--data-dir", dir).expectWait(0)
+		},
+		"another server's lock, right after a clean stop": func(m *ownMachine, dir string) {
+			m.serve("--data-dir", dir).expectWait(0).stop()
+			m.serve("--memory", "--listen=localhost:"+m.port).hold().kill()
+			m.serve("--data-dir", dir).expectWait(period).because(waitreason.Replaced).stop()
+			age(m.t, m.marks+"/*", portmarks.Lifetime)
+			m.serve("--data-dir", dir).expectWait(0)
+		},
+		"the same before a start with other flags": func(m *ownMachine, dir string) {
+			m.serve("--data-dir", dir).expectWait(0).stop()
+			m.serve("--memory").hold().kill()
+			m.serve("--data-dir", dir, "--max-lease=1h").expectWait(time.Hour)
+		},
+		"a store under rules 7, which would not notice the next server": func(m *ownMachine, dir string) {
+			m.serve("--data-dir", dir, "--stay-on-version").expectWait(0).stop()
+			m.serve("--memory").expectWait(period)
+		},
+		"--grant-after 0 at the second start": func(m *ownMachine, dir string) {
+			m.serve("--memory").kill()
+			m.serve("--data-dir", dir).expectWait(period).stop()
+			m.serve("--data-dir", dir, "--grant-after=0").expectWait(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) { story(newOwnMachine(t), t.TempDir()) })
+	}
+}
+
+func TestAStoreWaitsAfterAGapUnlessItsPortsExcuseIt(t *testing.T) {
+	m, dir := newOwnMachine(t), t.TempDir()
+	const short = "--grant-after=3s"
+	m.serve("--data-dir", dir).hold().kill()
+	time.Sleep(2500 * time.Millisecond) // the gap
+	m.serve("--data-dir", dir, short).expectWait(3 * time.Second).because(waitreason.Outage).kill()
+	age(t, m.marks+"/*", portmarks.Lifetime)
+	m.serve("--data-dir", dir).expectWait(0)
 }
 
 // age makes the files look as if they had been left alone for that long.
@@ -112,8 +215,8 @@ func TestAServerWaitsIfAnotherStoreHasJustServedAtItsAddress(t *testing.T) {
 	for name, story := range map[string]func(m *ownMachine, dir string){
 		"another directory": func(m *ownMachine, dir string) {
 			m.serve("--data-dir", m.t.TempDir()).kill()
-			m.serve("--data-dir", dir).expectWait(period).kill()
-			m.serve("--data-dir", dir).expectWait(period).kill()
+			m.serve("--data-dir", dir).expectWait(period).because(waitreason.Replaced).kill()
+			m.serve("--data-dir", dir).expectWait(period).because(waitreason.Replaced).kill()
 			m.serve("--data-dir", dir, "--grant-after=0").expectWait(0).kill()
 			m.serve("--data-dir", dir).expectWait(0)
 		},
@@ -124,31 +227,25 @@ func TestAServerWaitsIfAnotherStoreHasJustServedAtItsAddress(t *testing.T) {
 		},
 		"too long ago": func(m *ownMachine, dir string) {
 			m.serve("--memory").kill()
-			age(m.t, m.marks+"/*", markLifetime)
+			age(m.t, m.marks+"/*", portmarks.Lifetime)
 			m.serve("--data-dir", dir, "--grant-after=30s").expectWait(0)
 		},
-		"the same port of another address": func(m *ownMachine, dir string) {
+		"another spelling of the address": func(m *ownMachine, dir string) {
 			m.serve("--memory", "--listen=localhost:"+m.port).kill()
+			m.serve("--data-dir", dir).expectWait(period)
+		},
+		"the same port of another address": func(m *ownMachine, dir string) {
+			m.serve("--memory", "--listen=127.0.0.3:"+m.port).kill()
 			m.serve("--data-dir", dir).expectWait(0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, dir := newOwnMachine(t), t.TempDir()
-			m.serve("--data-dir", dir).expectWait(0).stop()
+			m.serve("--data-dir", dir).expectWait(0).kill()
 			age(t, dir, time.Hour)
 			age(t, m.marks+"/*", time.Hour)
 			story(m, dir)
 		})
-	}
-}
-
-func TestAStoreThatHasNotChangedForLongIsNotOvertakenByItsOwnServer(t *testing.T) {
-	marks := portMarks(t.TempDir())
-	cfg := &server.Config{DataDir: t.TempDir(), Addresses: server.Addresses{Listen: "127.0.0.1:5225"}}
-	age(t, cfg.DataDir, time.Hour)
-	require.NoError(t, marks.refresh(cfg, cfg.Addresses))
-	if marks.showOvertaken(cfg) {
-		t.Error("a restart would wait")
 	}
 }
 
@@ -160,12 +257,12 @@ func TestAServerOnACopyWaitsAndKeepsItsLocks(t *testing.T) {
 	s.stop()
 	require.NoError(t, os.CopyFS(moved, os.DirFS(dir)))
 
-	s = m.serve("--data-dir", moved).expectWait(30 * time.Second)
+	s = m.serve("--data-dir", moved, "--grant-after=49d").expectWait(49 * 24 * time.Hour).because(waitreason.Copy)
 	if got := must(t)(s.connect().Ask(proto.AppendKeep(nil, token, 3600, []byte("k")))); got.Op != 'K' {
 		t.Errorf("a renewal: %+v", got)
 	}
 	s.kill()
-	m.serve("--data-dir", moved, "--grant-after=49d").expectWait(49 * 24 * time.Hour).stop()
+	m.serve("--data-dir", moved).expectWait(49 * 24 * time.Hour).stop()
 	m.serve("--data-dir", moved, "--grant-after=0", "--max-lease=1h").expectWait(0).stop()
 	m.serve("--data-dir", moved).expectWait(0).stop()
 
@@ -181,7 +278,7 @@ func TestAServerOnACopyWaitsAndKeepsItsLocks(t *testing.T) {
 	}
 }
 
-func TestABrokenLastRecordCostsAtMostTheDefaultPeriod(t *testing.T) {
+func TestABrokenLastRecordCostsNoWait(t *testing.T) {
 	m, dir := newOwnMachine(t), t.TempDir()
 	s := m.serve("--data-dir", dir)
 	must(t)(s.connect().Ask(acquire(0, 3600, 1, "k")))
@@ -190,7 +287,7 @@ func TestABrokenLastRecordCostsAtMostTheDefaultPeriod(t *testing.T) {
 	data := require.Value(os.ReadFile(logs[len(logs)-1]))
 	data[len(strings.TrimRight(string(data), "\x00"))-1]++
 	require.NoError(t, os.WriteFile(logs[len(logs)-1], data, 0o600))
-	m.serve("--data-dir", dir, "--grant-after=49d").expectWait(30 * time.Second)
+	m.serve("--data-dir", dir, "--grant-after=49d").expectWait(0)
 }
 
 func TestTheDefaultYieldsToWhatARecoveryWasTold(t *testing.T) {
@@ -198,11 +295,8 @@ func TestTheDefaultYieldsToWhatARecoveryWasTold(t *testing.T) {
 	m.marks += "/missing"
 	address, _ := freeAddress(t)
 	wantOutcome(t, 0, "created", "init", "--data-dir", dir, "--cluster", "blue", "--address", address)
-	wantOutcome(t, 0, "only member", "recover", "--data-dir", dir, "--grant-after=2s", "--force")
-	s := m.serve("--data-dir", dir, "--cluster", "blue")
-	if s.stop(); !strings.Contains(s.Log.String(), "grant_after=2s") {
-		t.Errorf("not the period of the recovery:\n%s", &s.Log)
-	}
+	wantOutcome(t, 0, "only member", "recover", "--data-dir", dir, "--grant-after=20s", "--force")
+	m.serve("--data-dir", dir, "--cluster", "blue").expectWait(20 * time.Second)
 }
 
 func TestAClusterOnOldCopiesWaitsAndRaisesItsTokens(t *testing.T) {
@@ -227,6 +321,12 @@ func TestAClusterOnOldCopiesWaitsAndRaisesItsTokens(t *testing.T) {
 		}
 		if period != "0s" {
 			c.held(key)
+			for n := 1; n <= 3; n++ {
+				require.Eventually(t, "each member to know of the wait", func() bool {
+					s, err := c.Status(t.Context(), n)
+					return err == nil && s.WaitReason == waitreason.Copy && s.GrantsInS > 3000
+				})
+			}
 		}
 	}
 	if _, next := c.grant("after"); next <= token {
@@ -239,13 +339,16 @@ func TestFollowersThatMoveOneAtATimeStopNoGrant(t *testing.T) {
 	c := servingTrio(t)
 	key, _ := c.grant("before")
 	first, second := c.followers()
+	moved := map[int]string{}
 	for _, n := range []int{first, second} {
 		c.must(c.Stop(n))
-		c.must(c.Start(n, "--data-dir", c.copyStore(c.Dir(n)), "--grant-after=1h"))
-		c.awaitCaughtUp(n)
-		c.grant(fmt.Sprint("beside-", n, "-"))
+		moved[n] = c.copyStore(c.Dir(n))
+		c.must(c.Start(n, "--data-dir", moved[n], "--grant-after=1h"))
 		c.awaitCaughtUp(n)
 	}
+	require.Eventually(t, "the end of the doubt", func() bool {
+		return strings.Contains(string(require.Value(os.ReadFile(moved[first]+"/ORIGIN"))), "doubt: 0")
+	})
 	c.must(c.Lead(t.Context(), first))
 	c.grant("after")
 	c.held(key)
@@ -281,8 +384,8 @@ func TestAnyAddressBeyondLoopbackNeedsTheDefaultWaitingPeriod(t *testing.T) {
 		{Listen: "127.0.0.1:0", Peer: "192.0.2.1:0"}:  false,
 	} {
 		cfg := server.Config{Addresses: at, GrantAfterIsDefault: true, Credentials: server.Credentials{Clients: new(credentials.Clients)}}
-		if err := (&serveFlags{Insecure: true}).checkNetwork(t.Context(), &cfg, n); err != nil || cfg.NothingHeld != want {
-			t.Errorf("%+v: nothing held: %t, %v", at, cfg.NothingHeld, err)
+		if err := (&serveFlags{Insecure: true}).checkNetwork(t.Context(), &cfg, n); err != nil || cfg.IsLocal != want {
+			t.Errorf("%+v: local: %t, %v", at, cfg.IsLocal, err)
 		}
 	}
 }

@@ -44,11 +44,11 @@ type Refusal struct {
 
 // The kinds of Obstacle.
 const (
-	ObstacleHolder        = "holder"         // the oldest of them
-	ObstacleDone          = "done holder"    // it had released with a delay
-	ObstacleWaiter        = "waiter"         // the key had room, but this one had asked earlier
-	ObstacleOtherKey      = "other key"      // of the same set or pool
-	ObstacleWaitingPeriod = "waiting period" // of a new log
+	ObstacleHolder        = "holder"      // the oldest of them
+	ObstacleDone          = "done holder" // it had released with a delay
+	ObstacleWaiter        = "waiter"      // the key had room, but this one had asked earlier
+	ObstacleOtherKey      = "other key"   // of the same set or pool
+	ObstacleWaitingPeriod = "waiting period"
 )
 
 // Obstacle is what was in the way of an acquire. Only a holder, done or not, and a waiter come with

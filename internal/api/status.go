@@ -1,6 +1,10 @@
 package api
 
-import "slices"
+import (
+	"slices"
+
+	"ticketing/internal/waitreason"
+)
 
 // Rules says which version of the log's rules is in use.
 type Rules struct {
@@ -61,6 +65,8 @@ type Status struct {
 	Change *Change `json:"change"`
 	// GrantsInS is what is left of the waiting period, in which nothing is granted.
 	GrantsInS float64 `json:"grants_in_s"`
+	// WaitReason is why that period has begun. It is empty if there is none.
+	WaitReason waitreason.Reason `json:"wait_reason"`
 	// MaxLeaseS is this node's --max-lease, or 0 if it has none.
 	MaxLeaseS float64 `json:"max_lease_s"`
 	// Redirected are the hosts that this node keeps sending to the leader, most often first.

@@ -27,7 +27,7 @@ func (l *pastClusters) observe(now instant, n *node.Node) {
 		l.counter, l.countedAt = counter, now
 	}
 	l.rules = cmp.Or(n.Rules().Active, l.rules)
-	if n.Rules().Active != 0 && n.WaitingPeriod() == 0 {
+	if n.Rules().Active != 0 && n.WaitingPeriod().Left == 0 {
 		l.longestLease, l.askedBy = 0, "" // the leases from before this cluster are over
 	}
 }

@@ -60,6 +60,9 @@ func (e *Edge) describeHolder(c *Conn, a *exchange.Answer, key []byte, why *lock
 		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(min(why.Remaining/millisecond, math.MaxUint32)),
 		Address: []byte(why.Address), Note: []byte(why.Note),
 	}}
+	if why.Reason == lock.RefusedWaitingPeriod {
+		frame.Note = []byte(why.WaitReason.Name().After())
+	}
 	if a.Result == lock.Inspected {
 		c.out = proto.AppendInspected(c.out, a.ID, key, &frame)
 	} else {

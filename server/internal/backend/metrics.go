@@ -10,6 +10,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/api"
+	"ticketing/internal/waitreason"
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/server/internal/families"
@@ -53,6 +54,13 @@ func writeInfo(w io.Writer, s *api.Status, id consensus.ClusterID) {
 		id = consensus.ClusterID{} // a standalone server is a cluster only inside
 	}
 	metrics.WriteGaugeUint64(w, fmt.Sprintf(`ticketd_info{cluster_name=%q,cluster_id=%q,version=%q}`, s.Cluster, showID(id), s.Version), 1)
+}
+
+func writeWaitingPeriod(w io.Writer, s *api.Status) {
+	metrics.WriteGaugeFloat64(w, "ticketd_waiting_period_seconds", s.GrantsInS)
+	for _, reason := range waitreason.All {
+		writeFlag(w, fmt.Sprintf("ticketd_waiting_period_reason{reason=%q}", reason), reason == s.WaitReason)
+	}
 }
 
 // writeClusterMetrics writes the metrics that only cluster members have.
@@ -134,11 +142,11 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 	metrics.WriteCounterUint64(w, "ticketd_log_lines_dropped_total", b.cfg.Log.Dropped())
 	if v, err := b.snapshot(ctx); err == nil {
 		writeNodeMetrics(w, &v.node, v.now)
-		metrics.WriteGaugeFloat64(w, "ticketd_waiting_period_seconds", v.grantsIn.Seconds())
 		v.table.write(w)
 		b.writeUsageMetrics(ctx, w)
 		status := b.describe(&v)
 		writeInfo(w, &status, v.clusterID)
+		writeWaitingPeriod(w, &status)
 		if b.cfg.Member != nil {
 			writeClusterMetrics(w, &v.node, &status)
 		}

@@ -21,13 +21,13 @@ import (
 
 // loopSnapshot is the node's state, copied on the event loop.
 type loopSnapshot struct {
-	node     node.Status
-	now      lock.Time
-	grantsIn time.Duration // what is left of the waiting period
-	rules    node.Rules
-	places   api.Places
-	table    tableMetrics
-	listen   net.Addr // where clients connect
+	node   node.Status
+	now    lock.Time
+	period node.Period
+	rules  node.Rules
+	places api.Places
+	table  tableMetrics
+	listen net.Addr // where clients connect
 
 	list       consensus.MemberList // in force
 	clusterID  consensus.ClusterID
@@ -43,7 +43,7 @@ func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
 		n := r.Node
 		return loopSnapshot{
 			node: n.Status(), now: n.LogTime(), rules: n.Rules(), places: showPlaces(n.Table()), table: readTableMetrics(n), listen: r.Loop.Addr(),
-			grantsIn: time.Duration(n.WaitingPeriod()), list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Links()), redirected: n.Redirected(),
+			period: n.WaitingPeriod(), list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Links()), redirected: n.Redirected(),
 			clusterID: n.ClusterID(), stranded: n.StrandedHosts(),
 		}
 	})
@@ -179,7 +179,8 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 		Commit:     uint64(n.Consensus.Commit),
 		Applied:    uint64(n.Consensus.Applied),
 		LogTimeS:   seconds(v.now),
-		GrantsInS:  v.grantsIn.Seconds(),
+		GrantsInS:  time.Duration(v.period.Left).Seconds(),
+		WaitReason: v.period.Reason.Name(),
 		Keys:       n.Keys,
 		Reserved:   n.Reserved,
 		Waiters:    n.Waiters,

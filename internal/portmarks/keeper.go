@@ -1,0 +1,104 @@
+package portmarks
+
+import (
+	"errors"
+	"io/fs"
+	"net/netip"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Keeper keeps the marks of one server. One goroutine at a time may use it.
+type Keeper struct {
+	ports   map[string]time.Time // the files, and when this server has last touched each
+	foreign time.Time            // the latest touch by another server since the first of this one
+
+	address, dataDir string // either may be empty
+}
+
+// Keep returns the keeper of these ports. It marks nothing yet.
+func (d Dir) Keep(ports []netip.AddrPort) *Keeper {
+	k := &Keeper{ports: map[string]time.Time{}}
+	for _, at := range ports {
+		k.ports[d.portFile(at)] = time.Time{}
+	}
+	return k
+}
+
+// KeepStandalone is Keep for a standalone server, which also marks its address, the first of ports. It touches dataDir
+// each time, unless that is empty. So a mark that is younger than the directory is another server's.
+func (d Dir) KeepStandalone(ports []netip.AddrPort, dataDir string) *Keeper {
+	k := d.Keep(ports)
+	if len(ports) > 0 {
+		k.address, k.dataDir = d.addressFile(ports[0]), dataDir
+	}
+	return k
+}
+
+// Refresh must be called once the server listens, and then in every Interval.
+func (k *Keeper) Refresh() (failures error) {
+	if k.dataDir != "" {
+		failures = unix.UtimesNano(k.dataDir, nil)
+	}
+	if k.address != "" && failures == nil { // or the next start would take the mark for another server's
+		failures = touch(k.address)
+	}
+	k.noteForeign()
+	for file := range k.ports {
+		failures = errors.Join(failures, touch(file))
+		k.ports[file] = modified(file)
+	}
+	return failures
+}
+
+func (k *Keeper) noteForeign() {
+	for file, own := range k.ports {
+		if now := modified(file); !own.IsZero() && !now.Equal(own) && now.After(k.foreign) {
+			k.foreign = now
+		}
+	}
+}
+
+// Latest returns the time of this server's latest mark of a port, by the clock of the file system. Any later one is another's.
+func (k *Keeper) Latest() (latest time.Time) {
+	for _, own := range k.ports {
+		if own.After(latest) {
+			latest = own
+		}
+	}
+	return latest
+}
+
+// TakeBack is for a server that has stopped with nothing held. It makes the ports look unused, unless another server
+// shares one, at another address. Only a file's owner may set its time, so it fails for the marks of another user.
+func (k *Keeper) TakeBack() (failures error) {
+	if k.noteForeign(); time.Since(k.foreign) < Lifetime {
+		return nil
+	}
+	long := unix.NsecToTimespec(time.Now().Add(-time.Hour).UnixNano())
+	for file := range k.ports {
+		failures = errors.Join(failures, unix.UtimesNanoAt(unix.AT_FDCWD, file, []unix.Timespec{long, long}, unix.AT_SYMLINK_NOFOLLOW))
+	}
+	return failures
+}
+
+func touch(file string) error {
+	mark, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+	if errors.Is(err, fs.ErrExist) {
+		return unix.UtimesNanoAt(unix.AT_FDCWD, file, nil, unix.AT_SYMLINK_NOFOLLOW)
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(mark.Chmod(0o666), mark.Close()) // the next server may be another user's
+}
+
+// modified returns zero for a file that can't be examined.
+func modified(file string) time.Time {
+	info, err := os.Lstat(file)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}

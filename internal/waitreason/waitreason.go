@@ -1,0 +1,43 @@
+// Package waitreason has the words in which users are told why the servers grant nothing.
+package waitreason
+
+// Reason is why a waiting period has begun, as JSON and the metrics name it.
+type Reason string
+
+const (
+	NewStore Reason = "new_store"
+	Outage   Reason = "outage"
+	Copy     Reason = "copy"
+	Replaced Reason = "replaced"
+)
+
+// All lists the reasons.
+var All = []Reason{NewStore, Outage, Copy, Replaced}
+
+// After completes the sentence "No lock is granted for a while".
+func (r Reason) After() string {
+	switch r {
+	case NewStore:
+		return "after a start without stored locks"
+	case Outage:
+		return "after an outage"
+	case Copy:
+		return "after a start on a copy of the store"
+	case Replaced:
+		return "after another server has used this address"
+	}
+	return "after a possible loss of locks"
+}
+
+// Advice is for an operator.
+func (r Reason) Advice() string {
+	switch r {
+	case Outage:
+		return "nothing needs doing"
+	case Copy:
+		return "if the copy has every lock that is held, a restart with --grant-after 0 ends the wait"
+	case Replaced:
+		return "if no lock of that server is still held, a restart with --grant-after 0 ends the wait"
+	}
+	return "unless this is a first start, find out why the locks were lost"
+}

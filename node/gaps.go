@@ -1,0 +1,144 @@
+package node
+
+import (
+	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/node/waitingperiod"
+)
+
+// A log vouches only for the time in which it was written. So a new leader looks for a gap behind its last entry, and
+// package waitingperiod says what follows from that. The leader logs its wait before anything else, and its wall clock
+// after that. So if the wait is lost, the log's date has not moved, and the next leader finds the gap again.
+
+// WaitConfig says when a node grants nothing, beyond the period in Config.Settings.
+type WaitConfig struct {
+	// Policy is nil for a node without a store, whose log cannot outlive it. Any other needs Config.WallClock.
+	Policy *waitingperiod.Policy
+	// ClockSeed returns the token seed of the wall clock, that long from now, or 0. Policy needs it.
+	ClockSeed func(after lock.Time) uint64
+	// DoubtEnded is called once Policy.ForDoubt has been met. It must return at once, and may be nil.
+	DoubtEnded func()
+	// Changed is told when a period has begun, grown or ended. It must return at once, and may be nil.
+	Changed func(Period)
+}
+
+// Period is the time for which nothing is granted. It is zero if there is none.
+type Period struct {
+	Reason lock.WaitReason
+	Left   consensus.MonotonicTime
+}
+
+// gaps is what a node knows about the time behind the end of its log.
+type gaps struct {
+	policy waitingperiod.Policy // its Doubt ends
+
+	started     consensus.MonotonicTime
+	heard       consensus.MonotonicTime // the last message of a leader
+	steadySince consensus.MonotonicTime // they have come without a break since then
+	// liveAt is a time at which the leader of this node's log was still alive, if wasLive.
+	liveAt  consensus.MonotonicTime
+	wasLive bool
+
+	lookedUnder consensus.Ballot // the last term in which this node has looked for a gap
+	loggedIn    consensus.Slot   // the last wait or waiver that it has proposed
+	reported    Period
+}
+
+func (n *Node) hasStore() bool { return n.cfg.Wait.Policy != nil }
+
+// looksForGaps reports whether the log can have waits, and needs idle entries.
+func (n *Node) looksForGaps() bool { return n.hasStore() && n.table.Version() >= lock.WaitVersion }
+
+// mustLookForGap reports whether this leader may not propose anything yet.
+func (n *Node) mustLookForGap() bool { return n.hasStore() && n.gaps.lookedUnder != n.lead.ballot }
+
+// wasLiveLately reports whether this node knows without any wall clock that its log has no gap.
+func (n *Node) wasLiveLately() bool {
+	return n.gaps.wasLive && lock.Time(n.now-n.gaps.liveAt) < n.gaps.policy.Gap()
+}
+
+// tickGaps ends a round, once the chosen entries are applied.
+func (n *Node) tickGaps() {
+	n.noteHeartbeats()
+	if n.table.IsDated() && n.core.CaughtUp() { // so the leader's wait is applied, if it has one
+		n.noteLiveLeader()
+		n.reportPeriod()
+	}
+	if n.isLeader() && n.mustLookForGap() && n.lead.phase == termInEffect && n.core.Ready() && !n.listening() {
+		n.lookForGap()
+	}
+}
+
+// noteHeartbeats finds out whether the leader's messages are fresh. After a pause or a cut, those that have lain
+// in a socket arrive all at once, although their sender may be long dead.
+func (n *Node) noteHeartbeats() {
+	g, heard := &n.gaps, n.core.LeaderHeardAt()
+	if heard-g.heard >= n.cfg.Consensus.ElectionTimeout {
+		g.steadySince = heard
+	}
+	g.heard = heard
+}
+
+func (n *Node) noteLiveLeader() {
+	g, timeout := &n.gaps, n.cfg.Consensus.ElectionTimeout
+	g.wasLive, g.liveAt = true, max(g.liveAt, g.started) // no message is older than the process that gets it
+	if n.isLeader() {
+		g.liveAt = max(g.liveAt+timeout, n.now) - timeout
+	} else if g.heard-g.steadySince >= timeout {
+		g.liveAt = max(g.liveAt, g.heard-timeout)
+	}
+	if n.looksForGaps() {
+		n.endDoubt()
+	}
+}
+
+func (n *Node) endDoubt() {
+	wasOwed := n.gaps.policy.ForDoubt().Length > 0
+	n.gaps.policy.Doubt = 0
+	if wasOwed && n.cfg.Wait.DoubtEnded != nil {
+		n.cfg.Wait.DoubtEnded()
+	}
+}
+
+func (n *Node) lookForGap() {
+	g := &n.gaps
+	g.lookedUnder, g.loggedIn = n.lead.ballot, 0
+	n.coreOutput.Wake = n.now // for what has been waiting
+	if !n.looksForGaps() {
+		return
+	}
+	date := n.table.LastDate()
+	age := n.cfg.WallClock() - date
+	wait, waive := g.policy.ForLeader(waitingperiod.Log{
+		IsDated: date != 0, Age: lock.Time(max(age, -age)), WasLive: n.wasLiveLately(),
+		Reason: n.table.WaitReason(), Left: n.table.WaitingPeriod(), FirstPeriod: n.cfg.Settings.GrantAfter,
+	})
+	switch {
+	case wait.Length > 0:
+		wait.TokenFloor = n.cfg.Wait.ClockSeed(g.policy.ClockTolerance()) // the clock behind the forgotten tokens may be ahead
+		g.loggedIn = n.core.Propose(lock.AppendWait(nil, wait))
+	case waive:
+		g.loggedIn = n.core.Propose(lock.AppendWaive(nil))
+	}
+}
+
+// WaitingPeriod returns the period as of the last entry that this node has applied. The leader writes one every second.
+// Only the leader knows of its own hold-back.
+func (n *Node) WaitingPeriod() Period {
+	logged := consensus.MonotonicTime(n.table.WaitingPeriod())
+	switch held := n.holdBackLeft(); {
+	case held > logged:
+		return Period{n.gaps.policy.Doubt, held}
+	case logged > 0:
+		return Period{n.table.WaitReason(), logged}
+	}
+	return Period{}
+}
+
+func (n *Node) reportPeriod() {
+	last, now := n.gaps.reported, n.WaitingPeriod()
+	n.gaps.reported = now
+	if (now.Reason != last.Reason || now.Left > last.Left) && n.cfg.Wait.Changed != nil {
+		n.cfg.Wait.Changed(now)
+	}
+}

@@ -1,0 +1,118 @@
+// Package waitingperiod decides when a server grants nothing because it may have forgotten locks, why, and for how
+// long. docs/internals/WAITING-PERIOD.md explains the rules. It is not part of the Go API.
+package waitingperiod
+
+import (
+	"cmp"
+
+	"ticketing/lock"
+)
+
+const second = lock.Time(1e9)
+
+// Default is the clients' default lease. No gap costs more, so a wrong clock cannot either.
+const Default = 30 * second
+
+// Ports is what the marks on a machine show to a server that only programs of that machine can reach.
+type Ports uint8
+
+const (
+	PortsUnknown Ports = iota
+	PortsUnused        // no server has used them for twice the default lease
+	PortsOwn           // none has since this store's clean stop
+)
+
+// Policy is what a server knows at its start, apart from its log.
+type Policy struct {
+	GrantAfter, MaxLease lock.Time
+	IsDefault            bool // nobody has chosen GrantAfter
+	NothingHeld          bool // the operator says so, with --grant-after 0
+
+	// Recovery is the period that "ticketd recover" was given, if IsRecovered.
+	Recovery    lock.Time
+	IsRecovered bool
+
+	IsMember bool
+	IsEmpty  bool // the store has no log yet
+	Ports    Ports
+	// Doubt is lock.WaitCopy or lock.WaitReplaced if the store's files or marks say so, and otherwise 0.
+	Doubt lock.WaitReason
+}
+
+// Own returns the period that this server's flags and ports ask of a new log.
+func (p *Policy) Own() lock.Time {
+	if p.NothingHeld || p.Ports == PortsUnused {
+		return p.MaxLease
+	}
+	return p.whole()
+}
+
+func (p *Policy) whole() lock.Time { return max(p.GrantAfter, p.MaxLease) }
+
+// ForNewLog returns the period of a log that this server begins. Only one that nobody has asked for may be waived.
+func (p *Policy) ForNewLog() (length lock.Time, mayWaive bool) {
+	if p.IsDefault && p.IsRecovered { // the recovery was told the longest lease
+		return p.Recovery, false
+	}
+	return max(p.Own(), p.Recovery), p.IsDefault
+}
+
+// isExcused reports whether no lock can be held that the store lacks. A member's ports say nothing of the others'.
+func (p *Policy) isExcused() bool { return p.NothingHeld || p.Ports != PortsUnknown && !p.IsMember }
+
+// ForDoubt returns the wait that Doubt calls for. Its length is 0 if there is none. A new log has its own period.
+func (p *Policy) ForDoubt() lock.Wait {
+	if p.Doubt == 0 || p.IsEmpty || p.isExcused() {
+		return lock.Wait{}
+	}
+	return lock.Wait{Length: p.whole(), Reason: p.Doubt}
+}
+
+// afterGap is the period after a gap. Another store must sit out at least as much before it grants anything.
+func (p *Policy) afterGap() lock.Time { return min(p.whole(), Default) }
+
+// ClockTolerance is by how much the members' wall clocks may differ.
+func (p *Policy) ClockTolerance() lock.Time { return p.afterGap() / 6 }
+
+// Gap is the least time without an entry that counts as one. So it cannot hide another store's period.
+func (p *Policy) Gap() lock.Time { return p.afterGap() - p.ClockTolerance() }
+
+// IdleMax is the longest that a leader goes without an entry. One with NothingHeld writes them too, for its successor.
+func (p *Policy) IdleMax() lock.Time { return max(cmp.Or(p.afterGap(), Default)/6, second) }
+
+// Log is what a new leader finds once it has applied its first entry.
+type Log struct {
+	IsDated bool
+	// Age is how far the date of the last entry is from the leader's wall clock, in either direction.
+	Age lock.Time
+	// WasLive says that this node has followed a live leader, or has been one, less than Gap ago.
+	WasLive bool
+	// Reason and Left describe the period that is running. Reason is 0 if none is.
+	Reason lock.WaitReason
+	Left   lock.Time
+	// FirstPeriod is that of ForNewLog, or a longer one of another founder.
+	FirstPeriod lock.Time
+}
+
+// ForLeader returns what a new leader must log before anything else: a wait, unless its length is 0, or a waiver.
+func (p *Policy) ForLeader(l Log) (wait lock.Wait, waive bool) {
+	isWaiting := l.Reason != 0
+	switch doubt := p.ForDoubt(); {
+	case !l.IsDated && !isWaiting:
+		return lock.Wait{Length: l.FirstPeriod, Reason: lock.WaitNewLog}, false
+	case p.isExcused():
+		return lock.Wait{}, isWaiting && p.waives(l.Left)
+	case doubt.Length > 0:
+		return doubt, false
+	case !l.IsDated, l.WasLive:
+	case l.Age >= p.Gap(), isWaiting: // two stores that take turns could otherwise sit out the period in pieces
+		return lock.Wait{Length: p.afterGap(), Reason: lock.WaitGap}, false
+	}
+	return lock.Wait{}, false
+}
+
+// waives reports whether an excused leader ends a period. A founder must not undo what the others have asked for, and
+// unused ports rule out only the default lease.
+func (p *Policy) waives(left lock.Time) bool {
+	return !p.IsEmpty && (p.NothingHeld || p.Ports == PortsUnused && left <= Default)
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ticketing/internal/api"
+	"ticketing/internal/waitreason"
 )
 
 // Problem sums up in one line what endangers the service, for the banner of the page. It returns
@@ -61,12 +62,28 @@ func connectionsFull(s *api.Status) *api.Problem {
 }
 
 func waitingPeriod(s *api.Status) *api.Problem {
-	why := "the store is new or may have forgotten locks, so any earlier leases must end first."
+	return &api.Problem{Title: "Waiting period", What: capitalize(NoGrants(s)), Meaning: WhyWait(s) + "."}
+}
+
+// NoGrants says for how long a waiting period goes on.
+func NoGrants(s *api.Status) string {
+	return "no lock is granted for another " + api.Seconds(s.GrantsInS)
+}
+
+// WhyWait gives the reason of a waiting period, and what to do. It never says that a cluster with a fault needs nothing.
+func WhyWait(s *api.Status) string {
+	why, advice := s.WaitReason.After()+", any forgotten leases must end first; ", s.WaitReason.Advice()
 	if s.Memory != nil {
-		why = "the cluster has just been founded, at its first start or because a majority had ended, so any earlier leases must end first."
+		why = "the cluster has just been founded, at its first start or because a majority had ended, so any forgotten leases must end first; "
 	}
-	return &api.Problem{Title: "Waiting period", What: "No lock is granted yet",
-		Meaning: why + " Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
+	switch cluster := api.Assess(s); {
+	case s.Cluster == "" || cluster.Summary() == "":
+		return why + advice
+	case s.WaitReason == waitreason.Outage:
+		return why + "that ends by itself, but " + cluster.Summary()
+	default:
+		return why + advice + "; besides, " + cluster.Summary()
+	}
 }
 
 // outage calls the node that gave s by the name self.

@@ -59,7 +59,7 @@ func TestAChangeOfMembersInABrowser(t *testing.T) {
 	picture(p, "changing")
 
 	s.change(func() { s.status.Change, s.status.GrantsInS = nil, 598 })
-	awaitText(p, "#notice", "Acquires wait for another 9m58s.")
+	awaitText(p, "#notice", "No lock is granted for another 9m58s")
 	p.SetView(browser.View{Width: 390, Height: 1290, Phone: true, Dark: true})
 	p.CheckWidth()
 	picture(p, "waiting-period")

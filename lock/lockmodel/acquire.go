@@ -21,6 +21,10 @@ func (m *Model) request(c Command) {
 	case g != nil && m.expired(g):
 		g.superseded = true
 		m.newRequest(c)
+	case g != nil && m.waitingPeriod() && g.Pinned:
+		m.refuseToReplace(c)
+	case g != nil && m.waitingPeriod():
+		m.giveBack(g, c)
 	case g != nil && m.outOfTokens():
 		m.answer(Busy, c)
 	case g != nil:

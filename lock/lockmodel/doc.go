@@ -7,6 +7,6 @@
 // knows nothing of snapshots, digests or encodings.
 //
 // Start at Model.Apply in model.go. The files acquire.go, rank.go, holderid.go, superseded.go,
-// release.go, away.go, departed.go and leadership.go follow the sections of the document, and show.go
-// has the queries.
+// release.go, away.go, departed.go, leadership.go and waitingperiod.go follow the sections of the
+// document, and show.go has the queries.
 package lockmodel

@@ -31,6 +31,8 @@ func (m *Model) newRequest(c Command) {
 	switch {
 	case len(waiters)+len(grants) == 0:
 		m.acquire(c, nil)
+	case onlyGrant && m.waitingPeriod():
+		m.refuseToReplace(c)
 	case onlyGrant && m.outOfTokens():
 		m.answer(Busy, c)
 	case onlyGrant:

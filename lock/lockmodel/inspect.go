@@ -6,8 +6,6 @@ func (m *Model) Inspect(key string) (r Refusal, waiters int) {
 	r.Key, waiters = key, len(m.queues[key])
 	holders := byDeadline(filter(m.holders[key], func(g *Grant) bool { return !m.settings.TakeOverExpired || !m.expired(g) }))
 	switch {
-	case m.waitingPeriod():
-		r.Reason, r.Remaining = RefusedWaitingPeriod, max(m.grantsFrom, m.now)-m.now
 	case len(holders) > 0:
 		g := holders[0]
 		r.Reason, r.Holders, r.Label = RefusedHeld, len(holders), g.Label
@@ -15,6 +13,8 @@ func (m *Model) Inspect(key string) (r Refusal, waiters int) {
 		if g.Done {
 			r.Reason = RefusedDone
 		}
+	case m.waitingPeriod():
+		r = m.periodRefusal(key)
 	case m.firstAt(key) != nil:
 		r.Reason, waiters = RefusedReserved, max(waiters, 1)
 	}

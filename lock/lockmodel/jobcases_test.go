@@ -49,7 +49,7 @@ func countStepCases(t tally, m *Model, s step) {
 		t.count("a snapshot has a large waiter", first(m.waiters, func(w *Waiter) bool { return len(w.Keys) > lockSetMax }) != nil)
 		t.count("a snapshot has a detached waiter with an ID", first(m.waiters, func(w *Waiter) bool { return w.Detached && w.Holder != noHolder }) != nil)
 	}
-	if s.start == nil && m.waitingPeriod() && s.now >= m.grantsFrom && len(m.waiters) > 0 {
+	if s.start == nil && m.waitingPeriod() && s.now >= m.period.end && len(m.waiters) > 0 {
 		w := m.waiters[0]
 		t.count("a pool is granted when the waiting period ends", w.PoolTake() > 0 && !w.Detached && w.Until > s.now && !m.outOfTokens())
 	}

@@ -4,8 +4,8 @@ import "math"
 
 // Start applies a leader's first entry, stamped now. It has no outcomes.
 func (m *Model) Start(now uint64, s Settings) {
-	if m.settings.Version == 0 && s.Version >= releaseLaterVersion && s.GrantAfter > 0 {
-		m.grantsFrom = now + s.GrantAfter
+	if m.settings.Version == 0 {
+		m.beginFirstPeriod(now, s)
 	}
 	s.Version = max(s.Version, m.settings.Version)
 	if m.lastToken == 0 && !(s.TakeOverExpired && m.outOfTokens()) {

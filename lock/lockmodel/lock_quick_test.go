@@ -164,7 +164,7 @@ func altered(g *generator, log []step) []step {
 func stateText(m *Model) string {
 	settings := m.settings
 	settings.GrantAfter = 0 // what counts is the end of the waiting period, if this setting began one
-	text := fmt.Sprintf("%s last=%d grants from %d", settingsText(settings), m.lastToken, m.grantsFrom)
+	text := fmt.Sprintf("%s last=%d grants from %d", settingsText(settings), m.lastToken, m.period.end)
 	for _, k := range m.List() {
 		text += fmt.Sprintf("\n%s n%d y%d p%d %v %t %x", keyText(k), k.Limit, k.Try, k.Place, k.Label, k.Detailed, k.CallID)
 		text += fmt.Sprintf(" %t %x %t", k.Op == JobRequest, k.Holder, k.Pinned)

@@ -108,7 +108,7 @@ func (m *Model) NextWait() (uint64, bool) {
 		next = min(next, m.graceEnd)
 	}
 	if m.waitingPeriod() {
-		next = min(next, m.grantsFrom)
+		next = min(next, m.period.end)
 	}
 	if len(m.paused)+len(m.closing) > 0 || first(m.waiters, isStranded) != nil || m.Detached() > int(m.settings.MaxWaiters) {
 		next = m.now

@@ -169,7 +169,7 @@ func (s *sink) Outcome(o *lock.Outcome) {
 }
 
 func refusalOf(r *lock.Refusal) Refusal {
-	return Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
+	return Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining), WaitReason(r.WaitReason)}
 }
 
 // snapshot begins one; one that is still being read is given up.

@@ -27,26 +27,53 @@ func TestEveryOrderOfAFewJobs(t *testing.T) {
 	calls := parseBatch(t, jobCalls)
 	for _, text := range []string{"start strict tie rules=5", "start lazy rules=5 keys=2 waiters=4", "start strict rules=6", "start strict rules=7"} {
 		settings := parseSettings(t, text)
-		seen := map[string]bool{}
-		logs := [][]step{{{start: &settings}}}
+		log := []step{{start: &settings}}
 		if settings.Version >= awayVersion { // a disconnect sends a waiter away only after the grace period
-			logs[0] = append(logs[0], step{now: gracePeriod, batch: parseBatch(t, "Q c3 o8 w0 l9000 n1 y0 a+b")})
+			log = append(log, step{now: gracePeriod, batch: parseBatch(t, "Q c3 o8 w0 l9000 n1 y0 a+b")})
 		}
-		for range need.SizeUnlessShort(3, 6) {
-			var longer [][]step
-			for _, log := range logs {
-				for _, s := range nextSteps(replay(log).model, calls, uint16(len(log))) {
-					next := append(slices.Clone(log), s)
-					if state := mustAgreeOnLastStep(t, next); !seen[state] {
-						seen[state] = true
-						longer = append(longer, next)
-					}
+		t.Logf("%s: %d states", text, tryEveryOrder(t, log, calls, need.SizeUnlessShort(3, 6)))
+	}
+}
+
+// waitCalls meet a grant of the first one. The two periods differ in their ends and their reasons.
+const waitCalls = `
+	S c1 o1 w2000 l2000 n1 y0 k1 h1 a+b;
+	S c2 o2 w2000 l1000 n1 y0 k1 h1 a+b;
+	Q c2 o3 w4294967295 l1000 n1 y0 a+b;
+	U c3 o4 l2000 h1 a+b;
+	G c2;
+	Z 1s copy t0;
+	Z 2s gap t0;
+	z`
+
+func TestEveryOrderAroundAWaitingPeriod(t *testing.T) {
+	need.Slow(t)
+	calls := parseBatch(t, waitCalls)
+	for _, text := range []string{"start strict rules=8", "start lazy rules=8 keys=2 waiters=3", "start strict rules=8 after=11"} {
+		log := []step{{start: new(parseSettings(t, text))}, {now: gracePeriod, batch: calls[:1]}}
+		t.Logf("%s: %d states", text, tryEveryOrder(t, log, calls, need.SizeUnlessShort(4, 6)))
+	}
+}
+
+// tryEveryOrder goes on from a log for so many steps, and returns how many states it has seen.
+func tryEveryOrder(t *testing.T, from []step, calls []Command, steps int) int {
+	t.Helper()
+	seen := map[string]bool{}
+	logs := [][]step{from}
+	for range steps {
+		var longer [][]step
+		for _, log := range logs {
+			for _, s := range nextSteps(replay(log).model, calls, uint16(len(log))) {
+				next := append(slices.Clone(log), s)
+				if state := mustAgreeOnLastStep(t, next); !seen[state] {
+					seen[state] = true
+					longer = append(longer, next)
 				}
 			}
-			logs = longer
 		}
-		t.Logf("%s: %d states", text, len(seen))
+		logs = longer
 	}
+	return len(seen)
 }
 
 func replay(log []step) *referee {
@@ -103,7 +130,7 @@ func (r *referee) stateText() string {
 	m := r.model
 	left := func(until uint64) uint64 { return min(max(until, m.now)-m.now, gracePeriod) }
 	var b strings.Builder
-	fmt.Fprintln(&b, left(m.graceEnd))
+	fmt.Fprintln(&b, left(m.graceEnd), left(m.period.end), left(m.period.firmEnd), m.period.reason)
 	for _, g := range m.grants {
 		fmt.Fprintln(&b, g.Owner, g.Keys, g.Conn, left(g.Deadline), g.Done, g.Pinned, g.superseded)
 	}
@@ -119,6 +146,9 @@ func (r *referee) stateText() string {
 	}
 	for _, i := range r.validReceipts() {
 		fmt.Fprintln(&b, i.Owner, i.Receipt.Keys, left(i.until))
+	}
+	for _, k := range r.renewals {
+		fmt.Fprintln(&b, k.Owner, left(k.until))
 	}
 	for _, e := range m.ended {
 		fmt.Fprintln(&b, e.number, left(e.until))

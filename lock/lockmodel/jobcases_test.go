@@ -43,6 +43,7 @@ func (t tally) count(name string, happened bool) {
 func countStepCases(t tally, m *Model, s step) {
 	countStampStepCases(t, m, s)
 	countAwayStepCases(t, m, s)
+	countWaitStepCases(t, m, s)
 	t.count("the switch finds holders and waiters", s.upgrade == jobsVersion && m.bounded() && m.Keys() > 0 && m.Waiters() > 0)
 	if s.snapshot > 0 {
 		t.count("a snapshot has a pinned grant", first(m.grants, func(g *Grant) bool { return g.Pinned }) != nil)

@@ -83,10 +83,12 @@ func FuzzTableAgreesWithModel(f *testing.F) {
 	for seed := range uint64(4) {
 		f.Add(seed, make([]byte, 500))
 	}
+	f.Add(uint64(7), make([]byte, 500))
 	f.Fuzz(func(t *testing.T, seed uint64, steering []byte) {
 		c := jobsContest()
 		c.stamps = seed%2 == 1
 		c.away = seed%4 == 3
+		c.waits = seed%8 == 7
 		g := newGenerator(seed, c)
 		g.rng = rand.New(&steeredSource{rand.NewPCG(seed, 1), steering})
 		if log, difference := c.follow(g); difference != "" {
@@ -95,9 +97,10 @@ func FuzzTableAgreesWithModel(f *testing.F) {
 	})
 }
 
-// playWithSmallBounds plays a random log of jobs, one with stamps and one with gone waiters on the model, in entries that often leave work over.
+// playWithSmallBounds plays a random log of jobs, one with stamps and one with gone waiters on the model, in entries that often
+// leave work over. Half of the last kind have the waiting periods of waitVersion.
 func playWithSmallBounds(seed uint64) {
-	for _, c := range []contest{{}, {stamps: true}, {stamps: true, away: true}} {
+	for _, c := range []contest{{}, {stamps: true}, {stamps: true, away: true, waits: seed%4 >= 2}} {
 		c.perEntry, c.jobs, c.reached = 2+int(seed%2)*2, true, tally{}
 		c.playAlone(seed)
 	}

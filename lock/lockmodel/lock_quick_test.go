@@ -91,7 +91,11 @@ func TestDigestTellsStatesApart(t *testing.T) {
 	need.Slow(t)
 	first := need.Seed(t)
 	for seed := first; seed < first+need.Size[uint64](40, 400); seed++ {
-		g := newGenerator(seed, contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0, stamps: seed%8 == 0, away: seed%16 == 0})
+		c := contest{perEntry: lock.TimeoutsPerEntry, jobs: seed%4 == 0, stamps: seed%8 == 0, away: seed%16 == 0}
+		if seed%8 == 1 {
+			c = waitsContest()
+		}
+		g := newGenerator(seed, c)
 		var log []step
 		for s, ok := g.next(); ok; s, ok = g.next() {
 			log = append(log, s)
@@ -123,7 +127,7 @@ func collision(log []step, states map[uint64]string) (one, other string) {
 	return "", ""
 }
 
-// altered changes one field of an acquire, if it hits on one.
+// altered changes one field of an acquire or a Z, if it hits on one.
 func altered(g *generator, log []step) []step {
 	log = slices.Clone(log)
 	i := g.rng.IntN(len(log))
@@ -144,6 +148,8 @@ func altered(g *generator, log []step) []step {
 			if a.Stamp > 1 {
 				changes = append(changes, func() { a.Stamp-- })
 			}
+		case Wait:
+			changes = []func(){func() { a.Period.Length++ }, func() { a.Period.Reason = a.Period.Reason%WaitReplaced + 1 }, func() { a.Period.TokenFloor /= 2 }}
 		case RenewHolder:
 			changes = append(changes, func() { a.Op = FindHolder })
 		default:
@@ -163,8 +169,8 @@ func altered(g *generator, log []step) []step {
 // Start that could set it cuts them.
 func stateText(m *Model) string {
 	settings := m.settings
-	settings.GrantAfter = 0 // what counts is the end of the waiting period, if this setting began one
-	text := fmt.Sprintf("%s last=%d grants from %d", settingsText(settings), m.lastToken, m.period.end)
+	settings.GrantAfter, settings.MayWaive = 0, false // what counts is the waiting period, if these began one
+	text := fmt.Sprintf("%s last=%d period %v", settingsText(settings), m.lastToken, m.period)
 	for _, k := range m.List() {
 		text += fmt.Sprintf("\n%s n%d y%d p%d %v %t %x", keyText(k), k.Limit, k.Try, k.Place, k.Label, k.Detailed, k.CallID)
 		text += fmt.Sprintf(" %t %x %t", k.Op == JobRequest, k.Holder, k.Pinned)

@@ -89,10 +89,11 @@ func TestMutantPromises(t *testing.T) {
 }
 
 // These bugs are in rules of the table that the simulator does not reach.
-func TestMutantTables(t *testing.T)              { mustCatchTables(t, contest{}) }
-func TestMutantTablesOnJobs(t *testing.T)        { mustCatchTables(t, contest{jobs: true}) }
-func TestMutantTablesOnStamps(t *testing.T)      { mustCatchTables(t, contest{jobs: true, stamps: true}) }
-func TestMutantTablesOnGoneWaiters(t *testing.T) { mustCatchTables(t, awayContest()) }
+func TestMutantTables(t *testing.T)                 { mustCatchTables(t, contest{}) }
+func TestMutantTablesOnJobs(t *testing.T)           { mustCatchTables(t, contest{jobs: true}) }
+func TestMutantTablesOnStamps(t *testing.T)         { mustCatchTables(t, contest{jobs: true, stamps: true}) }
+func TestMutantTablesOnGoneWaiters(t *testing.T)    { mustCatchTables(t, awayContest()) }
+func TestMutantTablesOnWaitingPeriods(t *testing.T) { mustCatchTables(t, waitsContest()) }
 
 func mustCatchTables(t *testing.T, c contest) {
 	defer func() { active.Bug = "" }()

@@ -14,6 +14,7 @@ import (
 // n limit, y try, k take, h holder ID, p place. Times have the command's own unit. The keys of a set are
 // joined by a plus, and an outcome shows the first and how many there are. A refusal
 // follows in parentheses, and a receipt in brackets. A stamp follows the keys, after an @.
+// A Z has its length, its reason and its token floor.
 
 func keyName(key string) string {
 	if len(key) > 8 {
@@ -64,6 +65,9 @@ func layout(c *Command) (format string, fields []any) {
 }
 
 func commandText(c Command) string {
+	if p := c.Period; c.Op == Wait {
+		return fmt.Sprintf("Z %s t%d", periodText(p.Length, p.Reason), p.TokenFloor)
+	}
 	format, fields := layout(&c)
 	for i, field := range fields {
 		fields[i] = reflect.ValueOf(field).Elem()
@@ -83,16 +87,20 @@ func commandText(c Command) string {
 
 func parseCommand(t *testing.T, text string) Command {
 	t.Helper()
-	c := Command{Op: Op(text[0])}
-	if _, stamp, stamped := strings.Cut(text, "@"); stamped {
-		since, err := time.ParseDuration(stamp)
-		if err != nil {
-			t.Fatalf("command %q: %v", text, err)
+	c := Command{Op: Op(text[0]), Detailed: strings.HasSuffix(text, " detailed")}
+	if c.Op == Wait {
+		var length, reason string
+		if _, err := fmt.Sscanf(text, "Z %s %s t%d", &length, &reason, &c.Period.TokenFloor); err != nil || !slices.Contains(waitWords, reason) {
+			t.Fatalf("command %q has an unknown reason or no floor: %v", text, err)
 		}
-		c.Stamp = uint64(since)
+		c.Period.Length, c.Period.Reason = parseClock(t, length), WaitReason(slices.Index(waitWords, reason))
+		return c
+	}
+	if _, stamp, stamped := strings.Cut(text, "@"); stamped {
+		c.Stamp = parseClock(t, stamp)
 	}
 	format, fields := layout(&c)
-	if c.Op != Gone && c.Op != Drain {
+	if c.Op != Gone && c.Op != Drain && c.Op != Waive {
 		format, fields = format+" %s", append(fields, &c.Key)
 	}
 	if _, err := fmt.Sscanf(text[1:], format, fields...); err != nil {
@@ -105,6 +113,27 @@ func parseCommand(t *testing.T, text string) Command {
 }
 
 var refusalWords = []string{"", "held", "done", "reserved", "waiting period", "superseded", "conflict", "nothing held"}
+
+var waitWords = []string{"", "new", "gap", "copy", "replaced"}
+
+func periodText(left uint64, reason WaitReason) string {
+	if reason == 0 {
+		return ""
+	}
+	return clockText(left) + " " + waitWords[reason]
+}
+
+func refusalText(r Refusal) string {
+	text := refusalWords[r.Reason] + " at " + keyName(r.Key)
+	if r.Reason == RefusedWaitingPeriod {
+		text += ", " + periodText(r.Remaining, r.WaitReason)
+	}
+	return text
+}
+
+func endText(e End) string {
+	return fmt.Sprintf("%s t%d %s at %s", keyName(e.Key), e.Token, e.Reason, clockText(e.Ended))
+}
 
 // fullOutcomeText also has what scripts leave out.
 func fullOutcomeText(o Outcome) string {
@@ -123,7 +152,7 @@ func outcomeText(o Outcome) string {
 		key += fmt.Sprintf(" p%d", o.Place)
 	}
 	if o.Refusal != (Refusal{}) {
-		key += fmt.Sprintf(" (%s at %s)", refusalWords[o.Refusal.Reason], keyName(o.Refusal.Key))
+		key += " (" + refusalText(o.Refusal) + ")"
 	}
 	if r := o.Receipt; r != nil {
 		key += fmt.Sprintf(" [%s %s]", setName(r.Keys), clockText(r.Remaining))
@@ -160,6 +189,9 @@ func settingsText(s Settings) string {
 	if s.GrantAfter != 0 {
 		words = append(words, fmt.Sprintf("after=%d", s.GrantAfter/second))
 	}
+	if s.MayWaive {
+		words = append(words, "waivable")
+	}
 	return fmt.Sprintf("%s keys=%d waiters=%d perkey=%d seed=%d rules=%d", strings.Join(words, " "),
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey, s.TokenSeed, s.Version)
 }
@@ -194,6 +226,8 @@ func parseSettings(t *testing.T, text string) Settings {
 			s.RaiseTokens = true
 		case "after":
 			s.GrantAfter = n * second
+		case "waivable":
+			s.MayWaive = true
 		case "block":
 			s.WaitZeroBlocks = true
 		case "tie":
@@ -235,35 +269,71 @@ func joined[T any](list []T, text func(T) string) string {
 // script plays lines of
 //
 //	TIME start SETTINGS
+//	TIME upgrade RULES
 //	TIME COMMAND; COMMAND = OUTCOME; OUTCOME
 //	show KEY; KEY
+//	history END; END
+//	inspect KEY STATE
+//	period LEFT REASON
 //
 // on a fresh model, at most two time-outs an entry, and fails at the first
 // line that comes out differently.
 func script(t *testing.T, text string) {
 	t.Helper()
 	m := New(2)
+	playScript(t, text, m, m.play)
+}
+
+// playScript gives the entries of a script to play, which must apply them to m.
+func playScript(t *testing.T, text string, m *Model, play func(step) []Outcome) {
+	t.Helper()
 	for line := range strings.Lines(text) {
 		line = strings.Join(strings.Fields(line), " ")
-		if line == "" {
-			continue
+		switch word, rest, _ := strings.Cut(line, " "); word {
+		case "":
+		case "show":
+			expect(t, line, joined(m.List(), keyText), rest)
+		case "history":
+			expect(t, line, joined(m.history, endText), rest)
+		case "inspect":
+			key, want, _ := strings.Cut(rest, " ")
+			found, _ := m.Inspect(key)
+			expect(t, line, refusalText(found), want)
+		case "period":
+			expect(t, line, periodText(m.WaitingPeriod()), rest)
+		default:
+			work, want, _ := strings.Cut(rest, " =")
+			if strings.HasPrefix(rest, "=") {
+				work, want = "", rest[1:]
+			}
+			expect(t, line, joined(play(parseStep(t, word, work)), outcomeText), want)
 		}
-		if want, ok := strings.CutPrefix(line, "show"); ok {
-			expect(t, line, joined(m.List(), keyText), want)
-			continue
-		}
-		clock, work, _ := strings.Cut(line, " ")
-		now, err := time.ParseDuration(clock)
-		if err != nil {
-			t.Fatalf("%s: %v", line, err)
-		}
-		if strings.HasPrefix(work, "start") {
-			m.Start(uint64(now), parseSettings(t, work))
-			continue
-		}
-		commands, want, _ := strings.Cut(work, "=")
-		expect(t, line, joined(m.Apply(uint64(now), parseBatch(t, commands)), outcomeText), want)
 	}
+}
+
+func parseStep(t *testing.T, clock, work string) step {
+	t.Helper()
+	s := step{now: parseClock(t, clock)}
+	switch word, rules, _ := strings.Cut(work, " "); word {
+	case "start":
+		s.start = new(parseSettings(t, work))
+	case "upgrade":
+		if _, err := fmt.Sscan(rules, &s.upgrade); err != nil {
+			t.Fatalf("%s: %v", work, err)
+		}
+	default:
+		s.batch = parseBatch(t, work)
+	}
+	return s
+}
+
+func parseClock(t *testing.T, text string) uint64 {
+	t.Helper()
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return uint64(d)
 }
 
 func parseBatch(t *testing.T, text string) []Command {

@@ -82,8 +82,10 @@ func (r *referee) beginAbsences() (begun []*absence) {
 		r.absent[request.Owner] = &absence{t, request.Holder, request.Keys[0], r.before, unsure}
 		begun = append(begun, r.absent[request.Owner])
 	}
+	retried := r.givenBack()
 	for _, g := range r.grants {
-		if c.Op == Free && c.Token == g.Token && r.outcomes[0].Result == Released && g.Op.numbered() && !r.expired(g) {
+		revoked := c.Op == Free && c.Token == g.Token && r.outcomes[0].Result == Released
+		if (revoked || retried != nil && retried.Token == g.Token) && g.Op.numbered() && !r.expired(g) {
 			if next := first(r.inTurn(r.waiters), func(w *Waiter) bool { return r.competes(w, g.Keys) }); next != nil {
 				begin(g.Claim, turn{at: max(r.arrived[next.Arrival].at, 2) - 1}, false)
 			}
@@ -159,7 +161,7 @@ func (r *referee) checkReturn() {
 	}
 	waiters, live, _ := r.withHolder()
 	displaced := func(w *Waiter) bool { return w.Owner != c.Owner && !r.mayHaveMissedTurn(w) }
-	if len(live) > 0 || first(waiters, displaced) != nil {
+	if slices.ContainsFunc(live, func(g Grant) bool { return g.Owner != c.Owner }) || first(waiters, displaced) != nil {
 		newerStays.broken("%s takes over from a later call", commandText(c))
 	}
 	for _, key := range c.Set {

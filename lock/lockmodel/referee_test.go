@@ -17,13 +17,15 @@ const (
 	staysEnded   promise = "ended"         // a waiter that was superseded, or released by its holder ID, does not come back
 	progress     promise = "progress"      // no waiter is left in front of enough free keys
 	noStarvation promise = "starvation"    // see runCrowd
-	risingTokens promise = "tokens"        // each Granted has a higher token than all before
+	risingTokens promise = "tokens"        // each Granted has a higher token than all before, and than any floor
 	onePerHolder promise = "one-per-id"    // at each key, at most one waiter or live grant has a given holder ID
 	keptReceipts promise = "receipts"      // a holder ID has a receipt's keys and place until its time is over
 	fullRelease  promise = "release-by-id" // after an O, the holder ID has nothing at its keys but what was found
 	noDeadGrants promise = "gone"          // no key is granted to a waiter whose disconnect has been applied
 	keptPosition promise = "position"      // a waiter that returns has its exact position, so by "order" it is passed only while it is gone
 	newerStays   promise = "newer"         // it takes neither the lock nor the position of a later call with its holder ID
+	keptWaiting  promise = "waiting"       // no token is issued before the end that a leader has asked for, unless one has waived it
+	keptRenewals promise = "renewals"      // a renewed grant keeps its token and its keys until the time that its client was told
 )
 
 // breach is the panic for a broken promise.
@@ -62,6 +64,9 @@ type event struct {
 	grants  []Grant
 	records []*departedWaiter // only for counting cases
 	before  uint64            // the time
+	period  period            // only for counting cases, like the next two
+	paused  []string
+	counter uint64
 }
 
 // referee watches a model.
@@ -74,6 +79,8 @@ type referee struct {
 	endedAt   map[uint64]uint64 // by request number
 	connected map[asker]bool
 	absent    map[uint64]*absence // by request number
+	demands   demands
+	renewals  []renewal
 }
 
 // issued is a receipt for a holder ID.
@@ -99,10 +106,13 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 		r.command = *c
 	}
 	r.outcomes = outcomes
+	r.noteDemands()
 	r.checkGone()
 	r.noteAbsences()
 	r.noteArrivals()
+	r.voidRetriedReceipts()
 	for _, o := range outcomes {
+		r.checkDemands(o)
 		r.checkGranted(o)
 		r.voidReceipts(o)
 		r.noteReceipt(o)
@@ -113,6 +123,7 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 	r.checkProgress()
 	r.checkOnePerHolder()
 	r.checkReceipts()
+	r.checkRenewals()
 	r.checkReleaseByID()
 	r.checkEnded()
 	r.noteEnded()
@@ -120,11 +131,13 @@ func (r *referee) watch(c *Command, outcomes []Outcome) {
 		countJobCases(r.reached, &r.event)
 		countStampCases(r.reached, &r.event)
 		countAwayCases(r.reached, &r.event)
+		countWaitCases(r.reached, &r.event)
 	}
 	r.waiters = slices.Clone(r.model.waiters)
 	r.grants = copies(r.model.grants)
 	r.records = slices.Clone(r.model.departed)
 	r.before = r.model.now
+	r.period, r.paused, r.counter = r.model.period, slices.Clone(r.model.paused), r.model.lastToken
 }
 
 // asked returns the S, U or O that a receipt answers.
@@ -240,7 +253,7 @@ func (r *referee) checkExclusion() {
 
 func (r *referee) checkProgress() {
 	m := r.model
-	if next, known := m.NextWait(); known && next <= m.now || m.waitingPeriod() {
+	if next, known := m.NextWait(); known && next <= m.now || m.now < r.demands.grantsFrom {
 		return // the leader proposes another entry
 	}
 	queued := map[string]bool{}
@@ -330,6 +343,15 @@ func (r *referee) voidReceipts(o Outcome) {
 			i.void = i.void || i == released
 		case i.holder == released.holder && slices.Equal(i.Receipt.Keys, released.Receipt.Keys):
 			i.void = i.void || i.Token <= o.Token
+		}
+	}
+}
+
+// voidRetriedReceipts is for a retry in a waiting period, which may have no outcome.
+func (r *referee) voidRetriedReceipts() {
+	if g := r.givenBack(); g != nil {
+		for _, i := range r.receipts {
+			i.void = i.void || i.Result == Granted && i.Token == g.Token && !i.Receipt.Pinned
 		}
 	}
 }

@@ -81,6 +81,7 @@ func settingsOf(s Settings) lock.Settings {
 		TokenSeed:           s.TokenSeed,
 		RaiseTokens:         s.RaiseTokens,
 		GrantAfter:          lock.Time(s.GrantAfter),
+		MayWaive:            s.MayWaive,
 	}
 }
 
@@ -125,6 +126,10 @@ func encode(b []byte, commands []Command) []byte {
 			b = lock.AppendIdentify(b, lock.Conn(c.Conn), c.Address, c.SecretName)
 		case Drain:
 			b = lock.AppendDrain(b)
+		case Wait:
+			b = lock.AppendWait(b, lock.Wait{Length: lock.Time(c.Period.Length), Reason: lock.WaitReason(c.Period.Reason), TokenFloor: c.Period.TokenFloor})
+		case Waive:
+			b = lock.AppendWaive(b)
 		case Clock:
 			b = lock.AppendClock(b, int64(c.Token))
 		case ReleaseSet:
@@ -245,6 +250,8 @@ func (b *table) view(p probe) view {
 		Detached:         t.Detached(),
 		Reserved:         t.Reserved(),
 		LastToken:        t.LastToken(),
+		PeriodLeft:       uint64(t.WaitingPeriod()),
+		WaitReason:       WaitReason(t.WaitReason()),
 		NextWait:         instantOf(t.NextWait()),
 		NextExpiry:       instantOf(t.NextExpiry(false)),
 		NextWaitedExpiry: instantOf(t.NextExpiry(true)),

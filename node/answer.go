@@ -3,6 +3,7 @@ package node
 import (
 	"ticketing/consensus"
 	"ticketing/lock"
+	"ticketing/node/exchange"
 )
 
 // router takes the table's outcomes for one entry, and sends, withholds or drops each.
@@ -55,6 +56,11 @@ func (n *Node) answerUnlogged(r *lock.Sent, result lock.Result) {
 // fail answers a request with exchange.Unknown or exchange.NoEffect.
 func (n *Node) fail(c lock.Conn, owner uint64, keys int, result lock.Result) {
 	n.edges.send(&lock.Outcome{Result: result, Conn: c, Owner: owner, Keys: keys})
+}
+
+// failWithheld answers Unknown in place of an outcome. The edge needs its token: see edge.Conn.unknownTokens.
+func (n *Node) failWithheld(o *lock.Outcome) {
+	n.edges.send(&lock.Outcome{Result: exchange.Unknown, Conn: o.Conn, Owner: o.Owner, Keys: o.Keys, Token: o.Token})
 }
 
 // failRequests fails those of the commands that a client waits for.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/lock"
 	"ticketing/node/edge"
 	"ticketing/proto"
 )
@@ -49,6 +50,32 @@ func TestRequestsWithoutTheRightChangeNothing(t *testing.T) {
 	r.release(b, "b", 1001)
 	r.settle()
 	r.expect(b, "R 1001 b")
+}
+
+// The client would take the denial for the answer to the earlier request.
+func TestADenialDoesNotPassTheAnswerForItsToken(t *testing.T) {
+	for name, denied := range map[string]func(*replica, *edge.Conn){
+		"a renewal":         func(r *replica, c *edge.Conn) { r.keep(c, "a", 1001, 600) },
+		"a renewal in ms":   func(r *replica, c *edge.Conn) { r.edge.Receive(c, proto.AppendRenew(nil, 1001, 600_000, []byte("a"))) },
+		"a release":         func(r *replica, c *edge.Conn) { r.release(c, "a", 1001) },
+		"a delayed release": func(r *replica, c *edge.Conn) { r.releaseLater(c, "a", 1001, 1000) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplica(t)
+			rights := &team{"A", "a"}
+			c := r.edge.Open(detailed, edge.Client{Rights: rights})
+			r.acquire(c, "a", 0, 10, 1)
+			r.settle()
+			r.keep(c, "a", 1001, 60)
+			rights.letters = "b"
+			denied(r, c)
+			r.settle()
+			r.expect(c, "A 1001 1 a, K 1001 a, N 1001 a")
+			if l, held := r.node.Find("a"); !held || l.Deadline != r.node.LogTime()+lock.Time(60*second) {
+				t.Errorf("the denied request has had an effect: %+v, held: %t", l, held)
+			}
+		})
+	}
 }
 
 // Through the log, a probe shows that the leader still has a quorum.

@@ -20,7 +20,7 @@ func (e *Edge) exceedsMaxLease(r *Request) bool {
 	return r.LeaseMillis > e.MaxLeaseMillis
 }
 
-// neutralize turns a renewal by token or a delayed release into the release of a set that nobody can hold. That changes
+// neutralize turns a release or a renewal by token into the release of a set that nobody can hold. That changes
 // nothing, and gets "not held" in its turn.
 //
 // The edge must not give that answer itself, because a client matches the answers for one token by their order. The

@@ -58,6 +58,26 @@ func (e *Edge) redirect(c *Conn, id uint64, why refusal) {
 	}
 }
 
+// noteUnknown records that the answer for token is left out. Wire 3 leaves none out, since its errors name their request.
+func (c *Conn) noteUnknown(token uint64) {
+	if c.codec.ErrorsNameRequest() {
+		return
+	}
+	if c.unknownTokens == nil {
+		c.unknownTokens = map[uint64]bool{}
+	}
+	c.unknownTokens[token] = true
+}
+
+// followsUnknown reports whether the client would take a for an answer that was left out.
+func (c *Conn) followsUnknown(a *exchange.Answer) bool {
+	switch a.Result {
+	case lock.Released, lock.Kept, lock.NotHeld, lock.Mismatch:
+		return c.unknownTokens[a.Token]
+	}
+	return false
+}
+
 // settled reports whether c is owed no more decisions: it has no request in flight, and the
 // node is not in the middle of a change of leader. Its client then loses nothing by dropping
 // it.
@@ -84,7 +104,7 @@ func (e *Edge) sendDeferred() {
 		if e.sendRedirect(c, 0, c.deferred) == exchange.Moved {
 			e.dismiss(c)
 		}
-		c.deferred = notRefused
+		c.deferred, c.unknownTokens = notRefused, nil
 		c.probes = 0 // nothing is in flight, and the failure of a request does not say whether it was a probe
 		return true
 	})

@@ -47,6 +47,16 @@ func (c *Conn) mayUseKeys(r *Request) bool {
 	return true
 }
 
+// mustAnswerInTurn reports whether a denial of r could pass the answer to an earlier request with its token,
+// which was admitted while c still had the right. The client would then take one for the other.
+func (c *Conn) mustAnswerInTurn(r *Request) bool {
+	switch r.Op {
+	case Release, ReleaseLater, Keep, Renew:
+		return c.inflight > 0
+	}
+	return false
+}
+
 // deny answers a request for a key that the client may not use. Only X, I and the job requests have an
 // answer for that. The others get answers that every client knows and that reveal nothing about the key.
 func (e *Edge) deny(c *Conn, r *Request) {

@@ -126,7 +126,9 @@ func (a *alwaysDeposed) decided(h *host, answer exchange.Answer) {
 		return
 	}
 	sim := h.sim
-	o.expect(h)
+	if s := h.conns[answer.Conn]; s.matched.admit(s, &o.Outcome) {
+		o.expect(h)
+	}
 	sim.checks.log.answering(sim, h, o.slot)
 	if sim.checks.log.slot(o.slot).chosen.Kind == consensus.KindCommands { // other entries carry no requests
 		sim.checks.clock.answered(o.slot)
@@ -155,6 +157,7 @@ func (a *alwaysDeposed) unknown(h *host, answer exchange.Answer, givingUp bool) 
 	sim.checks.handedOver.leftOpen(s)
 	if o, found := a.take(answer.Conn, answer.ID); found && o.term.giveUpAt != 0 && o.stale(h) {
 		sim.checks.stats.StaleAnswers++
+		s.matched.suppress(s, &o.Outcome)
 		return
 	}
 	if s.sentInspect(answer.ID) {

@@ -96,6 +96,7 @@ func (a *alwaysReplay) replied(s *session, frames []byte) {
 			s.traceReply(f)
 		}
 		h.sim.checks.notified.replied(s, &f)
+		s.matched.replied(s, &f)
 		if s.isOutcome(&f) {
 			a.claim(s, &f)
 		} else if f.Inspected() || f.Op == proto.ReplyTime {

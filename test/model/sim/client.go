@@ -205,6 +205,7 @@ func (c *client) send(o *op) {
 	c.sim.history = append(c.sim.history, o)
 	c.sim.requests++
 	o.number, o.session, s.sent = c.sim.requests, s, append(s.sent, o)
+	s.matched.sent(s, o)
 	c.trace("send", "%v to %v", o, s.host)
 	s.send(s.frame(o))
 }

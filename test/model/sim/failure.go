@@ -36,6 +36,7 @@ const (
 	checkInspects      Check = "inspects"
 	checkDeposed       Check = "deposed-leader"
 	checkNoEffect      Check = "no-effect"
+	checkMatched       Check = "matched-answers"
 	checkTokens        Check = "tokens"
 	checkUndelivered   Check = "undelivered-grants"
 	checkQuotas        Check = "quotas"
@@ -72,7 +73,7 @@ var Checks = append([]Check{
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkAway, checkDeadGrants, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
-	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
+	checkMatched, checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }, loadChecks...)
 
 var loadChecks = []Check{

@@ -28,6 +28,7 @@ var features = []feature{
 	{"stamps", 0.5, drawStamps}, // of the runs with pools and holder IDs
 	{"absences", 0.3, drawAbsences},
 	{"switch at once", 0.4, drawSwitchAtOnce}, // of the runs with an upgrade
+	{"overlapping renewals", 0.1, drawOverlappingRenewals},
 }
 
 // drawFeatures adds the features that the seed has to p.

@@ -20,6 +20,7 @@ var hasFeature = map[string]func(*Params) bool{
 	"stamps":                 func(p *Params) bool { return p.Jobs.Stamped > 0 },
 	"switch at once":         func(p *Params) bool { return p.SwitchAtOnce },
 	"absences":               func(p *Params) bool { return p.Absences.Killed > 0 },
+	"overlapping renewals":   func(p *Params) bool { return p.RenewBeforeRelease > 0 },
 }
 
 // drawnSeeds is how many seeds these tests draw, from 1 on. A hundred would lack some pair by chance.

@@ -42,6 +42,8 @@ type Params struct {
 	InspectEvery Time
 	// RenewalGap is that of node.Config. Unless it is 0, holders send routine renewals.
 	RenewalGap Time
+	// RenewBeforeRelease is the probability that a holder sends a renewal before its release, and does not await the answer.
+	RenewBeforeRelease float64
 	// WaiterDelay is that of node.Config.
 	WaiterDelay Time
 	// CommitNoticesMax is that of consensus.Config.

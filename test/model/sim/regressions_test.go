@@ -25,6 +25,7 @@ var regressions = []struct {
 	{"promoted-by-fallback", checkChanges, 1, joinerHasAWrongName},
 	{"new-address-trusted", checkQuorum, 1, typoWhileAMemberIsLost},
 	{"recovery-grants-at-once", checkLimits, 10, majorityIsLostUnderHolders},
+	{"answer-behind-unknown", checkMatched, 8, leaderIsDeafToRenewalsAndReleases},
 }
 
 func TestRegressionScenariosPass(t *testing.T) {
@@ -152,6 +153,30 @@ func majorityIsLostUnderHolders(seed uint64) *Failure {
 	p.Settings = []lock.Settings{{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16}}
 	p.Client.StartAt, p.Client.LeaseMax, p.Client.WaitMax, p.Client.Forget, p.Client.BackOff = 0, 5, 1, 1, second/10
 	sim.at(5*second, func() { sim.newProcedure(seed).recoverOn(sim.follower()) })
+	return sim.run()
+}
+
+// A leader hears nothing for a little over a second, while its entries reach the others. It then finds
+// the outcomes of the first renewals too old, and those of the releases behind them still fresh.
+func leaderIsDeafToRenewalsAndReleases(seed uint64) *Failure {
+	sim := quietCluster(seed, 20*second)
+	p := &sim.params
+	sim.reduction.Clients, p.SyncTime = nil, millisecond
+	p.MaxInflight = []int{1 << 16}
+	sim.at(15*second, func() {
+		leader := sim.leader()
+		sim.after(lateAnswerMax+10*millisecond, sim.network.cut(func(_, to *host) bool { return to == leader }))
+		for _, c := range sim.clients {
+			if s := c.session; s.up && !s.wire3 && s.host == leader {
+				c.send(&op{Op: history.Op{Kind: history.Keep, Key: "lost", Token: 7, Lease: 1}})
+				sim.after(250*millisecond, func() {
+					if s.up {
+						c.send(&op{Op: history.Op{Kind: history.Release, Key: "lost", Token: 7}})
+					}
+				})
+			}
+		}
+	})
 	return sim.run()
 }
 

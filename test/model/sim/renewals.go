@@ -31,3 +31,18 @@ func (t *task) renewsRoutinely() bool {
 	})
 	return true
 }
+
+// drawOverlappingRenewals lets holders renew in the background, as real clients do. So a leader
+// that stalls has several requests with one token, of different ages.
+func drawOverlappingRenewals(r rng, p *Params) { p.RenewBeforeRelease = 0.3 + 0.4*r.Float64() }
+
+// renewsBeforeRelease sends a renewal whose answer nobody awaits and plans the release, or reports false.
+func (t *task) renewsBeforeRelease() bool {
+	c := t.c
+	if c.wire3 || !c.session.up || c.sim.closing || !c.sim.clientRand.chance(c.sim.params.RenewBeforeRelease) {
+		return false
+	}
+	c.send(t.newRenewal())
+	t.plan(c.sim.clientRand.around(200*millisecond), t.release)
+	return true
+}

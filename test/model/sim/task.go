@@ -181,6 +181,7 @@ func (t *task) drop() {
 func (t *task) release() {
 	keys, r, p := t.grant.keys, t.c.sim.wire3Rand, &t.c.sim.params.Client
 	switch {
+	case t.renewsBeforeRelease():
 	case t.choosesReleaseLater():
 		t.releaseLater()
 	case t.c.wire3 && r.chance(p.OddKeys):
@@ -277,14 +278,16 @@ func (t *task) giveUp(token uint64) {
 	t.try(o, func() { t.giveUp(token) })
 }
 
-func (t *task) keep() {
+func (t *task) keep() { t.try(t.newRenewal(), t.keep) }
+
+func (t *task) newRenewal() *op {
 	o := &op{Op: history.Op{Kind: history.Keep, Key: t.grant.keys[0], Token: t.grant.token}}
 	if t.c.sendsQ() {
 		o.LeaseMillis = t.c.drawLeaseMillis()
 	} else {
 		o.Lease = uint16(t.c.sim.clientRand.between(1, t.c.sim.params.Client.LeaseMax))
 	}
-	t.try(o, t.keep)
+	return o
 }
 
 // try sends a request about the held key, now or when there is a connection,

@@ -109,6 +109,64 @@ func TestASecretIsRotated(t *testing.T) {
 	s.stop()
 }
 
+// A server that has no secret left must not behave like one that needs none.
+func TestRejectedFilesWithoutTheirSecretsRefuseEverybody(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "secret")
+	write(t, file, "leaked\n")
+	s := serve(t, "--memory", "--auth-token-file", file, "--admin-token-file", file)
+	open := require.Value(rawclient.Dial(s.Addr, "leaked"))
+	defer open.Close()
+	must(t)(open.Ask(release(1, "probe")))
+
+	write(t, file, "# leaked\n")
+	s.until("both are revoked", func() bool { return strings.Count(s.Log.String(), "refusing everybody") == 2 })
+	s.awaitLog("closing the connections of a removed secret")
+	for _, secret := range []string{"leaked", ""} {
+		if acceptsSecret(t, s.Addr, secret) {
+			t.Errorf("the lock port accepts %q", secret)
+		}
+		for _, path := range []string{"/acquire?key=k", "/locks/release?key=k"} {
+			r := require.Value(http.NewRequest("POST", "http://"+s.HTTP+path, nil))
+			r.Header.Set("Ticketd-Admin", "1")
+			if secret != "" {
+				r.Header.Set("Authorization", "Bearer "+secret)
+			}
+			answer := require.Value(http.DefaultClient.Do(r))
+			if answer.Body.Close(); answer.StatusCode != http.StatusUnauthorized {
+				t.Errorf("%s with %q: %s", path, secret, answer.Status)
+			}
+		}
+	}
+
+	write(t, file, "new\n")
+	s.awaitLog("--auth-token-file: reloaded")
+	if !acceptsSecret(t, s.Addr, "new") {
+		t.Error("the repaired file is not used")
+	}
+}
+
+// Members that have no cluster secret left must not admit each other, as those without one do.
+func TestMembersWithoutTheirClusterSecretRefuseEachOther(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "secret")
+	write(t, file, "leaked\n")
+	c := newTrio(t)
+	for n := 1; n <= 3; n++ {
+		c.must(c.Start(n, "--cluster-secret-file", file))
+	}
+	c.whole()
+	write(t, file, "# leaked\n")
+	for n := 1; n <= 3; n++ {
+		c.wait("it refuses the others", func() bool {
+			_, since, _ := strings.Cut(c.Log(n), "refusing everybody")
+			return strings.Contains(since, "wrong cluster secret") && !c.ready(n)
+		})
+	}
+	write(t, file, "new\n")
+	c.whole()
+}
+
 // A wrong secret is delayed, counted and logged.
 func TestAWrongSecretIsDelayedAndCounted(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secrets")

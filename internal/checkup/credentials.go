@@ -98,7 +98,7 @@ func TrustedCAs(now time.Time, trusted []*x509.Certificate, views []*api.Status)
 func outdatedFiles(s *api.Status) (found []api.Finding) {
 	for _, flag := range s.Vitals.Outdated {
 		found = append(found, finding(FileOutdated, api.Warning, []int{s.Node},
-			fmt.Sprintf("%s could not reload a file (%s), and still uses what it had before", name(s), nameFile(s, flag)),
+			fmt.Sprintf("%s could not reload a file (%s), and accepts nothing new from it", name(s), nameFile(s, flag)),
 			`It would not start with that file. Look for "reload failed" in its log, and repair the file`))
 	}
 	return found

@@ -16,7 +16,7 @@ type file struct {
 	private bool
 }
 
-// read returns the file's contents, or an error with advice.
+// read returns the file's contents, or nil if it cannot be read. If they must not be used, it also returns an error with advice.
 func (f file) read() ([]byte, error) {
 	// Opening a pipe must not block.
 	h, err := os.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
@@ -38,22 +38,22 @@ func (f file) read() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if mode := info.Mode().Perm(); f.private && mode&forbiddenMode != 0 {
+		return text, fmt.Errorf("%s has mode %04o, so others can read or change it: chmod 600 %s (640 lets its group read it)",
+			f.path, mode, f.path)
+	}
 	if len(text) == 0 {
-		return nil, fmt.Errorf("%s is empty: fill it in or omit the flag", f.path)
+		return text, fmt.Errorf("%s is empty: fill it in or omit the flag", f.path)
 	}
 	return text, checkEncoding(f.path, text)
 }
 
 func (f file) check(info fs.FileInfo) error {
-	mode := info.Mode()
 	switch {
-	case !mode.IsRegular():
+	case !info.Mode().IsRegular():
 		return fmt.Errorf("%s is not a regular file, so it could not be reloaded", f.path)
 	case info.Size() >= fileMaxBytes:
 		return fmt.Errorf("%s is too large (%d bytes)", f.path, info.Size())
-	case f.private && mode.Perm()&forbiddenMode != 0:
-		return fmt.Errorf("%s has mode %04o, so others can read or change it: chmod 600 %s (640 lets its group read it)",
-			f.path, mode.Perm(), f.path)
 	}
 	return nil
 }

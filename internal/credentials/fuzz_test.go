@@ -16,7 +16,7 @@ import (
 // FuzzSecretFile: a server accepts whatever a client sends that has the same file, also if an
 // editor has given the client's copy Windows line ends. An empty secret is never accepted.
 func FuzzSecretFile(f *testing.F) {
-	for _, text := range []string{"s3cret\n", "\ufeffnew\r\nold\r\n", "\"quoted\" \r\n", "a\n# b\n'#c'", "# a\nb", " \n", "\"\"", "a\x00b\x00"} {
+	for _, text := range []string{"s3cret\n", "\ufeffnew\r\nold\r\n", "\"quoted\" \r\n", "a\n# b\n'#c'", "# a\nb", " \n", "\"\"", "a\x00b\x00", `"'a'"`} {
 		f.Add([]byte(text))
 	}
 	path := filepath.Join(f.TempDir(), "secret")
@@ -35,6 +35,9 @@ func FuzzSecretFile(f *testing.F) {
 		if len(accepted) == 0 || slices.ContainsFunc(accepted, func(s []byte) bool { return len(s) == 0 }) {
 			t.Fatalf("%q makes a server accept %q", text, accepted)
 		}
+		if left := remainderOfSecrets(accepted, text); left.revoked > 0 {
+			t.Errorf("if %q is rejected for its mode, it leaves only %q of %q", text, left.value, accepted)
+		}
 		for _, theirs := range [][]byte{text, bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))} {
 			write(theirs)
 			if sent, err := ClientSecret(path); err != nil || !bytes.Equal(sent, accepted[0]) {
@@ -47,7 +50,8 @@ func FuzzSecretFile(f *testing.F) {
 // FuzzRights: each spelling of a secret that the handshake accepts has a name, and that name has
 // the prefixes that a plain TOML decoder finds under it.
 func FuzzRights(f *testing.F) {
-	for _, text := range []string{teams, "\ufeff['a.b']\r\nsecrets=['#x']\r\nwrite=['']", "a={secrets=['x'],read=[{}]}", "[a@b]\nsecrets=['x']"} {
+	for _, text := range []string{teams, "\ufeff['a.b']\r\nsecrets=['#x']\r\nwrite=['']", "a={secrets=['x'],read=[{}]}", "[a@b]\nsecrets=['x']",
+		"[a]\nsecrets=['''x'#y''', \"\"\"\n\\x41\\u00e9\\\n  b\"\"\"]"} {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
@@ -58,6 +62,9 @@ func FuzzRights(f *testing.F) {
 		var tables map[string]map[string]any
 		if err := toml.Unmarshal(trimMark(text), &tables); err != nil {
 			t.Fatalf("%q is accepted, but is not made of TOML tables: %v", text, err)
+		}
+		if left := remainderOfRights(rights, text, tomltext.Decode); left.revoked > 0 {
+			t.Errorf("if %q is rejected for its mode, it leaves only %q of %q", text, left.value.secrets, rights.secrets)
 		}
 		for _, spelling := range rights.secrets {
 			id := rights.identities[hashSecret(spelling)]

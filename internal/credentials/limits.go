@@ -21,6 +21,11 @@ const (
 	// that a half-written file is not loaded.
 	pollInterval = time.Second
 
+	// A rejected file revokes the secrets that it lacks once so many polls have found it unchanged. One that looks half written
+	// gets longer, since "COMMAND >FILE" leaves the file empty for as long as the command takes to fetch the secrets.
+	revokePolls     = 3
+	unfinishedPolls = 30
+
 	// expiryWarning is how long before a server's certificate expires the warnings start. That for a
 	// CA is longer, because a new CA must first reach every client.
 	expiryWarning   = 14 * 24 * time.Hour

@@ -16,6 +16,8 @@ type Reloadable[T any] struct {
 	flags []string // that the files come from
 	files []file
 	parse parser[T]
+	// remainderOf says what is left of a value when its first file has been rejected. It is nil for certificates.
+	remainderOf func(loaded T, text []byte) remainder[T]
 
 	value atomic.Pointer[T]
 	loads atomic.Uint64
@@ -23,10 +25,13 @@ type Reloadable[T any] struct {
 
 	// reloading lets one Watcher reload at a time. A machine that joins a cluster starts a new
 	// Watcher without waiting for the old one, which may be reading from a disk that hangs.
-	reloading sync.Mutex
-	active    state // the source of the value
-	last      state // at the last poll
-	rejected  state // the last invalid contents
+	reloading      sync.Mutex
+	loaded         T     // from the last valid files
+	hasRevoked     bool  // value lacks some secrets of loaded; see revoke.go
+	active         state // the source of loaded
+	last           state // at the last poll
+	unchangedPolls int   // that have found last since it was new
+	rejected       state // the last invalid contents
 
 	// The warnings have a mutex of their own, so that such a disk does not delay the server's start.
 	warningsMu sync.Mutex
@@ -39,12 +44,17 @@ type parser[T any] func(texts [][]byte, warn func(string)) (T, error)
 // state identifies the files' contents.
 type state struct {
 	sum     [sha256.Size]byte
-	problem string // they could not be read
+	problem string // with the first that cannot be read, or must not be used
 }
 
-// newReloadable loads the initial value.
+// newReloadable loads the initial value of files that have no secrets to revoke.
 func newReloadable[T any](flags []string, files []file, parse parser[T]) (*Reloadable[T], error) {
-	r := &Reloadable[T]{flags: flags, files: files, parse: parse}
+	return newRevocable(flags, files, nil, parse)
+}
+
+// newRevocable loads the initial value.
+func newRevocable[T any](flags []string, files []file, remainderOf func(T, []byte) remainder[T], parse parser[T]) (*Reloadable[T], error) {
+	r := &Reloadable[T]{flags: flags, files: files, parse: parse, remainderOf: remainderOf}
 	texts, found, err := r.read()
 	if err == nil {
 		err = r.use(texts, found)
@@ -71,24 +81,30 @@ func (r *Reloadable[T]) loadCount() uint64 {
 	return r.loads.Load()
 }
 
-// Stale reports whether the files are invalid, so that an older value is still in use.
+// Stale reports whether the files are invalid, so that an older value, or a part of it, is still in use.
 func (r *Reloadable[T]) Stale() bool { return r.stale.Load() }
 
 func (r *Reloadable[T]) name() string { return strings.Join(r.flags, ", ") }
 
+// read returns a text for each file even if it fails. That is nil if the file cannot be read.
 func (r *Reloadable[T]) read() (texts [][]byte, found state, err error) {
 	h := sha256.New()
 	for _, f := range r.files {
-		text, err := f.read()
-		if err != nil {
-			return nil, state{problem: err.Error()}, err
+		text, problem := f.read()
+		if err == nil && problem != nil {
+			found.problem, err = problem.Error(), problem
 		}
 		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(text))))
 		h.Write(text)
 		texts = append(texts, text)
 	}
 	h.Sum(found.sum[:0])
-	return texts, found, nil
+	return texts, found, err
+}
+
+func (r *Reloadable[T]) publish(v T) {
+	r.value.Store(&v)
+	r.loads.Add(1)
 }
 
 func (r *Reloadable[T]) use(texts [][]byte, found state) error {
@@ -97,8 +113,8 @@ func (r *Reloadable[T]) use(texts [][]byte, found state) error {
 	if err != nil {
 		return err
 	}
-	r.value.Store(&v)
-	r.loads.Add(1)
+	r.publish(v)
+	r.loaded, r.hasRevoked = v, false
 	r.warningsMu.Lock()
 	r.warnings = warnings
 	r.warningsMu.Unlock()
@@ -113,16 +129,22 @@ func (r *Reloadable[T]) reload(forced bool, log *slog.Logger) bool {
 	defer r.reloading.Unlock()
 	texts, found, err := r.read()
 	settled := found == r.last
-	r.last = found
+	if !settled {
+		r.last, r.unchangedPolls = found, 0
+	} else if !forced {
+		r.unchangedPolls++
+	}
 	switch {
-	case found == r.active:
+	case found == r.active && !r.hasRevoked:
 		if r.stale.CompareAndSwap(true, false) {
 			log.Info(r.name() + ": files match the active credentials again")
 		}
 		r.rejected = state{}
 		return false
-	case !forced && (!settled || found == r.rejected):
+	case !forced && !settled:
 		return false
+	case !forced && found == r.rejected:
+		return r.revoke(texts[0], log)
 	}
 	if err == nil {
 		err = r.use(texts, found)
@@ -130,7 +152,11 @@ func (r *Reloadable[T]) reload(forced bool, log *slog.Logger) bool {
 	if err != nil {
 		r.rejected = found
 		r.stale.Store(true)
-		log.Error(r.name()+": reload failed; keeping the previous credentials", "error", err)
+		kept := "the previous credentials"
+		if r.remainderOf != nil && texts[0] != nil {
+			kept = "those previous secrets that the file still has"
+		}
+		log.Error(r.name()+": reload failed; keeping "+kept, "error", err)
 		return false
 	}
 	r.stale.Store(false)

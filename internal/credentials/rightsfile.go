@@ -26,7 +26,8 @@ func LoadRights(flag, path string, decode TOMLDecoder, mustList ...string) (*Rel
 	for _, other := range mustList {
 		files = append(files, file{other, true})
 	}
-	return newReloadable([]string{flag}, files, func(texts [][]byte, _ func(string)) (*Rights, error) {
+	remainderOf := func(loaded *Rights, text []byte) remainder[*Rights] { return remainderOfRights(loaded, text, decode) }
+	return newRevocable([]string{flag}, files, remainderOf, func(texts [][]byte, _ func(string)) (*Rights, error) {
 		rights, err := parseRights(texts[0], decode)
 		for i := 1; i < len(files) && err == nil; i++ {
 			err = rights.checkListed(files[i].path, texts[i])

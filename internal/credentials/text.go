@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/binary"
 	"encoding/pem"
 	"fmt"
+	"unicode/utf16"
 )
 
 // byteOrderMark starts a UTF-8 file saved by Notepad.
@@ -15,10 +17,34 @@ func trimMark(text []byte) []byte { return bytes.TrimPrefix(text, []byte(byteOrd
 
 // checkEncoding rejects what Notepad calls "Unicode", and PowerShell's ">" writes.
 func checkEncoding(path string, text []byte) error {
-	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
+	if utf16Order(text) != nil {
 		return fmt.Errorf("%s is encoded as UTF-16: save it as UTF-8", path)
 	}
 	return nil
+}
+
+// utf16Order returns nil unless text begins with the byte order mark of UTF-16.
+func utf16Order(text []byte) binary.ByteOrder {
+	switch {
+	case bytes.HasPrefix(text, []byte("\xff\xfe")):
+		return binary.LittleEndian
+	case bytes.HasPrefix(text, []byte("\xfe\xff")):
+		return binary.BigEndian
+	}
+	return nil
+}
+
+// asUTF8 converts text if it is in UTF-16.
+func asUTF8(text []byte) []byte {
+	order := utf16Order(text)
+	if order == nil {
+		return text
+	}
+	units := make([]uint16, len(text)/2)
+	for i := range units {
+		units[i] = order.Uint16(text[2*i:])
+	}
+	return []byte(string(utf16.Decode(units)))
 }
 
 // ParseCertificates returns the certificates in text, the PEM file at path. It fails unless there is one, and all can be read.

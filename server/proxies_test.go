@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,6 +16,7 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/proxied"
+	"ticketing/test/kit/require"
 )
 
 // send writes before, which may be a PROXY header, and then a request with the given header lines.
@@ -48,7 +51,7 @@ func (s *testServer) send(overTLS bool, before, request string, headers ...strin
 func behind(t *testing.T, proxy string) *testServer {
 	cfg := inMemory()
 	cfg.Addresses.HTTPS, cfg.Credentials.TLS = "127.0.0.1:0", testCertificate(t)
-	cfg.HTTPHosts = []string{"locks.example"}
+	cfg.HTTPHosts, cfg.Insecure = []string{"locks.example"}, true
 	var err error
 	if cfg.TrustedProxies, err = proxied.ParseTrusted([]string{proxy}); err != nil {
 		t.Fatal(err)
@@ -114,6 +117,49 @@ func TestWhoALockCallIsFrom(t *testing.T) {
 	}
 	if code, _ := other.send(true, header, "POST /acquire?key=forged"); code != 0 {
 		t.Errorf("an untrusted PROXY header: %d", code)
+	}
+}
+
+// A proxy on the server's machine calls from loopback, on which a server without secrets relies.
+func TestAServerWithoutSecretsRefusesWhatAProxyHasForwarded(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(file, []byte("word\n"), 0o600))
+	secrets := require.Value(credentials.Secrets("--secret", file))
+	for name, tc := range map[string]struct {
+		change                         func(*Config)
+		refusesCalls, refusesOperators bool
+	}{
+		"no secret":       {func(*Config) {}, true, true},
+		"an admin secret": {func(c *Config) { c.Credentials.AdminSecrets = secrets }, true, false},
+		"a client secret": {func(c *Config) { c.Credentials.Clients = &credentials.Clients{Unnamed: secrets} }, false, false},
+		"--insecure":      {func(c *Config) { c.Insecure = true }, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := inMemory()
+			cfg.Addresses.HTTPS, cfg.Credentials.TLS = "127.0.0.1:0", testCertificate(t)
+			tc.change(&cfg)
+			s := start(t, cfg)
+			for _, header := range []string{"Accept: */*", "X-Forwarded-For: 192.0.2.7", "X-Forwarded-For:", "forwarded: for=192.0.2.7", "X-Real-IP: 192.0.2.7"} {
+				check := func(overTLS bool, request string, refuses bool) {
+					code, body := s.send(overTLS, "", request, header, "Authorization: Bearer word")
+					isRefused := code == http.StatusForbidden && strings.Contains(body, "through a proxy")
+					isServed := code == http.StatusOK || code == http.StatusNotFound || code == http.StatusConflict
+					if want := refuses && header != "Accept: */*"; isRefused != want || isServed == want {
+						t.Errorf("%s with %q, TLS %t: %d, %s", request, header, overTLS, code, body)
+					}
+				}
+				for _, call := range []string{"acquire?key=k&wait=0s", "renew?key=k&token=7", "release?key=k&token=7"} {
+					check(false, "POST /"+call, tc.refusesCalls)
+					check(true, "POST /"+call, tc.refusesCalls)
+				}
+				for _, request := range []string{"POST /locks/release?key=k", "GET /locks", "GET /status", "GET /metrics", "GET /goroutines"} {
+					check(false, request, tc.refusesOperators)
+				}
+				for _, path := range []string{"/healthz", "/readyz", "/leaderz", "/"} {
+					check(false, "GET "+path, false)
+				}
+			}
+		})
 	}
 }
 

@@ -47,7 +47,7 @@ func newWeb(c *Config, b *backend.Backend, set *metrics.Set, queue *handshakes.Q
 	return &web{cfg: c, backend: b, metrics: set, handshakes: queue, gateway: gateway.New(gateway.Config{
 		Node: b, LeaderTimeout: max(leaderTimeoutMin, leaderTimeoutElections*c.ElectionTimeout),
 		Clients: c.Credentials.Clients, Hosts: append(c.httpHosts(), c.Addresses.HTTPS), MaxWaiting: int(c.MaxHTTPWaiters),
-		AllowPlainHTTP: c.AllowPlainHTTP, Log: c.Log.Logger, Metrics: set,
+		AllowPlainHTTP: c.AllowPlainHTTP, Insecure: c.Insecure, Log: c.Log.Logger, Metrics: set,
 	})}
 }
 
@@ -64,7 +64,7 @@ func (w *web) listen() error {
 		mux.HandleFunc("GET /openapi.json", gateway.ServeOpenAPI)
 		mux.Handle("/", admin.Handler(admin.Config{
 			Source: w.source(), Secrets: c.Credentials.AdminSecrets.Get, Refused: logWrongAdminSecret(w.metrics, log),
-			Clients: c.Credentials.Clients, Hosts: c.httpHosts(), Profiling: c.Pprof,
+			Clients: c.Credentials.Clients, Hosts: c.httpHosts(), Insecure: c.Insecure, Profiling: c.Pprof,
 			MaxWatchers: c.MaxWatchers, Spare: w.backend,
 			Flags: c.Flags, Essences: c.Credentials.essences,
 		}))

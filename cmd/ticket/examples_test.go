@@ -44,7 +44,8 @@ func shell(t *testing.T, s *cluster.Server, http, line string) *exec.Cmd {
 
 // changes is an HTTP proxy that fakes the changes that a standalone server does not support.
 func changes(t *testing.T, s *cluster.Server, asMember bool) (addr string) {
-	behind := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.HTTP})
+	// Unlike a Director, Rewrite adds no X-Forwarded-For, which a server without secrets refuses.
+	behind := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: "http", Host: s.HTTP}) }}
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/status" && asMember:

@@ -43,7 +43,7 @@ type serveFlags struct {
 	RightsFile     string `group:"security" type:"path" placeholder:"FILE" help:"TOML file of named client secrets, the key prefixes that each may read or write, and its quotas. With it, every port requires a secret, on loopback too (default: none)."`
 	TLSCert        string `group:"security" type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
 	TLSKey         string `group:"security" type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
-	Insecure       bool   `group:"security" help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
+	Insecure       bool   `group:"security" help:"Allow non-loopback addresses and reverse proxies without secrets: anyone who can reach the port can acquire and release any lock."`
 	AllowPlainHTTP bool   `group:"security" name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
 
 	DataDir       string         `group:"store" default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`

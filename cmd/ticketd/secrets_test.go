@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -275,6 +278,19 @@ func TestInsecureLogsAWarning(t *testing.T) {
 		t.Errorf("not logged: %s", log)
 	}
 	s.stop()
+}
+
+func TestOnlyInsecureLetsAProxyReachAServerWithoutSecrets(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]int{"--insecure=false": http.StatusForbidden, "--insecure": http.StatusOK} {
+		s := serve(t, "--memory", flag)
+		proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.HTTP}))
+		defer proxy.Close()
+		answer := require.Value(http.Post(proxy.URL+"/acquire?key=k", "", nil))
+		if answer.Body.Close(); answer.StatusCode != want {
+			t.Errorf("with %s: %s", flag, answer.Status)
+		}
+	}
 }
 
 func TestStartupWarningsNameWhatIsUnprotected(t *testing.T) {

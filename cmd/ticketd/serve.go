@@ -84,7 +84,7 @@ func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.MaxLease, cfg.TLSOnly = f.MaxLease, f.SecretsDir != ""
 	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
 	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
-	cfg.AllowPlainHTTP = f.AllowPlainHTTP
+	cfg.AllowPlainHTTP, cfg.Insecure = f.AllowPlainHTTP, f.Insecure
 	cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey = f.MaxKeys, f.MaxWaiters, f.MaxWaitersPerKey
 	cfg.MaxHTTPWaiters, cfg.MaxInflight, cfg.MaxConns = f.MaxHTTPWaiters, f.MaxInflight, f.MaxConns
 	cfg.MaxWatchers = int(f.MaxWatchers)

@@ -205,7 +205,8 @@ func (s *Servers) stopLeader() error {
 // config returns what all servers have in common.
 func config() server.Config {
 	cfg := server.DefaultConfig()
-	cfg.IOLoops = 1 // parallel tests may run many servers, each with little to do
+	cfg.IOLoops = 1     // parallel tests may run many servers, each with little to do
+	cfg.Insecure = true // a test may put a reverse proxy in front, to cause faults
 	return cfg
 }
 

@@ -12,20 +12,24 @@ import (
 
 // authMiddleware requires an admin secret or, with a rights file, a client secret. If there
 // are neither, it requires a known Host instead, which defeats DNS rebinding. A change then still needs the client
-// secret, if there is one, or anybody on the machine could end the locks that it protects.
+// secret, if there is one, or anybody on the machine could end the locks that it protects. A server without
+// any secret also refuses what a proxy has forwarded.
 type authMiddleware struct {
 	secrets func() [][]byte
 	clients *credentials.Clients // nil without a rights file
 	// unnamed stands in for the admin secrets if there are none. It is nil without client secrets.
-	unnamed *credentials.Reloadable[[][]byte]
-	refused func(*http.Request)
-	hosts   []string
+	unnamed  *credentials.Reloadable[[][]byte]
+	refused  func(*http.Request)
+	hosts    []string
+	insecure bool
 	// delayed is a semaphore for refusals that are being delayed to slow down guessing.
 	delayed chan struct{}
 }
 
 func newAuthMiddleware(cfg *Config) *authMiddleware {
-	a := &authMiddleware{secrets: cfg.Secrets, refused: cfg.Refused, hosts: cfg.Hosts, delayed: make(chan struct{}, delayedRefusalsMax)}
+	a := &authMiddleware{
+		secrets: cfg.Secrets, refused: cfg.Refused, hosts: cfg.Hosts, insecure: cfg.Insecure, delayed: make(chan struct{}, delayedRefusalsMax),
+	}
 	if cfg.Clients != nil && cfg.Clients.Rights != nil {
 		a.clients = cfg.Clients
 	}
@@ -50,7 +54,7 @@ func (a *authMiddleware) operatorSecrets(r *http.Request) (secrets [][]byte, ofC
 func (a *authMiddleware) authenticate(r *http.Request) (who caller, ok bool) {
 	secrets, _ := a.operatorSecrets(r)
 	if a.clients == nil && len(secrets) == 0 {
-		return caller{}, isOwnHost(r.Host, a.hosts)
+		return caller{}, a.objection(r) == ""
 	}
 	secret, sent := bearer(r)
 	ok = sent && credentials.IsOneOf([]byte(secret), secrets)
@@ -58,6 +62,17 @@ func (a *authMiddleware) authenticate(r *http.Request) (who caller, ok bool) {
 		who.session, ok = a.clients.Authenticate([]byte(secret), r.RemoteAddr)
 	}
 	return who, ok
+}
+
+// objection returns why a request that needs no secret is refused, or "".
+func (a *authMiddleware) objection(r *http.Request) string {
+	if why := ProxyReason(r); why != "" && a.unnamed == nil && !a.insecure {
+		return why
+	}
+	if !isOwnHost(r.Host, a.hosts) {
+		return unknownHost(r.Host)
+	}
+	return ""
 }
 
 func (a *authMiddleware) wrap(next http.Handler) http.Handler {
@@ -73,7 +88,7 @@ func (a *authMiddleware) wrap(next http.Handler) http.Handler {
 func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
 	secrets, ofClients := a.operatorSecrets(r)
 	if a.clients == nil && len(secrets) == 0 {
-		http.Error(w, unknownHost(r.Host), http.StatusForbidden)
+		http.Error(w, a.objection(r), http.StatusForbidden)
 		return
 	}
 	if _, ok := bearer(r); ok {

@@ -33,6 +33,8 @@ type Config struct {
 	// Hosts are the server's names, with or without a port. Changes must use one or an
 	// IP address; where no secret is required, so must reads.
 	Hosts []string
+	// Insecure admits requests through a proxy even if there is no secret of any kind.
+	Insecure bool
 	// Flags are those of "ticketd serve", for /settings.
 	Flags map[string]string
 	// Essences returns the credentials.Essence of each file that has secrets, by flag.

@@ -30,6 +30,18 @@ func RouteOf(r *http.Request) Route {
 	return Route{HTTPS: r.TLS != nil, Private: r.TLS != nil || isLoopback(peer)}
 }
 
+// ProxyReason returns why a server without secrets must refuse r, or "". Such a server relies on loopback, but a
+// proxy on its machine calls from there for anybody. The addresses in the header are no help, since nobody vouches for them.
+func ProxyReason(r *http.Request) string {
+	for _, header := range []string{"Forwarded", "X-Forwarded-For", "X-Real-IP"} {
+		if len(r.Header.Values(header)) > 0 {
+			return "this request has come through a proxy (" + header + "), and without secrets the server is only for its own machine: " +
+				`set --auth-token-file, or pass --insecure (upgrade step "Give a server behind a reverse proxy a secret" in CHANGELOG.md)`
+		}
+	}
+	return ""
+}
+
 func isLoopback(a netip.AddrPort) bool { return a.Addr().IsLoopback() }
 
 // BehindProxies gives next the requests of trusted proxies with the client's address in RemoteAddr,

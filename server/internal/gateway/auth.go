@@ -16,6 +16,9 @@ func (c *call) authenticate() error {
 		return forbidden.errorf("plain HTTP serves this call only on loopback: use the address of --listen-https, " +
 			"or start the server with --allow-plain-http if secrets may cross this network in clear")
 	}
+	if why := admin.ProxyReason(c.r); why != "" && !cfg.Clients.Required() && !cfg.Insecure {
+		return forbidden.errorf("%s", why)
+	}
 	if why := admin.CrossSiteReason(c.r, cfg.Hosts); why != "" && !cfg.Clients.Required() {
 		return forbidden.errorf("%s", why)
 	}

@@ -19,18 +19,25 @@ import (
 	"ticketing/test/kit/require"
 )
 
-func dashboardQueries(t *testing.T) (queries []string) {
+type panelQuery struct{ Expr, Interval string }
+
+func dashboardTargets(t *testing.T) (targets []panelQuery) {
 	var dashboard struct {
-		Panels []struct{ Targets []struct{ Expr string } }
+		Panels []struct{ Targets []panelQuery }
 	}
 	text, err := os.ReadFile("../../deploy/monitoring/dashboard.json")
 	if err := errors.Join(err, json.Unmarshal(text, &dashboard)); err != nil {
 		t.Fatal(err)
 	}
 	for _, panel := range dashboard.Panels {
-		for _, target := range panel.Targets {
-			queries = append(queries, target.Expr)
-		}
+		targets = append(targets, panel.Targets...)
+	}
+	return targets
+}
+
+func dashboardQueries(t *testing.T) (queries []string) {
+	for _, query := range dashboardTargets(t) {
+		queries = append(queries, query.Expr)
 	}
 	return queries
 }

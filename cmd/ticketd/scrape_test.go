@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/waitreason"
 	"ticketing/server"
 	"ticketing/test/kit/need"
 	"ticketing/test/kit/require"
@@ -68,13 +69,13 @@ func TestAWaitingPeriodRaisesAnAlertThatOutlastsIt(t *testing.T) {
 	scrape := scrapeInterval()
 	var tests []object
 	for begin := 5 * time.Minute; begin < 6*time.Minute; begin += 5 * time.Second {
-		var values []string
+		var values, flags []string
 		for at := time.Duration(0); at < 15*time.Minute; at += scrape {
 			left := begin + server.GrantAfterDefault - at
 			if at < begin || left < 0 {
 				left = 0
 			}
-			values = append(values, fmt.Sprint(left.Seconds()))
+			values, flags = append(values, fmt.Sprint(left.Seconds())), append(flags, fmt.Sprint(min(left.Seconds(), 1)))
 		}
 		var checks []object
 		for minute, fires := range map[int]bool{4: false, 7: true, 10: true, 12: false} {
@@ -88,9 +89,37 @@ func TestAWaitingPeriodRaisesAnAlertThatOutlastsIt(t *testing.T) {
 		}
 		tests = append(tests, object{
 			"name": fmt.Sprint("from ", begin), "interval": scrape.String(), "promql_expr_test": checks,
-			"input_series": series{"ticketd_waiting_period_seconds": strings.Join(values, " ")}.scraped("production", "a"),
+			"input_series": series{"ticketd_waiting_period_seconds": strings.Join(values, " "), waitingFor(waitreason.Copy): strings.Join(flags, " ")}.scraped("production", "a"),
 		})
 	}
+	testAlerts(t, tests)
+}
+
+func TestTheAlertOfAWaitingPeriodSaysWhyAndForHowLong(t *testing.T) {
+	need.Nightly(t)
+	var tests []object
+	for _, why := range waitreason.All {
+		severity, advice := "warning", ""
+		if why == waitreason.Outage {
+			severity = "info"
+		}
+		if why == waitreason.Outage || why == waitreason.NewStore {
+			advice = "; " + why.Advice()
+		}
+		var checks []object
+		for at, howLong := range map[string]string{"0s": "no lock is granted for another 30s ", "1m": "no lock was granted for a while "} {
+			checks = append(checks, object{"eval_time": at, "alertname": "TicketdWaitingPeriod", "exp_alerts": []object{{
+				"exp_labels":      object{"cluster": "production", "reason": why, "severity": severity},
+				"exp_annotations": object{"summary": howLong + why.After() + advice, "runbook": "docs/OPERATIONS.md#the-waiting-period"},
+			}}})
+		}
+		input := series{"ticketd_waiting_period_seconds": "30 15 0x9", waitingFor(why): "1 1 0x9"}
+		tests = append(tests, object{"name": why, "interval": "15s", "input_series": input.scraped("production", "a"), "alert_rule_test": checks})
+	}
+	testAlerts(t, tests)
+}
+
+func testAlerts(t *testing.T, tests []object) {
 	file := filepath.Join(t.TempDir(), "test.json")
 	write(t, file, string(require.Value(json.Marshal(object{"rule_files": []string{require.Value(filepath.Abs(alertsFile))}, "tests": tests}))))
 	promtool(t, "test", "rules", file)

@@ -51,6 +51,8 @@ type request struct {
 	turn  *caller.Turn // see turn.go; usually nil
 	stamp uint64       // of the latest try, or 0
 
+	paused *caller.Pause // see outwaitPeriod; usually nil
+
 	// onUnconfirmedWithdrawal is called if the Client stops trying to withdraw this acquire. It may be nil.
 	onUnconfirmedWithdrawal func()
 }

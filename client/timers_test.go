@@ -26,6 +26,8 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"ANSWER_TIME_AFTER_STALL": answerTimeAfterStall,
 		"ASK_AFTER":               askAfter,
 		"FIXED_LEASE_WAIT_MAX":    fixedLeaseWaitMax,
+		"PERIOD_PAUSE_MIN":        periodPauseMin,
+		"PERIOD_PAUSE_MAX":        periodPauseMax,
 
 		"BACKOFF_MIN":             backoffMin,
 		"BACKOFF_MAX":             backoffMax,

@@ -29,8 +29,8 @@ const (
 	ObstacleReserved
 	// ObstacleDenied: the client's secret has no right to lock the key.
 	ObstacleDenied
-	// ObstacleWaitingPeriod: the servers have lost their locks, and grant nothing until the old leases
-	// must have ended. RemainingMillis is the time until then.
+	// ObstacleWaitingPeriod: the servers may have forgotten locks, and grant nothing until those
+	// must have ended. RemainingMillis is the time until then. Note may say why, as in "after an outage".
 	ObstacleWaitingPeriod
 )
 

@@ -17,6 +17,8 @@ var goldenInspections = map[string]proto.Inspection{
 	"inspected, reserved":       {Refusal: proto.Refusal{Obstacle: proto.ObstacleReserved}, Waiters: 3},
 	"inspected, denied":         {Refusal: proto.Refusal{Obstacle: proto.ObstacleDenied}},
 	"inspected, waiting period": {Refusal: proto.Refusal{Obstacle: proto.ObstacleWaitingPeriod, RemainingMillis: 1500}},
+
+	"inspected, after an outage": {Refusal: goldenRefusals["refused, after an outage"]},
 }
 
 // checkInspection requires wire to be one whole I frame, and each part of it to ask for more.

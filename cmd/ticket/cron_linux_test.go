@@ -76,11 +76,11 @@ func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
 	}
 }
 
-// Nobody holds the key then, so no host runs the job. Cron must hear of that.
+// The key may well be free then, so that no host runs the job. Cron must hear of that.
 func TestAWaitingPeriodIsNoConflict(t *testing.T) {
 	t.Parallel()
 	server := serveProcess(t, "--grant-after=1h")
-	const why = "in a waiting period, and grant no lock for another"
+	const why = "in a waiting period after a start without stored locks, and grant no lock for another"
 	for name, flags := range map[string]string{
 		"the manual's cron line": "--wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet",
 		"a wait that runs out":   "--wait 100ms -E 9",

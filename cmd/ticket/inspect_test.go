@@ -38,7 +38,7 @@ func TestInspectFailsInAWaitingPeriod(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "--grant-after=1h")
 	stdout, stderr := wantCode(t, ticket(t, s, "inspect", "role", "--json"), exit.No)
-	if stdout != "" || !strings.Contains(stderr, `"reason":"unreachable"`) {
+	if stdout != "" || !strings.Contains(stderr, `"reason":"unreachable"`) || !strings.Contains(stderr, "after a start without stored locks") {
 		t.Errorf("printed %q and %q", stdout, stderr)
 	}
 }

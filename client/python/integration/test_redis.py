@@ -585,5 +585,5 @@ def test_a_waiting_period_does_not_pass_for_another_holder(new_lock):
         ticketlock.set_default_client(ticketlock.Client(server.addr))
         lock = new_lock("report")
         for call in lambda: lock.acquire(blocking=False), lambda: lock.acquire(blocking_timeout=0.01), lock.locked:
-            with pytest.raises(redis.ConnectionError, match="grant no lock for another"):
+            with pytest.raises(redis.ConnectionError, match="without stored locks, and grant no lock for another"):
                 call()

@@ -169,6 +169,7 @@ class World:
         self.picks = []  # the members at which the next dials to BALANCER arrive; the last one stays
         self.offers_relays, self.relay_refusal = True, b""
         self.stalled_until = 0
+        self.periods_left = []  # the next acquires with a holder ID are refused with these seconds of a waiting period
         self.hosts, self.lookup_time, self.lookups = {}, 0, []
         self.has_threads = True
         self.links, self.frames, self.warnings = [], [], []
@@ -196,6 +197,11 @@ class World:
                 link.say(b"M%b\n" % self.address_of_leader())
         elif op == "Y":
             self.serve(link, "R", PROBE_TOKEN, key)
+        elif op == "S" and self.periods_left:
+            left = round(self.periods_left.pop(0) * 1000).to_bytes(4)
+            link.say(b"H" + header[8:16] + b"\5" + bytes(12) + left + b"k - after an outage\n")
+        elif op == "S":
+            link.say(b"G" + next(self._numbers).to_bytes(8) + header[8:16] + header[4:8] + b"\xff\xff\1k\n")
         elif op == "X":
             self.forget(key, header[8:16])
             self.queues[key].append((link, header[8:16]))

@@ -56,6 +56,7 @@ class InWaitingPeriod(Case):
                     with self.assertRaisesRegex(WaitingPeriod, f"'{key}'.*grant no lock .* can end$") as caught:
                         call(key)
                     self.assertIsInstance(caught.exception, Unavailable)
+                    self.assertEqual(caught.exception.reason, "after a start without stored locks")
                     self.assertGreater(pickle.loads(pickle.dumps(caught.exception)).remaining, 3600 - PATIENCE)
             self.assertEqual({event.outcome for event in events}, {"failed"})
 

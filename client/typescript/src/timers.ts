@@ -6,6 +6,8 @@ export const ANSWER_TIME_MIN = 200;
 export const ANSWER_TIME_AFTER_STALL = 500;
 export const ASK_AFTER = 1000;
 export const FIXED_LEASE_WAIT_MAX = 250;
+export const PERIOD_PAUSE_MIN = 100;
+export const PERIOD_PAUSE_MAX = 5000;
 
 export const BACKOFF_MIN = 20;
 export const BACKOFF_MAX = 1000;

@@ -266,7 +266,7 @@ describe("Who holds it", () => {
 
   test("in a waiting period, the error says when grants resume", async (t) => {
     const world = Object.assign(new World(t, 1), { inspectedState: 5, inspectedRemainingMs: 1500 });
-    await assert.rejects(world.within(100, world.client().inspect("k")), { message: /grant no lock for another 1\.5 s/ });
+    await assert.rejects(world.within(100, world.client().inspect("k")), { message: /a waiting period, and grant no lock for another 1\.5 s/ });
   });
 
   test("in a waiting period, no kind of call is told that its key is held", async (t) => {

@@ -285,3 +285,47 @@ test("a pool waits for itself only if the client's own locks leave too few keys"
   await world.pass(20_000);
   assert.match(world.logged.join(), /waited 10 s for "b"/);
 });
+
+for (const [name, waitMs, periodsLeft, askedAt, isGranted] of [
+  ["a short period", 60_000, [3000], [0, 3000], true],
+  ["a long one", 60_000, [12_000, 7000, 2000], [0, 5000, 10_000, 12_000], true],
+  ["one that is ended early", undefined, [8 * HOUR], [0, 5000], true],
+  ["one with no time left", 60_000, [0, 0], [0, 100, 200], true],
+  ["the wait ends meanwhile", 120, [0, 0, 0], [0, 100, 100], false],
+  ["one that outlasts the wait", 3000, [3000], [0], false],
+  ["one that grows", 10_000, [3000, 30_000], [0, 3000], false],
+  ["a single try", 0, [0], [0], false],
+]) {
+  test(`a job asks again when the waiting period ends: ${name}`, async (t) => {
+    const { world, client } = simulate(t);
+    world.periodsLeft = [...periodsLeft];
+    const call = world.within(askedAt.at(-1) + 50, client.acquireAs("job", "a", { leaseMs: LEASE, waitMs }));
+    const why = `a waiting period after an outage, and grant no lock for another ${periodsLeft.at(-1) / 1000} s, so that any earlier lease can end`;
+    await (isGranted ? call : assert.rejects(call, { name: "UnavailableError", message: `"a" was not granted: the servers are in ${why}` }));
+    const times = world.sent("acquire").map(({ at }) => at);
+    assert.deepEqual(times.map((at) => Math.round((at - times[0]) / 100) * 100), askedAt);
+  });
+}
+
+for (const name of ["AbortError", "ClientClosedError"]) {
+  test(`${name} ends the pause for a waiting period at once, and leaves nothing`, async (t) => {
+    const { world, client, sent } = simulate(t);
+    const controller = new AbortController();
+    world.periodsLeft = [HOUR];
+    const call = client.acquireAs("job", "a", { leaseMs: LEASE, signal: controller.signal });
+    await world.pass(1000);
+    void (name === "AbortError" ? controller.abort() : client.close());
+    await assert.rejects(world.within(0, call), (error) => error.name === name && !error.message.includes("outcome unknown"));
+    await world.pass(LEASE);
+    assert.deepEqual([sent(), world.logged], [["acquire a"], []]);
+  });
+}
+
+test("an outage after the pause for a waiting period is no unknown outcome", async (t) => {
+  const { world, client } = simulate(t);
+  world.periodsLeft = [3000];
+  const call = client.acquireAs("job", "a", { leaseMs: LEASE, waitMs: 10_000 });
+  await world.pass(1000);
+  world.cut(world.leader, "down");
+  await assert.rejects(world.within(LEASE, call), ({ message }) => message.includes("refused") && !message.includes("outcome unknown"));
+});

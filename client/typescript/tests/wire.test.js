@@ -73,7 +73,10 @@ const replies = {
   "s inspected, free": inspected,
   "s inspected, reserved": { ...inspected, waiters: 3 },
   "s inspected, denied": { ...inspected, denied: true },
-  "s inspected, waiting period": { ...inspected, grantsInMs: 1500 },
+  "s inspected, waiting period": { ...inspected, period: { remainingMs: 1500, reason: "" } },
+  "s refused, waiting period": { ...refused, period: { remainingMs: 1500, reason: "" } },
+  "s refused, after an outage": { ...refused, period: { remainingMs: 1500, reason: "after an outage" } },
+  "s inspected, after an outage": { ...inspected, period: { remainingMs: 1500, reason: "after an outage" } },
   "s receipt": { ...receipt, receipt: { keys: ["a", "c"], remainingMs: 30_000, place: undefined, isPinned: false } },
   "s receipt, pinned place": { ...receipt, receipt: { keys: ["a"], remainingMs: 2570, place: 10, isPinned: true } },
   "s superseded": { ...refused, text: "a", holderObstacle: "superseded" },
@@ -104,7 +107,7 @@ test("replies are read, but only once they are complete", () => {
   for (const [name, fields] of Object.entries(replies)) {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
-    const empty = { id: 0n, token: 0n, place: 0, text: "", refusal: "", denied: false, grantsInMs: undefined, holder: undefined, waiters: 0 };
+    const empty = { id: 0n, token: 0n, place: 0, text: "", refusal: "", denied: false, period: undefined, holder: undefined, waiters: 0 };
     assert.deepEqual(readReply(data, 1, data.length), { ...empty, receipt: undefined, holderObstacle: undefined, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
@@ -123,13 +126,6 @@ test("a request for a relay says whether it wants the reserve", () => {
 test("only the letter r offers a relay", () => {
   const offers = (nonce) => answerChallenge(`sha256 ${nonce}`, Buffer.alloc(0)).offersRelay;
   assert.deepEqual(["n.ijr.d.q", "n.ijrm60000.d.q", "r.ij.d.q"].filter(offers), ["n.ijr.d.q", "n.ijrm60000.d.q"]);
-});
-
-test("a refusal can name the waiting period", () => {
-  const data = Buffer.from(vectors.get("s refused, reserved"));
-  data[9] = 5;
-  data.writeUInt32BE(2500, 22);
-  assert.equal(readReply(data, 0, data.length).grantsInMs, 2500);
 });
 
 test("an unknown state with holders counts as held", () => {

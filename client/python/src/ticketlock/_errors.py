@@ -95,6 +95,7 @@ class WaitingPeriod(Unavailable):
     """The servers may have forgotten locks, and grant none until those have ended. The key may well be free."""
 
     remaining: float  # seconds that are left of the period
+    reason: str  # in the server's words, such as "after an outage"; may be empty
 
 
 class AuthFailed(LockError):
@@ -105,10 +106,11 @@ class Unsupported(LockError):
     """Deprecated: no call raises it. A server that is too old for the client counts as Unavailable."""
 
 
-def waiting_period(refusal: str, left: float) -> WaitingPeriod:
+def waiting_period(refusal: str, left: float, reason: str) -> WaitingPeriod:
+    period = f"a waiting period {reason}" if reason else "a waiting period"
     error = WaitingPeriod(
-        f"{refusal}: the servers are in a waiting period, and grant no lock for another {left:.0f} s, "
+        f"{refusal}: the servers are in {period}, and grant no lock for another {left:.1f} s, "
         "so that any earlier lease can end"
     )
-    error.remaining = left
+    error.remaining, error.reason = left, reason
     return error

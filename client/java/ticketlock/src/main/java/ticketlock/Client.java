@@ -218,7 +218,7 @@ public final class Client implements AutoCloseable {
      * Asks who holds a lock, without taking it. The answer can be out of date when it arrives, so it does not replace acquiring.
      *
      * @throws DeniedException if the secret has no right to read the key
-     * @throws UnavailableException if no server answered, or the servers are in a waiting period and cannot know who holds it
+     * @throws UnavailableException if no server answered, or the servers are in a waiting period and know of no holder
      */
     public Inspection inspect(String name) throws InterruptedException {
         Keys keys = new Keys(name);
@@ -226,7 +226,7 @@ public final class Client implements AutoCloseable {
         if (reply.obstacle() == Reply.OBSTACLE_DENIED) {
             throw new DeniedException("read", keys);
         } else if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-            throw UnavailableException.waitingPeriod(reply.remainingMillis());
+            throw UnavailableException.waitingPeriod(reply);
         }
         Optional<Holder> holder = Optional.ofNullable(reply.holder());
         return new Inspection(keys.names().get(0), holder.map(Holder::holders).orElse(0), reply.waiters(), holder);

@@ -145,7 +145,7 @@ final class HolderCalls {
                 yield false;
             }
             case Reply.OBSTACLE_DENIED -> throw new DeniedException(action, request.keys);
-            case Reply.OBSTACLE_WAITING_PERIOD -> throw UnavailableException.waitingPeriod(reply.remainingMillis());
+            case Reply.OBSTACLE_WAITING_PERIOD -> throw UnavailableException.waitingPeriod(reply);
             case Reply.OBSTACLE_HOLDER_CONFLICT -> throw new HolderConflictException("this holder ID has several locks at " + request.keys
                     + ", so name the keys of only one");
             default -> throw LockException.protocol("the server has refused the request for a reason that this client does not know");

@@ -180,6 +180,9 @@ public final class LockRequest {
      * <p>If the ID holds the lock already, this succeeds at once, with a new token, the same keys and place, and the later of the two
      * deadlines. So two live processes with one ID are both let in. If the ID waits for the lock, this call takes over that position.
      *
+     * <p>In a waiting period, even an ID that holds the lock gets no new token. The call then asks again when the period ends, or throws
+     * {@link UnavailableException} at once if its wait ends sooner. Renewals and releases work as usual.
+     *
      * <p>It waits and fails as {@link #acquire} does. A call that fails or is interrupted is withdrawn, which does not end a lock that
      * another call with the ID relies on. The observer gets no event for the end of the lock.
      *

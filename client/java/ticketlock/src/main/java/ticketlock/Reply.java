@@ -10,11 +10,12 @@ package ticketlock;
  * @param holder who was in its way or holds the key, or null
  * @param waiters how many wait for an inspected key
  * @param remainingMillis the rest of the holder's lease, or of the waiting period
+ * @param note the holder's note, or why the waiting period has begun; it may be empty
  * @param receiptPlace the place in a receipt, or NO_PLACE
  * @param pinned whether a receipt says that a second call with the holder ID relies on the grant
  */
-record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis, int receiptPlace,
-        boolean pinned) {
+record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis, String note,
+        int receiptPlace, boolean pinned) {
     static final int NO_PLACE = -1;
 
     static final char ACQUIRED = 'A';
@@ -41,9 +42,9 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     static final int OBSTACLE_HOLDER_CONFLICT = 7;
     static final int OBSTACLE_NOTHING_HELD = 8;
 
-    /** Makes any frame but a receipt. */
-    Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters, long remainingMillis) {
-        this(op, id, token, text, obstacle, holder, waiters, remainingMillis, NO_PLACE, false);
+    /** Makes a frame that is no receipt, and describes no key. */
+    Reply(char op, long id, long token, String text) {
+        this(op, id, token, text, 0, null, 0, 0, "", NO_PLACE, false);
     }
 
     /** Returns the keys of a receipt. */

@@ -8,6 +8,8 @@ final class Timers {
     static final long ANSWER_TIME_AFTER_STALL = 500 * Limits.MILLISECOND;
     static final long ASK_AFTER = Limits.SECOND;
     static final long FIXED_LEASE_WAIT_MAX = 250 * Limits.MILLISECOND;
+    static final long PERIOD_PAUSE_MIN = 100 * Limits.MILLISECOND;
+    static final long PERIOD_PAUSE_MAX = 5 * Limits.SECOND;
 
     static final long BACKOFF_MIN = 20 * Limits.MILLISECOND;
     static final long BACKOFF_MAX = Limits.SECOND;

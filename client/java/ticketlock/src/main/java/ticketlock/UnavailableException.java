@@ -15,8 +15,9 @@ public final class UnavailableException extends LockException {
         super(message, cause);
     }
 
-    static UnavailableException waitingPeriod(long remainingMillis) {
-        return new UnavailableException("the servers are in a waiting period, and grant no lock for another "
-                + Clock.describe(remainingMillis) + ", so that any earlier lease can end", null);
+    static UnavailableException waitingPeriod(Reply refusal) {
+        String period = refusal.note().isEmpty() ? "a waiting period" : "a waiting period " + refusal.note();
+        return new UnavailableException("the servers are in " + period + ", and grant no lock for another "
+                + Clock.describe(refusal.remainingMillis()) + ", so that any earlier lease can end", null);
     }
 }

@@ -188,6 +188,14 @@ final class FakeServer implements AutoCloseable {
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 
+    /** Answers with an H for a waiting period after an outage. */
+    void refuseForPeriod(Frame request, long remainingMillis) throws IOException {
+        ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'H').putLong(request.id);
+        frame.put((byte) Reply.OBSTACLE_WAITING_PERIOD).putInt(0).putLong(0).putInt((int) remainingMillis);
+        frame.put("k - after an outage\n".getBytes(UTF_8));
+        socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
     /** Answers with an I whose holder has the note "a b". */
     void describe(Frame request, int state, int holders, int waiters) throws IOException {
         ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'I').putLong(request.id).put((byte) state);

@@ -92,8 +92,8 @@ class FramesTest {
 
     @Test
     void readsJobReplies() {
-        assertEquals(new Reply('G', 7, 42, "a c", 0, null, 0, 30_000, Reply.NO_PLACE, false), read("s receipt"));
-        assertEquals(new Reply('G', 7, 42, "a", 0, null, 0, 2570, 10, true), read("s receipt, pinned place"));
+        assertEquals(new Reply('G', 7, 42, "a c", 0, null, 0, 30_000, "", Reply.NO_PLACE, false), read("s receipt"));
+        assertEquals(new Reply('G', 7, 42, "a", 0, null, 0, 2570, "", 10, true), read("s receipt, pinned place"));
         assertEquals(Reply.OBSTACLE_SUPERSEDED, read("s superseded").obstacle());
         assertEquals(Reply.OBSTACLE_HOLDER_CONFLICT, read("s holder conflict").obstacle());
         assertEquals(Reply.OBSTACLE_NOTHING_HELD, read("s nothing held").obstacle());
@@ -115,7 +115,7 @@ class FramesTest {
 
     @Test
     void readsTheFieldsOfReplies() {
-        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1", 0, null, 0, 0), read("s acquired"));
+        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1"), read("s acquired"));
         assertEquals(12, read("s acquired, place").place());
         assertEquals("127.0.0.1:5226", read("s moved").text());
         assertEquals(new Holder("k", 2, "a b", "[::1]:9", Duration.ofMillis(2570), Duration.ofMillis(1500), false),
@@ -128,6 +128,10 @@ class FramesTest {
         assertEquals(10, read("s inspected").waiters());
         assertEquals(read("s refused, no note").holder(), read("s inspected, done").holder());
         assertNull(read("s inspected, reserved").holder());
+        assertEquals("", read("s refused, waiting period").note());
+        assertEquals("after an outage", read("s refused, after an outage").note());
+        assertEquals("after an outage", read("s inspected, after an outage").note());
+        assertNull(read("s inspected, after an outage").holder());
         assertNull(read("s keep-alive"));
     }
 

@@ -54,7 +54,8 @@ func (c *call) queue(acquire func([]client.AcquireOption) error) error {
 		defer c.g.waiting.Add(-1)
 		return acquire(append(options, client.WithWait(c.wait)))
 	}
-	// No cap may refuse a holder that enters again, and a single try is enough for that.
+	// No cap may refuse a holder that enters again, and a single try is enough for that. In a waiting period it is
+	// not, and the caller learns when to come back.
 	if c.holderID != "" {
 		if err := acquire(append(options, client.TryOnce())); !errors.Is(err, client.ErrTimeout) {
 			return err

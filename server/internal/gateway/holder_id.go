@@ -13,10 +13,10 @@ import (
 
 func (c *call) acquireAs(ctx context.Context) error {
 	var withdraw func()
-	withdrawable := caller.Option[client.AcquireOption](caller.Options{Withdraw: &withdraw})
+	internal := caller.Option[client.AcquireOption](caller.Options{Withdraw: &withdraw, Pause: &c.pause})
 	var receipt client.Receipt
 	err := c.queue(func(options []client.AcquireOption) (err error) {
-		receipt, err = c.client.AcquireAs(ctx, c.holderID, c.lockNames(), c.lease, append(options, withdrawable)...)
+		receipt, err = c.client.AcquireAs(ctx, c.holderID, c.lockNames(), c.lease, append(options, internal)...)
 		return err
 	})
 	if err != nil {

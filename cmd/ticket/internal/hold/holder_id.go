@@ -63,12 +63,13 @@ func (f *AcquireFlags) acquireAs(g *remote.Globals, out *output.Streams) error {
 	id := string(*f.HolderID)
 	f.Note = cmp.Or(f.Note, new(typos.NoteFor(id)))
 	var withdraw func()
-	f.internal.Withdraw = &withdraw
+	f.internal.Withdraw, f.internal.Pause = &withdraw, new(caller.Pause)
 	var receipt client.Receipt
 	c, err := f.await(g, out, f.Key, exit.CatchSignals(), acquirer{
 		acquire: func(ctx context.Context, c *client.Client, wait time.Duration) (err error) {
 			receipt, err = c.AcquireAs(ctx, id, f.Key.sorted(), time.Duration(f.Lease), f.options(wait)...)
-			if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) {
+			isExplained := errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknownOutcome)
+			if errors.Is(err, context.DeadlineExceeded) && !isExplained && f.internal.Pause.Period() == nil {
 				// The client takes ticket's deadline for a cancellation, but it means that no server has answered.
 				return fmt.Errorf("%w (%w); %s", err, client.ErrUnknownOutcome, caller.LeftBehindAdvice)
 			}

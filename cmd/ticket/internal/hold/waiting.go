@@ -3,6 +3,7 @@ package hold
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"ticketing/cmd/ticket/internal/input"
 	"ticketing/cmd/ticket/internal/look"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 )
 
@@ -38,7 +40,7 @@ func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys key
 	stopShowing := showWaiting(out, what, f.wait())
 	ctx, cancel := context.WithCancel(context.Background())
 	hasLog := f.wantedOfPool != "" || os.Getenv("CI") != ""
-	go reportWait(ctx, out, what, since, hasLog, func() ([]*client.Inspection, error) { return look.InspectAll(ctx, c, keys.sorted()) })
+	go reportWait(ctx, out, what, since, hasLog, f.internal.Pause, func() ([]*client.Inspection, error) { return look.InspectAll(ctx, c, keys.sorted()) })
 	return func() {
 		stopShowing()
 		cancel()
@@ -47,7 +49,9 @@ func (f *lockFlags) showQueueing(out *output.Streams, c *client.Client, keys key
 
 // reportWait prints what inspect finds, until ctx is done. Unless the job has a log, it does so only
 // on a terminal, because cron would send it as mail.
-func reportWait(ctx context.Context, o *output.Streams, what string, since time.Time, hasLog bool, inspect func() ([]*client.Inspection, error)) {
+func reportWait(
+	ctx context.Context, o *output.Streams, what string, since time.Time, hasLog bool, paused *caller.Pause, inspect func() ([]*client.Inspection, error),
+) {
 	for pause := firstWaitReport; sleep.For(ctx, pause); pause = waitReportEvery {
 		if o.Quiet || o.JSON || !hasLog && !output.IsWatched(o.Stderr) {
 			continue
@@ -56,8 +60,13 @@ func reportWait(ctx context.Context, o *output.Streams, what string, since time.
 		if ctx.Err() != nil {
 			return
 		}
+		if period := paused.Period(); period != nil && err == nil { // the holder that was found is this job, which is in no queue
+			err = &client.WaitingPeriodError{Remaining: max(time.Until(period.End), 0).Round(time.Millisecond), Reason: period.Reason}
+		}
 		lines := describeObstacles(found)
-		if err != nil {
+		if errors.As(err, new(*client.WaitingPeriodError)) {
+			lines = []string{err.Error()}
+		} else if err != nil {
 			lines = []string{"cannot tell who is in the way: " + err.Error()}
 		}
 		o.Warnf("still waiting after %v for %s\n  %s", time.Since(since).Round(time.Second), what, strings.Join(lines, "\n  "))

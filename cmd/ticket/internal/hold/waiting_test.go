@@ -10,6 +10,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/output"
+	"ticketing/internal/caller"
 )
 
 func TestAWaitIsReportedSoonAndThenRarely(t *testing.T) {
@@ -44,7 +45,7 @@ ticket: still waiting after 4m33s for it
 			defer cancel()
 			var printed strings.Builder
 			c.out.Stderr = &printed
-			reportWait(ctx, &c.out, "it", time.Now().Add(-90*time.Second), c.hasLog, func() ([]*client.Inspection, error) {
+			reportWait(ctx, &c.out, "it", time.Now().Add(-90*time.Second), c.hasLog, nil, func() ([]*client.Inspection, error) {
 				if printed.Len() == 0 {
 					return nil, errors.New("no leader")
 				}
@@ -52,6 +53,31 @@ ticket: still waiting after 4m33s for it
 			})
 			if printed.String() != c.want {
 				t.Errorf("%s: it printed\n%s", name, &printed)
+			}
+		})
+	}
+}
+
+func TestAWaitingPeriodIsReportedAsWhatIsInTheWay(t *testing.T) {
+	const want = "ticket: still waiting after 3s for it\n  the servers are in a waiting period after an outage, " +
+		"and grant no lock for another 27s, so that any earlier lease can end\n"
+	for _, entersAgain := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var printed strings.Builder
+			var pause caller.Pause
+			if entersAgain {
+				pause.Begin(caller.WaitingPeriod{Reason: "after an outage", End: time.Now().Add(30 * time.Second)})
+			}
+			reportWait(ctx, &output.Streams{Stderr: &printed}, "it", time.Now(), true, &pause, func() ([]*client.Inspection, error) {
+				if entersAgain {
+					return []*client.Inspection{{Key: "staging", Holders: 1, Note: "this job"}}, nil
+				}
+				return nil, &client.WaitingPeriodError{Remaining: 27 * time.Second, Reason: "after an outage"}
+			})
+			if printed.String() != want {
+				t.Errorf("entering again: %v: it printed\n%s", entersAgain, &printed)
 			}
 		})
 	}

@@ -20,7 +20,7 @@ type InspectFlags struct {
 
 // Help is printed below the flags.
 func (*InspectFlags) Help() string {
-	return `It asks the leader's lock port, as the client libraries do, and shows no token. Of several holders it describes one. Exits with 0 whether or not the key is held, and with 1 if that is unknown, as in a waiting period. The answer can be out of date when you read it, so only an acquire tells you that you may work.
+	return `It asks the leader's lock port, as the client libraries do, and shows no token. Of several holders it describes one. Exits with 0 whether or not the key is held, and with 1 if that is unknown, as in a waiting period if the servers know of no holder. The answer can be out of date when you read it, so only an acquire tells you that you may work.
 
 With --pool, each device is free, held, reserved for a waiter that needs more devices, or marked as out in the file. A device that is out is idle once it shows no holder.
 

@@ -228,6 +228,8 @@ var whoHoldsIt = []scenario{
 			"the client sent inspect on a connection that has not announced it")
 		holder.succeed()
 	}},
+	{name: "after an outage, the waiting period hides no holder, and calls no key free", needs: needs(lockProtocol), only: standalone,
+		play: inspectAfterAnOutage},
 }
 
 func expectInspection(s *scene, found event, key string, holders, waiters int) {

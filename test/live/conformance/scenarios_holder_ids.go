@@ -120,6 +120,8 @@ var holderIDs = []scenario{
 			expectLimitNamed(s, a.renewAs(jobID, longLease, free).expectRefusal(), limit, "other")
 			s.expectTokens(free)
 		}},
+	{name: "after an outage, holders keep their locks, and a job enters again when the waiting period ends", only: standalone,
+		needs: needs(hasHolderIDs, canCancel, lockProtocol), play: enterAgainAfterAnOutage},
 }
 
 // sendLongestRequest enters again with the largest pool, and with an ID that a client must cut and clean to make a note of it.

@@ -104,6 +104,8 @@ func (p *Policy) ForLeader(l Log) (wait lock.Wait, waive bool) {
 		return lock.Wait{}, isWaiting && p.waives(l.Left)
 	case doubt.Length > 0:
 		return doubt, false
+	case !l.IsDated && l.Left < l.FirstPeriod: // nothing says how long ago the rest of it has passed
+		return lock.Wait{Length: l.FirstPeriod, Reason: lock.WaitNewLog}, false
 	case !l.IsDated, l.WasLive:
 	case l.Age >= p.Gap(), isWaiting: // two stores that take turns could otherwise sit out the period in pieces
 		return lock.Wait{Length: p.afterGap(), Reason: lock.WaitGap}, false

@@ -54,6 +54,9 @@ func TestWhatANewLeaderLogs(t *testing.T) {
 		"a copy without a log":  {long.with(onACopy).with(empty), fresh, none, false},
 		"a log without a date":  {long, Log{FirstPeriod: hour}, lock.Wait{Length: hour, Reason: lock.WaitNewLog}, false},
 		"the log's first entry": {long, Log{FirstPeriod: hour, Age: hour, Reason: lock.WaitNewLog, Left: hour}, none, false},
+		"a period that has run without a date": {
+			long, Log{FirstPeriod: hour, Reason: lock.WaitNewLog, Left: hour - second}, lock.Wait{Length: hour, Reason: lock.WaitNewLog}, false,
+		},
 
 		"told 0":                            {toldZero.with(onACopy), old, none, false},
 		"told 0, with a limit on leases":    {Policy{NothingHeld: true, MaxLease: hour}, old, none, false},

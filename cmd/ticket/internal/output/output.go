@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -100,14 +99,6 @@ func IsWatched(w io.Writer) bool {
 	}
 	foreground, err := unix.IoctlGetInt(int(w.(*os.File).Fd()), unix.TIOCGPGRP)
 	return err != nil || foreground == syscall.Getpgrp()
-}
-
-// Printable quotes a key that contains control characters.
-func Printable(key string) string {
-	if quoted := strconv.Quote(key); quoted[1:len(quoted)-1] != key {
-		return quoted
-	}
-	return key
 }
 
 // Style is an ANSI escape sequence.

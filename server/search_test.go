@@ -35,6 +35,7 @@ func TestASearchFindsKeysNamesAndNotes(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"job/1": "job/1 job/10", " job/11\n": "job/11", "Q3 report": "Q3_report", "3 rep": "Q3_report", "on web-3": "other", long + " tail": long, "none": "",
+		"q3 REPORT": "Q3_report", "Backup": "other",
 	} {
 		for _, order := range []string{"", "-waiters", "key"} {
 			if got := s.listedKeys("limit=2&sort=" + order + "&search=" + url.QueryEscape(text)); got != want {
@@ -46,6 +47,30 @@ func TestASearchFindsKeysNamesAndNotes(t *testing.T) {
 	for text, want := range map[string]int{"nightly": 1, "other": 1, "job": 0} {
 		if got := getJSON[api.Story](s, "/locks/story?search="+text).Refusals; len(got) != want {
 			t.Errorf("%q finds the refusals %+v", text, got)
+		}
+	}
+}
+
+func TestEachListIsSearchedByTheClientAndTheToken(t *testing.T) {
+	t.Parallel()
+	s := startServing(t, inMemory())
+	gateway := require.Value(rawclient.Open(require.Value(s.backend.Dial(t.Context(), 1)), ""))
+	defer gateway.Close()
+	require.Value(gateway.Write(proto.AppendCaller(nil, &proto.Caller{Address: "192.0.2.7:1", SecretName: "fleet"})))
+	forced := must(t)(gateway.Ask(acquire(0, 600, 1, "k"))).Token
+	s.post("/locks/release?key=k")
+	held := must(t)(gateway.Ask(acquire(0, 600, 2, "k"))).Token
+	must(t)(gateway.Ask(acquire(0, 600, 3, "k"))) // is refused
+	require.Value(gateway.Write(acquire(600, 600, 4, "k")))
+	s.awaitWaiters(1)
+	type rows struct{ locks, waiters, holds, refusals int }
+	for text, want := range map[string]rows{
+		"Fleet": {1, 1, 1, 1}, "192.0.2.7": {1, 1, 1, 1}, fmt.Sprint(held): {locks: 1}, fmt.Sprint(forced): {holds: 1}, "0": {}, "192.0.2.8": {},
+	} {
+		story := getJSON[api.Story](s, "/locks/story?search="+text)
+		locks, waiting := getJSON[[]api.Lock](s, "/locks?search="+text), getJSON[api.Waiting](s, "/locks/waiting?search="+text)
+		if got := (rows{len(locks), len(waiting.Waiters), len(story.Holds), len(story.Refusals)}); got != want {
+			t.Errorf("%q finds %+v, want %+v", text, got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -81,7 +82,7 @@ func (s *fakeServer) list(_ context.Context, q Query) ([]api.Lock, error) {
 	}
 	found := slices.Clone(s.held)
 	found = slices.DeleteFunc(found, func(l api.Lock) bool {
-		return !q.Finds(l.Key, l.Note) || q.Token != 0 && q.Token != l.Token || q.Waited && l.Waiters == 0
+		return !q.Finds(l.Key, l.Token, l.Client) || q.Token != 0 && q.Token != l.Token || q.Waited && l.Waiters == 0
 	})
 	slices.SortFunc(found, q.Compare)
 	return found[:min(len(found), q.Limit)], s.err
@@ -281,7 +282,7 @@ func TestSortingAndFilteringInABrowser(t *testing.T) {
 	click(p, "#waited")
 	rows(p, 50)
 	s.change(func() {
-		if s.asked != (Query{Search: newSearch("job/07"), Waited: true, Limit: 1000, Sort: "-key"}) {
+		if !reflect.DeepEqual(s.asked, Query{Search: NewSearch("job/07"), Waited: true, Limit: 1000, Sort: "-key"}) {
 			t.Errorf("asked %+v", s.asked)
 		}
 	})

@@ -42,23 +42,9 @@ func (q *Query) Matches(key string) bool {
 	return (q.Key == "" || key == q.Key) && strings.HasPrefix(key, q.Prefix) && strings.Contains(key, q.Contains) && q.MayRead(key)
 }
 
-// Finds is Matches for the row of a client with that note.
-func (q *Query) Finds(key, note string) bool {
-	s := &q.Search
-	return q.Matches(key) && (strings.Contains(key, s.inKey) || key == s.key || strings.Contains(note, s.text))
-}
-
-// Search is what a person has typed or pasted to find a lock. The zero value finds all.
-type Search struct {
-	text  string
-	inKey string // text as it is spelled in the key of a name
-	key   string // of the lock whose whole name is text
-}
-
-func newSearch(text string) Search {
-	text = strings.TrimSpace(text)
-	key, _ := proto.KeyFor(text) // empty if no lock can have that name
-	return Search{text, strings.ReplaceAll(text, " ", "_"), key}
+// Finds is Matches for a row that also shows a client and a token, which is 0 if it has none.
+func (q *Query) Finds(key string, token uint64, client api.Client) bool {
+	return q.Matches(key) && q.Search.finds(key, token, client)
 }
 
 // MayRead reports whether the caller may learn anything about key.
@@ -121,7 +107,7 @@ func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
 	if err != nil {
 		return Query{}, err
 	}
-	q := Query{Key: v.Get("key"), Prefix: v.Get("prefix"), Contains: v.Get("contains"), Search: newSearch(v.Get("search")), Limit: rowsDefault}
+	q := Query{Key: v.Get("key"), Prefix: v.Get("prefix"), Contains: v.Get("contains"), Search: NewSearch(v.Get("search")), Limit: rowsDefault}
 	if v.Has("name") {
 		if v.Has("key") {
 			return Query{}, errors.New("key and name are mutually exclusive")

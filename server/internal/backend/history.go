@@ -60,7 +60,7 @@ func listHolding(n *node.Node, q *admin.Query) (list []api.Holding, more bool) {
 func listHistory(n *node.Node, q *admin.Query) (list []api.EndedLock, more bool) {
 	table := n.Table()
 	table.History(q.Key, func(e *lock.End) bool {
-		if !q.Finds(e.Key, e.Note) {
+		if !q.Finds(e.Key, e.Token, showClient(e.Identity)) {
 			return true
 		}
 		if ended := showEnd(table, e); q.Overlaps(ended.GrantedAt, ended.EndedAt) {
@@ -76,7 +76,7 @@ func listHistory(n *node.Node, q *admin.Query) (list []api.EndedLock, more bool)
 func listRefusals(n *node.Node, q *admin.Query) (list []api.Refusal, more bool) {
 	table := n.Table()
 	table.Refusals(q.Key, func(r *lock.Refused) bool {
-		if !q.Finds(r.Key, r.Note) {
+		if !q.Finds(r.Key, 0, showClient(r.Identity)) {
 			return true
 		}
 		if refusal := showRefusal(table, r); q.Overlaps(refusal.AskedAt, refusal.EndedAt) {

@@ -181,7 +181,7 @@ func (p hold) precedes(h *lock.LockInfo) bool {
 
 func wanted(h *lock.LockInfo, now lock.Time, q *admin.Query) bool {
 	return (h.Waiters > 0 || !q.Waited) && held(h, now) >= q.HeldFor && hold{q.AfterKey, q.AfterToken}.precedes(h) &&
-		(q.Token == 0 || h.Token == q.Token) && q.Finds(h.Key, h.Note)
+		(q.Token == 0 || h.Token == q.Token) && q.Finds(h.Key, h.Token, showClient(h.Identity))
 }
 
 func held(h *lock.LockInfo, now lock.Time) time.Duration { return time.Duration(now - h.Granted) }

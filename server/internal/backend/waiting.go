@@ -46,7 +46,7 @@ func (l *waitingListing) visit(n *node.Node) {
 	table, now := n.Table(), n.LogTime()
 	l.total, l.positions = table.WaitingAcquires(), table.Waiters()
 	l.next = table.WalkWaiters(l.next, visitLocks, l.before, func(w *lock.WaiterWithKeys) {
-		if !slices.ContainsFunc(w.Named, func(key string) bool { return l.query.Finds(key, w.Note) }) {
+		if !slices.ContainsFunc(w.Named, func(key string) bool { return l.query.Finds(key, 0, showClient(w.Identity)) }) {
 			return
 		}
 		row := api.WaiterWithKeys{Waiter: showWaiter(&w.WaiterInfo, now), NamedKeys: l.readable(w.Named), ReservedKeys: l.readable(w.Reserved)}

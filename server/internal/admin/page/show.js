@@ -41,17 +41,26 @@ export function clock(date) {
   return date.toLocaleString("en", { ...day, hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short" });
 }
 
+// Persian puts U+200C between letters that would otherwise join, where it shows as a gap. These
+// are the letters of Unicode's block Arabic that join the next letter, and the previous one.
+const joinsNext = /[\u0620\u0626\u0628\u062a-\u062e\u0633-\u063f\u0641-\u0647\u0649\u064a\u066e\u066f\u0678-\u0687\u069a-\u06bf\u06c1\u06c2\u06cc\u06ce\u06d0\u06d1\u06fa-\u06fc\u06ff]/;
+const joinsPrevious = /[\u0620\u0622-\u063f\u0641-\u064a\u066e\u066f\u0671-\u0673\u0675-\u06d3\u06d5\u06ee\u06ef\u06fa-\u06fc\u06ff]/;
+const visibleNonJoiner = String.raw`(?<=${joinsNext.source}[\u064b-\u065f\u0670]*)\u200c(?=${joinsPrevious.source})`; // vowel marks may come between
+
 // Invisible characters can make two keys look alike. Inside a standard emoji, such as a
 // family or a flag, they are harmless.
-const pieces = /\p{RGI_Emoji}| |(?<invisible>[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}])|./gv;
+const pieces = new RegExp(String.raw`\p{RGI_Emoji}| |${visibleNonJoiner}|(?<invisible>[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}])|.`, "gv");
+
+// escapeOf has a direction of its own. So it reads the same in Persian, and its "u" does not set the direction of the text.
+function escapeOf(character) {
+  const code = character.codePointAt(0).toString(16);
+  return Object.assign(make("span", "escape", code.length > 2 ? `\\u{${code}}` : "\\x" + code.padStart(2, "0")), { dir: "ltr" });
+}
 
 // escaped shows a client's text with its invisible characters as escapes.
 function escaped(kind, text) {
   const e = make("bdi", kind);
-  for (const match of text.matchAll(pieces)) {
-    const code = match[0].codePointAt(0).toString(16);
-    e.append(match.groups.invisible ? make("span", "escape", code.length > 2 ? `\\u{${code}}` : "\\x" + code.padStart(2, "0")) : match[0]);
-  }
+  for (const match of text.matchAll(pieces)) e.append(match.groups.invisible ? escapeOf(match[0]) : match[0]);
   e.normalize();
   return e;
 }

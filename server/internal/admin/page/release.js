@@ -1,14 +1,15 @@
 // Forces a release, after confirmation.
-import { ask, Failure } from "./api.js";
-import { client, count, duration, keyText, kindOf, one, plural } from "./show.js";
+import { ask, Failure, setSecret } from "./api.js";
+import { bookmark, client, count, duration, keyText, kindOf, one, plural } from "./show.js";
 
 const toastMs = 8000; // how long an outcome is shown
-let lock = null, timer = 0;
+let lock = null, refocus = null, timer = 0;
 
 // askToRelease asks for confirmation. The server refuses if the key has changed hands since it
 // was shown.
 export function askToRelease(l) {
   lock = l;
+  refocus = bookmark(document.activeElement);
   one("#ask-key").replaceChildren(keyText(l.key));
   one("#ask-held").textContent = duration(l.held_s);
   one("#ask-waiting").textContent = l.waiters ? count(l.waiters) : "none";
@@ -18,6 +19,7 @@ export function askToRelease(l) {
   one("#ask-token").textContent = l.token;
   one("#ask-error").textContent = "";
   one("#ask-sure").checked = false;
+  one("#ask-login").hidden = true;
   one("#ask").showModal();
   one("#ask-yes").disabled = true; // the second half of a double click may land on it
   if (l.keys > 1) nameOtherKeys(l);
@@ -41,9 +43,19 @@ function showToast(...parts) {
   timer = setTimeout(() => one("#toast").replaceChildren(), toastMs);
 }
 
-async function release(done, refused) {
-  const mine = lock;
+const needsSecret = () => !one("#ask-login").hidden;
+
+function updateButton() {
+  one("#ask-yes").disabled = !one("#ask-sure").checked || needsSecret() && !one("#ask-secret").value.trim();
+}
+
+async function release(done) {
+  const mine = lock, isNewSecret = needsSecret();
+  if (isNewSecret) setSecret(one("#ask-secret").value);
   one("#ask-yes").disabled = true;
+  one("#ask-login").hidden = true;
+  one("#ask-secret").value = "";
+  one("#ask-error").textContent = "";
   try {
     await ask("locks/release", { method: "POST", query: { key: mine.key, token: mine.token } });
     if (isAsked(mine)) one("#ask").close();
@@ -51,16 +63,46 @@ async function release(done, refused) {
     done();
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    const unknown = error.status === 0 ? "No response from the server: the key may or may not have been released. Check the list." : error.message;
-    if (isAsked(mine)) one("#ask-error").textContent = unknown;
-    else showToast(unknown);
-    one("#ask-yes").disabled = !one("#ask-sure").checked;
-    if (error.status === 401) refused(error);
+    if (!isAsked(mine)) return showToast(keyText(mine.key), error.status === 401 ? " was not released: " : ": ", explain(error));
+    if (error.status === 401) return askForSecret(error, isNewSecret);
+    one("#ask-error").textContent = explain(error);
+    updateButton();
+    one("#ask-no").focus(); // the other button lost the focus when it was disabled
   }
 }
 
-// start connects the dialog's controls. done is called after a release, refused after a 401.
-export function start(done, refused) {
-  one("#ask-sure").addEventListener("change", (event) => { one("#ask-yes").disabled = !event.target.checked; });
-  one("#ask-yes").addEventListener("click", () => release(done, refused));
+const explain = (failure) => (failure.status === 0
+  ? "No response from the server: the key may or may not have been released. Check the list." : failure.message);
+
+// askForSecret asks inside the dialog. A server that has only a client secret lists its locks
+// without one, so nothing but the release can tell whether a secret is right.
+function askForSecret({ takesSecrets }, wasWrong) {
+  setSecret(""); // the server would log each further use
+  const wanted = takesSecrets ? "client secret" : "admin secret";
+  one("#ask-error").textContent = wasWrong ? `Wrong ${wanted}.` : `A release needs the ${wanted}.`;
+  one("#ask-secret").ariaLabel = one("#ask-secret").placeholder = wanted;
+  one("#ask-login").hidden = false;
+  updateButton();
+  one("#ask-secret").focus();
+}
+
+// abandon closes the dialog, and says so if that drops a confirmed release.
+export function abandon() {
+  if (one("#ask").open && needsSecret()) showToast(keyText(lock.key), " was not released: sign in, and try again.");
+  one("#ask").close();
+}
+
+// start connects the dialog's controls. done is called after a release.
+export function start(done) {
+  one("#ask").addEventListener("input", updateButton);
+  one("#ask-yes").addEventListener("click", () => release(done));
+  one("#ask-secret").addEventListener("keydown", (event) => {
+    if (event.key !== "Enter") return;
+    event.preventDefault(); // the form's own button is Cancel
+    one("#ask-yes").click();
+  });
+  one("#ask").addEventListener("close", () => {
+    one("#ask-secret").value = "";
+    refocus({ preventScroll: true }); // the browser's own choice fails if the row has gone
+  });
 }

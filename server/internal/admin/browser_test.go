@@ -48,7 +48,7 @@ func (s *fakeServer) serve(t *testing.T, tokens ...string) *httptest.Server {
 		Waiters: func(_ context.Context, q Query) ([]api.Waiter, error) {
 			return s.queue[:min(len(s.queue), q.Limit)], nil
 		},
-		Waiting: func(context.Context, Query) (api.Waiting, error) { return api.Waiting{}, nil },
+		Waiting: s.waiting,
 		Story:   func(context.Context, Query) (api.Story, error) { return s.story, nil },
 		Rates:   func() []Rate { return s.rates },
 		Release: s.release, Usage: s.topUsage,
@@ -86,6 +86,13 @@ func (s *fakeServer) list(_ context.Context, q Query) ([]api.Lock, error) {
 	})
 	slices.SortFunc(found, q.Compare)
 	return found[:min(len(found), q.Limit)], s.err
+}
+
+func (s *fakeServer) waiting(_ context.Context, q Query) (list api.Waiting, _ error) {
+	for _, w := range s.queue[:min(len(s.queue), q.Limit)] {
+		list.Waiters = append(list.Waiters, api.WaiterWithKeys{Waiter: w, NamedKeys: []string{}, ReservedKeys: []string{}})
+	}
+	return list, nil
 }
 
 func (s *fakeServer) topUsage(_ context.Context, q Query) (api.Usage, error) {
@@ -287,7 +294,7 @@ func TestSortingAndFilteringInABrowser(t *testing.T) {
 		}
 	})
 	p.Type("<nothing>")
-	awaitText(p, "#empty", "No lock with waiters has “job/07<nothing>” in its key or note.")
+	awaitText(p, "#empty", "No lock with waiters matches “job/07<nothing>”.")
 	p.Eval("document.querySelector('#filter').value = ''; document.querySelector('#filter').dispatchEvent(new Event('input'))", nil)
 	rows(p, 750)
 	quiet(t, p, server, "")
@@ -386,6 +393,40 @@ func TestTheAdminSecretInABrowser(t *testing.T) {
 	p.Open(server.URL)
 	awaitText(p, "#login", "Admin secret required")
 	quiet(t, p, server, "401")
+}
+
+// The secret stops working just as a release is confirmed. The status or the release may be refused first.
+func TestASignInDoesNotDropAReleaseInSilenceInABrowser(t *testing.T) {
+	for _, late := range []string{"status", "locks/release"} {
+		t.Run(late, func(t *testing.T) {
+			s := standalone()
+			s.held = many(1)
+			p, _ := open(t, s, browser.View{Width: 1280, Height: 900, Before: `
+				const realFetch = fetch;
+				window.fetch = async (path, options) => {
+					if (path.split("?")[0] === window.late) await new Promise((resolve) => { window.answer = resolve; });
+					return realFetch(path, { ...options, signal: null });
+				};`})
+			rows(p, 1)
+			click(p, "#locks .release")
+			p.Eval(fmt.Sprintf("late = %q", late), nil)
+			if late == "status" {
+				p.Wait("window.answer")
+			} else {
+				confirm(p)
+			}
+			s.change(func() { s.secrets = [][]byte{[]byte("new")} })
+			if late == "status" {
+				confirm(p)
+				awaitText(p, "#ask-error", "A release needs the admin secret.")
+			} else {
+				awaitText(p, "#login", "Admin secret required")
+			}
+			p.Eval("answer()", nil)
+			awaitText(p, "#toast", "job/0000 was not released")
+			awaitFocus(p, "#secret")
+		})
+	}
 }
 
 func TestProblemsAreShownInABrowser(t *testing.T) {

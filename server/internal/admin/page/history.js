@@ -6,16 +6,21 @@ import { cell, client, clock, count, duration, keyText, make, one, put, row, set
 const alarming = new Set(["expired", "forced"]);
 const when = (time) => (time ? clock(new Date(time)) : "–");
 
+// load returns a function that draws the history.
 export async function load(filter, signal) {
-  const query = { ...filter, limit: filter.key ? 100 : 10 }, until = new Date(one("#until").value);
-  if (filter.key && !isNaN(until)) query.until = until.toISOString();
+  const query = { ...filter, limit: filter.name ? 100 : 10 }, until = new Date(one("#until").value);
+  if (query.name && !isNaN(until)) query.until = until.toISOString();
   const story = await ask("locks/story", { query, signal });
+  return () => draw(story, query);
+}
+
+function draw(story, query) {
   const records = [...story.holds, ...story.refusals].sort((a, b) => Date.parse(b.ended_at) - Date.parse(a.ended_at) || b.id - a.id);
-  const shown = filter.key ? records : records.slice(0, query.limit);
+  const shown = query.name ? records : records.slice(0, query.limit);
   one("#history").hidden = shown.length === 0;
   one("#no-history").hidden = shown.length > 0;
   const cut = [story.more_holds && "holds", story.more_refusals && "refusals"].filter(Boolean).join(" and ");
-  const latest = filter.key ? cut && `the latest ${count(query.limit)} ${cut}` : (cut || shown.length < records.length) && "the latest " + count(query.limit);
+  const latest = query.name ? cut && `the latest ${count(query.limit)} ${cut}` : (cut || shown.length < records.length) && "the latest " + count(query.limit);
   put(one("#history-count"), latest || "");
   put(one("#reach"), reach(story.complete_since));
   setChildren(one("#history tbody"), shown.map((r) => ("count" in r ? refusalRow(r) : holdRow(r))));
@@ -68,8 +73,12 @@ function reach({ refusals, holds_in_the_way: inTheWay, holds }) {
   return refusals === holds ? all + "." : `${all}; refusals since ${when(refusals)}, and the holds in their way since ${when(inTheWay)}.`;
 }
 
+// clearTime goes back to the latest records.
+export function clearTime() {
+  one("#until").value = "";
+}
+
 // start has reload called when the reader picks another time.
 export function start(reload) {
   one("#until").addEventListener("change", reload);
-  addEventListener("hashchange", () => { one("#until").value = ""; });
 }

@@ -1,13 +1,13 @@
 // The view of one key, which has a link of its own: #key=KEY.
 import { ask } from "./api.js";
-import { bookmark, cell, client, count, duration, keyText, kindOf, make, one, put, row, setChildren } from "./show.js";
+import { bookmark, cell, client, count, duration, keyText, kindOf, make, offerMore, one, put, row, setChildren } from "./show.js";
 
 const few = 100, many = 1000; // waiters
 
 let limit = few;
 let place = null; // where the reader has left the overview
 
-// selectedKey returns the key in the page's address, or "".
+// selectedKey returns the key or name in the page's address, or "".
 export const selectedKey = () => new URLSearchParams(location.hash.slice(1)).get("key") ?? "";
 
 // fragment also escapes what chat programs take for markup or for the end of a link.
@@ -49,19 +49,24 @@ export function restorePlace() {
   place = null;
 }
 
-export async function loadQueue(key, signal) {
-  const waiters = await ask("locks/waiters", { query: { key, limit }, signal });
-  one("#queue").hidden = waiters.length === 0;
-  one("#no-queue").hidden = waiters.length > 0;
-  one("#reserved").hidden = !waiters.some((w) => w.reserves);
-  one("#queue-more").hidden = waiters.length < limit || limit === many;
-  put(one("#queue-count"), waiters.length === limit ? "the first " + count(limit) : "");
-  setChildren(one("#queue tbody"), waiters.map((w, i) => row(...waiterCells(w, i))));
+// loadQueue returns a function that draws the key's waiters.
+export async function loadQueue(filter, signal) {
+  const query = { ...filter, limit };
+  const waiters = await ask("locks/waiters", { query, signal });
+  return () => {
+    const isCut = waiters.length === query.limit;
+    one("#queue").hidden = waiters.length === 0;
+    one("#no-queue").hidden = waiters.length > 0;
+    one("#reserved").hidden = !waiters.some((w) => w.reserves);
+    put(one("#queue-count"), isCut ? "the first " + count(query.limit) : "");
+    setChildren(one("#queue tbody"), waiters.map((w, i) => row(...waiterCells(w, `${i + 1}. `))));
+    offerMore(one("#queue-more"), isCut && query.limit < many, one("#queue tbody").children[few]);
+  };
 }
 
-// waiterCells shows the waiter at index i of a list: who it is, and then its times.
-export const waiterCells = (w, i) => [
-  cell("who", "", `${i + 1}. `, ...client(w, kindOf(w), w.detached && "detached: position kept, not connected")),
+// waiterCells shows a waiter: who it is, after its number in the list, and then its times.
+export const waiterCells = (w, number) => [
+  cell("who", "", number, ...client(w, kindOf(w), w.detached && "detached: position kept, not connected")),
   cell("num", "waiting for", duration(w.waited_s)),
   cell("num", "times out in", w.remaining_s === null ? "never" : duration(w.remaining_s))];
 

@@ -3,7 +3,7 @@ import { ask } from "./api.js";
 import { keyLink } from "./key.js";
 import { askToRelease } from "./release.js";
 import { mayWrite, seesAllKeys } from "./rights.js";
-import { cell, client, count, duration, keepingFocus, keyText, kindOf, make, one, plural, put, row, setChildren } from "./show.js";
+import { cell, client, count, duration, keyText, kindOf, make, offerMore, one, plural, put, row, setChildren } from "./show.js";
 
 const few = 100, many = 1000; // rows
 const timeoutMs = 15000; // longer than the server's own limit
@@ -62,31 +62,37 @@ function showRows(locks) {
 }
 
 function caption(locks, query) {
+  const { limit, sort } = query;
   const n = locks.length, keys = new Set(locks.map((lock) => lock.key)).size;
   const shown = (n === limit ? "the first " : "") + count(n);
-  if (n === 0 || query.key) return n > 1 ? shown : "";
+  if (n === 0 || query.name) return n > 1 ? shown : "";
   const of = query.search || query.waited ? (n === 1 ? " match" : " matches") : n === limit && total > n && seesAllKeys() ? " of " + count(total) : "";
   const on = keys < n && n < limit ? " on " + plural(keys, "key") : "";
   return shown + of + on + (n > 1 && orders[sort] ? ", " + orders[sort] : "");
 }
 
 function emptyText(query) {
-  if (query.key) return ["Nobody holds this key."];
-  if (query.search) return [query.waited ? "No lock with waiters has “" : "No held lock has “", keyText(query.search), "” in its key or note."];
+  if (query.name) return ["Nobody holds this key."];
+  if (query.search) return [query.waited ? "No lock with waiters matches “" : "No held lock matches “", keyText(query.search), "”."];
   if (query.waited) return ["No key has waiters."];
   if (!seesAllKeys()) return ["None of your keys is held."];
   return ["No key is held. To see one here: ", make("code", "", "ticket run demo -- sleep 30")];
 }
 
+// load returns a function that draws the table.
 export async function load(filter, signal) {
-  const query = { ...filter, sort, limit, waited: Number(!filter.key && one("#waited").checked) };
-  const locks = await ask("locks", { query, timeoutMs, signal, onStale: (why) => { one("#frozen").hidden = why === null; } });
-  keepingFocus(() => showRows(locks));
-  one("#locks").hidden = locks.length === 0;
-  one("#empty").hidden = locks.length > 0;
-  one("#more").hidden = locks.length < limit || limit === many;
-  put(one("#count"), caption(locks, query));
-  setChildren(one("#empty"), [make("span", "", ...emptyText(query))]);
+  const query = { ...filter, sort, limit, waited: Number(!filter.name && one("#waited").checked) };
+  let isStale = false;
+  const locks = await ask("locks", { query, timeoutMs, signal, onStale: (why) => { isStale = why !== null; } });
+  return () => {
+    showRows(locks);
+    one("#frozen").hidden = !isStale;
+    one("#locks").hidden = locks.length === 0;
+    one("#empty").hidden = locks.length > 0;
+    offerMore(one("#more"), locks.length === query.limit && query.limit < many, one("#locks tbody").children[few]);
+    put(one("#count"), caption(locks, query));
+    setChildren(one("#empty"), [make("span", "", ...emptyText(query))]);
+  };
 }
 
 // setTotals takes the number of held locks, in which a key counts once for each holder, and whether this node can release them.

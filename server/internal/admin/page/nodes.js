@@ -44,6 +44,17 @@ function health(m, status) {
   return ["good", "up"];
 }
 
+// showNoHealth replaces the members' last known health, after a failed request for the status of node self.
+export function showNoHealth(self, failure) {
+  for (const [node, c] of cards) {
+    const state = node === self && { 0: "not responding", 503: "not ready" }[failure.status];
+    c.item.className = state ? "node down" : "node";
+    c.dot.className = state ? "dot bad" : "dot";
+    put(c.health, state || "unknown");
+    put(c.lag, "");
+  }
+}
+
 // showNodes shows what the server knows of the members.
 export function showNodes(status) {
   const items = status.members.map((m) => {

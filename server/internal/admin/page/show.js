@@ -93,32 +93,36 @@ export function cell(kind, label, ...children) {
   return e;
 }
 
-// bookmark returns a function that gives the focus back to an element. If that has gone, the focus
-// goes to the same link in its section, or else to the section's heading.
+// bookmark returns a function that gives the focus back to an element. If that has gone or is hidden, the focus
+// goes to the same link in its section, or else to the nearest heading that is left.
 export function bookmark(element) {
   const section = element.closest("section");
   const isSame = (link) => link.href === element.href && link.ariaLabel === element.ariaLabel;
   return (options) => {
-    const heir = element.isConnected ? element : [...section?.querySelectorAll("a") ?? []].find(isSame) ?? section?.querySelector("h2");
-    heir?.focus(options);
+    const heirs = [element, ...[...section?.querySelectorAll("a") ?? []].filter(isSame), section?.querySelector("h2"), one("#h-locks")];
+    heirs.find((heir) => heir?.checkVisibility())?.focus(options);
   };
 }
 
-// keepingFocus runs change, which may move or replace the element that has the focus.
+// keepingFocus runs change, which may move, replace or hide the element that has the focus.
 export function keepingFocus(change) {
-  const focused = document.activeElement, refocus = bookmark(focused);
+  const refocus = bookmark(document.activeElement);
   change();
-  if (document.activeElement !== focused) refocus({ preventScroll: true });
+  if (document.activeElement === document.body || !document.activeElement.checkVisibility()) refocus({ preventScroll: true });
+}
+
+// offerMore shows or hides a button "Show more". As that goes, it passes the focus to the first row that it has added, if any.
+export function offerMore(button, hasMore, firstAdded) {
+  if (!hasMore && firstAdded && button === document.activeElement) Object.assign(firstAdded, { tabIndex: -1 }).focus();
+  button.hidden = !hasMore;
 }
 
 // setChildren is put for child elements. It compares rows cell by cell.
-export const setChildren = (parent, children) => keepingFocus(() => replaceChanged(parent, children));
-
-function replaceChanged(parent, children) {
+export function setChildren(parent, children) {
   if (parent.children.length !== children.length) return parent.replaceChildren(...children);
   children.forEach((child, i) => {
     const old = parent.children[i];
-    if (child.matches("tr")) replaceChanged(old, [...child.children]);
+    if (child.matches("tr")) setChildren(old, [...child.children]);
     else if (!old.isEqualNode(child)) old.replaceWith(child);
   });
 }

@@ -1,6 +1,6 @@
 // Who uses what: the tables of "ticket top". The server sorts, so the order covers all hosts.
 import { ask } from "./api.js";
-import { cell, count, keyText, make, one, put, rate, row, setChildren } from "./show.js";
+import { cell, count, keepingFocus, keyText, make, one, put, rate, row, setChildren } from "./show.js";
 
 const few = 4, many = 100; // rows of each table
 const timeoutMs = 15000; // longer than the server's own limit
@@ -26,6 +26,10 @@ const hostRow = (u) => usageRow(u, keyText(u.host || "unknown host"), " ", make(
 
 export async function load(signal) {
   const usage = await ask("usage", { query: { sort, limit: limit + 1 }, timeoutMs, signal });
+  keepingFocus(() => draw(usage));
+}
+
+function draw(usage) {
   const first = (list) => list.slice(0, limit), about = usage.prefixes_estimated ? "≈ " : "";
   setChildren(one("#by-name"), first(usage.names).map(nameRow));
   setChildren(one("#by-host"), first(usage.hosts).map(hostRow));

@@ -1,7 +1,7 @@
 // The waiters of all keys. A job that names several keys has one row, and counts once.
 import { ask } from "./api.js";
 import { keyLink, waiterCells } from "./key.js";
-import { cell, count, make, one, put, row, setChildren } from "./show.js";
+import { cell, count, make, offerMore, one, put, row, setChildren } from "./show.js";
 
 const few = 10, many = 100; // rows
 const keysShown = 4; // in one cell
@@ -24,20 +24,28 @@ function keyLinks(keys, total) {
 /**
  * @param {{search: string}} filter
  * @param {AbortSignal} signal
+ * @returns {Promise<() => void>} a function that draws the list
  */
 export async function load(filter, signal) {
-  const { total, positions, waiters } = await ask("locks/waiting", { query: { ...filter, limit }, timeoutMs, signal });
-  put(one("#waiting"), count(total));
-  put(one("#positions"), positions > total ? `at ${count(positions)} positions` : "");
-  one("#all-waiters").hidden = waiters.length === 0;
-  one("#waiters-more").hidden = waiters.length < limit || limit === many;
-  put(one("#waiters-count"), (waiters.length === limit ? "the first " : "") + count(waiters.length));
-  setChildren(one("#all-waiters tbody"), waiters.map((w, i) => {
-    const [who, ...times] = waiterCells(w, i);
-    const named = cell("key", "keys", ...keyLinks(w.named_keys, w.keys));
-    const reserved = cell("key", "has reserved", ...keyLinks(w.reserved_keys, w.reserved_keys.length));
-    return row(who, named, reserved, ...times);
-  }));
+  const query = { ...filter, limit };
+  const { total, positions, waiters } = await ask("locks/waiting", { query, timeoutMs, signal });
+  return () => {
+    const isCut = waiters.length === query.limit, matches = waiters.length === 1 ? " match" : " matches";
+    put(one("#waiting"), count(total));
+    put(one("#positions"), positions > total ? `at ${count(positions)} positions` : "");
+    one("#all-waiters").hidden = waiters.length === 0;
+    put(one("#waiters-count"), (isCut ? "the first " : "") + count(waiters.length) + (query.search ? matches : ""));
+    // Among the matches of a filter, a number would put a waiter further ahead than it is.
+    setChildren(one("#all-waiters tbody"), waiters.map((w, i) => waiterRow(w, query.search ? "" : `${i + 1}. `)));
+    offerMore(one("#waiters-more"), isCut && query.limit < many, one("#all-waiters tbody").children[few]);
+  };
+}
+
+function waiterRow(w, number) {
+  const [who, ...times] = waiterCells(w, number);
+  const named = cell("key", "keys", ...keyLinks(w.named_keys, w.keys));
+  const reserved = cell("key", "has reserved", ...keyLinks(w.reserved_keys, w.reserved_keys.length));
+  return row(who, named, reserved, ...times);
 }
 
 /**

@@ -49,7 +49,7 @@ func TestTokensRiseWithoutAStoreFromTheReleaseAndBack(t *testing.T) {
 	}
 }
 
-// The release knows nothing of the record by which today's program tells a copy, and replaces the files that it describes.
+// Neither program may take a store for a copy because the other has written its ORIGIN.
 func TestNeitherAnUpgradeNorOneAfterARollbackWaits(t *testing.T) {
 	inBothModes(t, lastRelease, func(t *testing.T, d *deployment) {
 		d.startNew(lastRelease)

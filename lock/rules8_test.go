@@ -43,7 +43,7 @@ func TestRules8AreUnchanged(t *testing.T) {
 	if beside < 100 {
 		t.Errorf("only %d entries have had holders and waiters in a period", beside)
 	}
-	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "4eaf823d0e2b4296103287f0cb7e3b60"; got != want {
+	if got, want := fmt.Sprintf("%x", sum.Sum(nil)[:16]), "f0272254e2fb7a30a14e47a62221e1fa"; got != want {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
 }
@@ -56,7 +56,7 @@ func TestCommandsOfRules8PanicUnderRules7(t *testing.T) {
 }
 
 func TestAWaitNeedsALengthAndAReason(t *testing.T) {
-	for _, w := range []Wait{{0, WaitGap, 1}, {second, 0, 1}, {second, WaitReplaced + 1, 1}} {
+	for _, w := range []Wait{{0, WaitGap, 1}, {second, 0, 1}, {second, WaitOpened + 1, 1}} {
 		if _, err := Decode(AppendWait(nil, w)); err == nil {
 			t.Errorf("%+v is read", w)
 		}
@@ -64,7 +64,7 @@ func TestAWaitNeedsALengthAndAReason(t *testing.T) {
 }
 
 func TestASnapshotWithAnImpossiblePeriodIsRefused(t *testing.T) {
-	for _, p := range []period{{end: 5, firmEnd: 6, reason: WaitGap}, {end: 5}, {end: 5, reason: WaitReplaced + 1}} {
+	for _, p := range []period{{end: 5, firmEnd: 6, reason: WaitGap}, {end: 5}, {end: 5, reason: WaitOpened + 1}} {
 		table := tableOfRules8(func(*Settings) {})
 		table.period = p
 		if _, err := Restore([][]byte{table.appendHeader(nil), table.appendPeriod(nil)}); !strings.Contains(fmt.Sprint(err), "broken waiting period") {

@@ -21,13 +21,14 @@ const (
 	WaitGap                            // it was not written for a while, most likely in an outage
 	WaitCopy                           // its store is a copy, which may be an old one
 	WaitReplaced                       // a server without it has used its address
+	WaitOpened                         // a wait was left out while only its own machine could reach it
 )
 
-func (r WaitReason) valid() bool { return r >= WaitNewLog && r <= WaitReplaced }
+func (r WaitReason) valid() bool { return r >= WaitNewLog && r <= WaitOpened }
 
 // Name returns the reason as users know it, or "" for 0.
 func (r WaitReason) Name() waitreason.Reason {
-	return [...]waitreason.Reason{"", waitreason.NewStore, waitreason.Outage, waitreason.Copy, waitreason.Replaced}[r]
+	return [...]waitreason.Reason{"", waitreason.NewStore, waitreason.Outage, waitreason.Copy, waitreason.Replaced, waitreason.Opened}[r]
 }
 
 // Wait is a leader's demand for a waiting period.

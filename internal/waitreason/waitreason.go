@@ -9,10 +9,11 @@ const (
 	Outage   Reason = "outage"
 	Copy     Reason = "copy"
 	Replaced Reason = "replaced"
+	Opened   Reason = "opened"
 )
 
 // All lists the reasons.
-var All = []Reason{NewStore, Outage, Copy, Replaced}
+var All = []Reason{NewStore, Outage, Copy, Replaced, Opened}
 
 // After completes the sentence "No lock is granted for a while".
 func (r Reason) After() string {
@@ -25,6 +26,8 @@ func (r Reason) After() string {
 		return "after a start on a copy of the store"
 	case Replaced:
 		return "after another server has used this address"
+	case Opened:
+		return "after a move from loopback to the network"
 	}
 	return "after a possible loss of locks"
 }
@@ -32,12 +35,12 @@ func (r Reason) After() string {
 // Advice is for an operator.
 func (r Reason) Advice() string {
 	switch r {
-	case Outage:
+	case Outage, Opened:
 		return "nothing needs doing"
 	case Copy:
-		return "if the copy has every lock that is held, a restart with --grant-after 0 ends the wait"
+		return "if the copy has every lock that is held, a leader that is started with --grant-after 0 ends the wait"
 	case Replaced:
-		return "if no lock of that server is still held, a restart with --grant-after 0 ends the wait"
+		return "if no lock of that server is still held, a leader that is started with --grant-after 0 ends the wait"
 	}
 	return "unless this is a first start, find out why the locks were lost"
 }

@@ -22,7 +22,7 @@ func (m *Model) request(c Command) {
 		g.superseded = true
 		m.newRequest(c)
 	case g != nil && m.waitingPeriod() && g.Pinned:
-		m.refuseToReplace(c)
+		m.refuseToReplace(g, c)
 	case g != nil && m.waitingPeriod():
 		m.giveBack(g, c)
 	case g != nil && m.outOfTokens():

@@ -32,7 +32,7 @@ func (m *Model) newRequest(c Command) {
 	case len(waiters)+len(grants) == 0:
 		m.acquire(c, nil)
 	case onlyGrant && m.waitingPeriod():
-		m.refuseToReplace(c)
+		m.refuseToReplace(grants[0], c)
 	case onlyGrant && m.outOfTokens():
 		m.answer(Busy, c)
 	case onlyGrant:

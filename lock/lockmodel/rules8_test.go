@@ -248,8 +248,10 @@ func TestGrantsInAWaitingPeriod(t *testing.T) {
 	claimOfTable(t, "the retry of a pinned grant is refused at once", waits+`
 		12s U c2 o2 l50 h1 k;`+retry+` = K c2 t1 k [k 7s] pinned; T c3 o1 k (waiting period at k, 29s gap)`+unchanged)
 	const enters = `
-		12s S c2 o2 w99000 l99000 n1 y0 k1 h1 j+k = T c2 o2 j(2) (waiting period at j, 29s gap)`
+		12s S c2 o2 w99000 l50 n1 y0 k1 h1 j+k = T c2 o2 j(2) (waiting period at j, 29s gap)`
 	claimOfTable(t, "so is a job that would enter again", waits+enters+unchanged)
+	claimOfTable(t, "that renews its lock", waits+strings.ReplaceAll(enters, "l50", "l40000")+`
+		show k t1 o1 10s..52s`)
 	claimOfTable(t, "even if no token is left", strings.ReplaceAll(waits, "gap t0", "gap t18446744073709551615")+enters+unchanged)
 	claimOfTable(t, "it enters again after the period", waits+`
 		12s z =

@@ -68,8 +68,9 @@ func (m *Model) giveBack(g *Grant, retry Command) {
 	m.newRequest(retry)
 }
 
-// refuseToReplace answers an acquire that would replace a grant on which somebody may rely.
-func (m *Model) refuseToReplace(c Command) {
+// refuseToReplace answers an acquire that would replace a grant on which somebody may rely. That renews the grant.
+func (m *Model) refuseToReplace(g *Grant, c Command) {
+	g.Deadline = max(g.Deadline, m.now+c.lease())
 	m.answer(TimedOut, c)
 	m.outcomes[len(m.outcomes)-1].Refusal = m.periodRefusal(c.Set[0])
 }

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"ticketing/internal/portmarks"
@@ -19,24 +21,45 @@ type marks struct {
 	use        portmarks.Use
 	areUnused  bool
 	isReplaced bool
+	readAt     time.Time
 
 	traces portmarks.Traces
 	keeper *portmarks.Keeper // nil until the server listens
 }
 
-// clientPorts resolves the addresses for clients, those for locks first. It leaves out port 0: no client can be
-// waiting for a port that the system picks.
+// resolve returns where a listener on address is. It reports false for port 0: no client can be waiting for a port that
+// the system picks.
+func (c *Config) resolve(address string) (netip.AddrPort, bool) {
+	a, err := net.ResolveTCPAddr("tcp", c.Names.ForListener(address))
+	if err != nil || a.Port == 0 {
+		return netip.AddrPort{}, false
+	}
+	if a.IP == nil {
+		a.IP = net.IPv4zero
+	}
+	return netip.AddrPortFrom(a.AddrPort().Addr().Unmap(), uint16(a.Port)), true
+}
+
 func (c *Config) clientPorts(at Addresses) (ports []netip.AddrPort) {
 	for _, address := range []string{at.Listen, at.TLS, at.Wire3, at.Wire3TLS, at.HTTP, at.HTTPS} {
-		if a, err := net.ResolveTCPAddr("tcp", c.Names.ForListener(address)); err == nil && a.Port != 0 {
-			if a.IP == nil {
-				a.IP = net.IPv4zero
-			}
-			ports = append(ports, netip.AddrPortFrom(a.AddrPort().Addr().Unmap(), uint16(a.Port)))
+		if port, ok := c.resolve(address); ok {
+			ports = append(ports, port)
 		}
 	}
 	return ports
 }
+
+// markedAddress returns the address that a standalone server marks, or "".
+func (c *Config) markedAddress() string {
+	at := c.Addresses
+	if address := cmp.Or(at.Listen, at.TLS, at.Wire3, at.Wire3TLS); c.Member == nil && !strings.HasSuffix(address, ":0") {
+		return address
+	}
+	return ""
+}
+
+// trustsMarks reports whether the marks can show that nothing is held. They outlast only the default lease.
+func (c *Config) trustsMarks() bool { return c.IsLocal && c.GrantAfterIsDefault }
 
 // readMarks must be called before any port or the store is opened.
 func readMarks(c *Config) (m marks) {
@@ -44,28 +67,27 @@ func readMarks(c *Config) (m marks) {
 		return m
 	}
 	ports := c.clientPorts(c.Addresses)
-	m.use = c.Marks.Look(ports)
+	m.use, m.readAt = c.Marks.Look(ports), time.Now()
 	missing := m.use.Missing
 	if c.Member != nil { // it has answered probes there while it waited for the others
 		web := c.clientPorts(Addresses{HTTP: c.Addresses.HTTP, HTTPS: c.Addresses.HTTPS})
 		missing = slices.DeleteFunc(slices.Clone(missing), func(at netip.AddrPort) bool { return slices.Contains(web, at) })
-	} else if len(ports) > 0 && !c.Memory {
-		m.isReplaced = c.Marks.ShowsReplaced(ports[0], c.DataDir, max(c.GrantAfter, c.MaxLease))
+	} else if !c.Memory {
+		m.isReplaced = c.Marks.ShowsReplaced(c.markedAddress(), c.DataDir, max(c.GrantAfter, c.MaxLease), c.resolve)
 	}
-	m.areUnused = c.IsLocal && !m.use.IsUnknown && m.use.Latest.IsZero() && !portmarks.KernelRemembers(missing)
+	m.areUnused = c.trustsMarks() && !m.use.IsUnknown && m.use.Latest.IsZero() && !portmarks.KernelRemembers(missing)
 	m.traces = portmarks.Trace(ports)
 	return m
 }
 
-// judge returns what the marks show about a store. stopped is its storage.Store.Stopped.
-func (m *marks) judge(c *Config, stopped time.Time) (ports waitingperiod.Ports, isReplaced bool) {
-	hasStopped := !stopped.IsZero()
-	switch {
+// judge returns what the marks show about a store. stopped is its storage.Local.Stopped.
+func (m *marks) judge(c *Config, stopped int64) (ports waitingperiod.Ports, isReplaced bool) {
+	switch stop := time.Unix(0, stopped); {
 	case m.areUnused:
 		return waitingperiod.PortsUnused, false
-	case hasStopped && m.use.Latest.After(stopped):
+	case stopped != 0 && m.use.Latest.After(stop):
 		return waitingperiod.PortsUnknown, true
-	case hasStopped && m.use.Latest.Equal(stopped) && c.IsLocal && !m.use.IsUnknown && m.use.Missing == nil:
+	case m.use.Latest.Equal(stop) && c.trustsMarks() && !m.use.IsUnknown && m.use.Missing == nil:
 		return waitingperiod.PortsOwn, false
 	}
 	return waitingperiod.PortsUnknown, m.isReplaced
@@ -73,16 +95,13 @@ func (m *marks) judge(c *Config, stopped time.Time) (ports waitingperiod.Ports, 
 
 // keepMarks must be called once the server listens.
 func (s *Server) keepMarks(ctx context.Context) {
-	c, m := &s.cfg, &s.marks
+	c := &s.cfg
 	if c.Marks != "" {
-		switch ports := c.clientPorts(s.Addresses()); {
-		case c.Member != nil:
-			m.keeper = c.Marks.Keep(ports)
-		case c.Memory:
-			m.keeper = c.Marks.KeepStandalone(ports, "")
-		default:
-			m.keeper = c.Marks.KeepStandalone(ports, c.DataDir)
+		dataDir := c.DataDir
+		if c.Memory {
+			dataDir = ""
 		}
+		s.marks.keeper = c.Marks.Keep(c.clientPorts(s.Addresses()), c.markedAddress(), dataDir)
 		s.refreshMarks()
 		s.jobs.Go(func() {
 			for sleep.For(ctx, portmarks.Interval) {
@@ -91,10 +110,8 @@ func (s *Server) keepMarks(ctx context.Context) {
 		})
 	}
 	// Only now, since until the marks are fresh, another server could have granted locks without any wait.
-	if store := s.replica.store; store != nil && !store.Stopped().IsZero() {
-		if err := store.SetStopped(time.Time{}); err != nil {
-			c.Log.Error("could not record the start, so a restart after a crash may wait", "error", err)
-		}
+	if err := s.replica.setStopped(0); err != nil {
+		c.Log.Error("could not record the start, so a restart after a crash may wait", "error", err)
 	}
 }
 
@@ -104,31 +121,42 @@ func (s *Server) refreshMarks() {
 	}
 }
 
+func (r *replica) setStopped(at int64) error {
+	if r.store == nil {
+		return nil
+	}
+	local := r.store.Local()
+	local.Stopped = at
+	return r.store.SetLocal(local)
+}
+
 // leaveMarks must be called once the loop and the jobs have ended, and before the store is closed.
 func (s *Server) leaveMarks() {
 	m := &s.marks
 	defer m.traces.Close()
-	switch {
-	case m.keeper == nil: // it has not started
+	if m.keeper == nil { // it has not started
 		m.traces.Erase()
-	case s.recordStop() && s.replica.node.HoldsNothing():
+		return
+	}
+	coversOthers := !m.areUnused && time.Since(m.readAt) < GrantAfterDefault // the marks may stand for an earlier server's leases too
+	if !s.recordStop() || coversOthers || !s.replica.node.HoldsNothing() {
+		return
+	}
+	if s.cfg.Memory { // where the files are private, a store could not tell that another server has followed it
 		m.traces.Erase()
-		if err := m.keeper.TakeBack(); err != nil {
-			s.cfg.Log.Debug("could not mark this server's ports as unused", "error", err)
-		}
+	}
+	if err := m.keeper.TakeBack(); err != nil {
+		s.cfg.Log.Debug("could not mark this server's ports as unused", "error", err)
 	}
 }
 
 // recordStop reports whether the next server at these ports may grant at once, as far as this one is concerned. A store
 // must then be able to find out about that server, however soon it comes back.
 func (s *Server) recordStop() bool {
-	r := s.replica
-	switch {
-	case !s.cfg.IsLocal || s.cfg.Member != nil || s.loop.Err() != nil:
+	c, r := &s.cfg, s.replica
+	if !c.trustsMarks() || c.Member != nil || s.loop.Err() != nil {
 		return false
-	case r.store == nil:
-		return true
 	}
 	last := s.marks.keeper.Latest()
-	return r.node.Rules().Active >= lock.WaitVersion && !last.IsZero() && r.store.SetStopped(last) == nil
+	return c.Memory || r.node.Rules().Active >= lock.WaitVersion && !last.IsZero() && r.setStopped(last.UnixNano()) == nil
 }

@@ -18,7 +18,9 @@ const (
 	GrantAfterMax = 50 * 24 * time.Hour
 )
 
-var doubts = map[storage.Doubt]lock.WaitReason{storage.Copied: lock.WaitCopy, storage.Overtaken: lock.WaitReplaced}
+var doubts = map[storage.Doubt]lock.WaitReason{
+	storage.Opened: lock.WaitOpened, storage.Copied: lock.WaitCopy, storage.Overtaken: lock.WaitReplaced,
+}
 
 // gatherPolicy puts together what decides about a waiting period: the flags, the marks and the store's files. The
 // store keeps the doubt that calls for a wait, because the evidence will be gone at the next start.
@@ -32,22 +34,28 @@ func (r *replica) gatherPolicy(c *Config, found *marks) error {
 		p.Recovery, p.IsRecovered = lock.Time(m.GrantAfter), m.First().Generation > 0
 	}
 	if r.store == nil {
-		p.Ports, _ = found.judge(c, time.Time{})
+		p.Ports, _ = found.judge(c, 0)
 		return nil
 	}
-	doubt := r.store.Doubt()
-	ports, isReplaced := found.judge(c, r.store.Stopped())
-	if isReplaced {
+	doubt, local := r.store.Doubt(), r.store.Local()
+	ports, isReplaced := found.judge(c, local.Stopped)
+	switch {
+	case isReplaced:
 		doubt = storage.Overtaken
+	case local.WasExcused && !c.IsLocal: // the ports of this machine have said nothing of the holders on others
+		doubt = max(doubt, storage.Opened)
 	}
 	p.Ports, p.Doubt = ports, doubts[doubt]
 	if p.ForDoubt().Length == 0 {
 		doubt = storage.NoDoubt
 	}
-	if doubt == r.store.Doubt() {
-		return nil
+	if doubt != r.store.Doubt() {
+		if err := r.store.SetDoubt(doubt); err != nil {
+			return err
+		}
 	}
-	return r.store.SetDoubt(doubt)
+	local.WasExcused = c.IsLocal && (local.WasExcused || ports != waitingperiod.PortsUnknown)
+	return r.store.SetLocal(local)
 }
 
 func (r *replica) waitConfig(c *Config) node.WaitConfig {

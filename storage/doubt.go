@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"syscall"
-	"time"
 )
 
 // An old copy of a store is valid, and only its files give it away: they have other inodes and birth times than the
@@ -29,7 +28,9 @@ type Doubt int
 
 const (
 	NoDoubt Doubt = iota
-	_             // release 1.10.0 has recorded a broken last record here, which counts for nothing
+	// Opened: it has served only its own machine, and now serves others. Only the caller can know that.
+	// To release 1.10.0 this number is a broken last record, which costs the same wait.
+	Opened
 	// Copied: the files are not those that the store has written. It has been moved, or restored from a backup.
 	Copied
 	// Overtaken: another store has served in its place. Only the caller can know that.
@@ -51,23 +52,27 @@ func (s *Store) SetDoubt(doubt Doubt) error {
 	return s.writeOrigin()
 }
 
-// Stopped returns what SetStopped has last recorded in these files, or zero.
-func (s *Store) Stopped() time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stopped == 0 {
-		return time.Time{}
-	}
-	return time.Unix(0, s.stopped)
+// Local is what a store remembers of servers that only their own machine could reach.
+type Local struct {
+	WasExcused bool  // from any wait, by the ports of that machine
+	Stopped    int64 // cleanly, at this time in Unix nanoseconds; 0 if the store has been used since
 }
 
-// SetStopped records the time of a clean stop, or with zero that the store is in use again. Not after Close.
-func (s *Store) SetStopped(at time.Time) error {
+// Local returns what SetLocal has last recorded.
+func (s *Store) Local() Local {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stopped = 0; !at.IsZero() {
-		s.stopped = at.UnixNano()
+	return s.local
+}
+
+// SetLocal writes only if l is new. Not after Close.
+func (s *Store) SetLocal(l Local) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l == s.local {
+		return nil
 	}
+	s.local = l
 	return s.writeOrigin()
 }
 
@@ -97,7 +102,7 @@ func (b fileBirth) replaces(recorded fileBirth) bool {
 	return b.inode != 0 && (b.inode != recorded.inode || b.nanos != recorded.nanos && b.nanos != 0 && recorded.nanos != 0)
 }
 
-// readOrigin judges the store before anything is written, and sets s.stopped.
+// readOrigin judges the store before anything is written, and sets s.local.
 func (s *Store) readOrigin() (Doubt, error) {
 	file := s.opt.FS.PathJoin(s.dir, originFile)
 	text, err := readTextFile(s.opt.FS, file)
@@ -106,10 +111,11 @@ func (s *Store) readOrigin() (Doubt, error) {
 	}
 	var doubt Doubt
 	var own, log fileBirth
-	var stopped int64
+	var local Local
 	f, err := parseTextFile(file, text, originTitle, "store", "doubt", "this file", "log", "log file")
 	if err == nil {
-		_, err = fmt.Sscan(f["doubt"]+" "+f["this file"]+" "+f["log file"]+" 0", &doubt, &own.inode, &own.nanos, &log.inode, &log.nanos, &stopped)
+		numbers := f["doubt"] + " " + f["this file"] + " " + f["log file"] + " 0 false" // release 1.10.0 writes no Local
+		_, err = fmt.Sscan(numbers, &doubt, &own.inode, &own.nanos, &log.inode, &log.nanos, &local.Stopped, &local.WasExcused)
 	}
 	switch {
 	case err != nil: // the locks are all there, so this is no reason to refuse the store
@@ -117,7 +123,7 @@ func (s *Store) readOrigin() (Doubt, error) {
 	case f["store"] != s.identity.Store.String(): // a recovery has set that one aside
 		return NoDoubt, nil
 	}
-	s.stopped = stopped
+	s.local = local
 	for name, recorded := range map[string]fileBirth{originFile: own, f["log"]: log} {
 		if b, err := s.birthOf(name); err != nil || b.replaces(recorded) {
 			return Copied, err
@@ -133,17 +139,18 @@ func (s *Store) readOrigin() (Doubt, error) {
 //	doubt: 0
 //	this file: inode and birth time
 //	log: 000012.log, or none while an Open is under way
-//	log file: inode and birth time, and then the time of a clean stop, or 0
+//	log file: inode and birth time, and then Local.Stopped and Local.WasExcused
 //	check: as in identityFile
 //
-// That time has no line of its own, since release 1.10.0 would take such a file for a copy's.
+// Local has no line of its own, since release 1.10.0 would take such a file for a copy's.
 func (s *Store) writeOrigin() error {
 	logName := cmp.Or(s.logFile, "none")
 	err := writeTextFileFrom(s.files, s.opt.FS.PathJoin(s.dir, originTemp), func() ([]byte, error) {
 		own, ownErr := s.birthOf(originTemp)
 		log, logErr := s.birthOf(logName)
-		return appendCheck(fmt.Appendf(nil, "%s%d\nstore: %s\ndoubt: %d\nthis file: %d %d\nlog: %s\nlog file: %d %d %d\n",
-			originTitle, FormatReleased, s.identity.Store, s.doubt, own.inode, own.nanos, logName, log.inode, log.nanos, s.stopped)), cmp.Or(ownErr, logErr)
+		return appendCheck(fmt.Appendf(nil, "%s%d\nstore: %s\ndoubt: %d\nthis file: %d %d\nlog: %s\nlog file: %d %d %d %t\n",
+			originTitle, FormatReleased, s.identity.Store, s.doubt, own.inode, own.nanos, logName, log.inode, log.nanos,
+			s.local.Stopped, s.local.WasExcused)), cmp.Or(ownErr, logErr)
 	})
 	if err != nil {
 		return err

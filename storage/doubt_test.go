@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"ticketing/test/kit/require"
 )
@@ -96,21 +95,17 @@ func TestAFileThatGotTheOldInodeAgainIsACopy(t *testing.T) {
 	}
 }
 
-func TestTheTimeOfAStopLastsUntilItIsCleared(t *testing.T) {
+func TestWhatIsLocalLastsUntilItIsChanged(t *testing.T) {
 	dir := t.TempDir()
-	stop := time.Unix(1_800_000_000, 7)
-	var want time.Time
-	for _, step := range []func(*Store) error{
-		func(s *Store) error { want = stop; return s.SetStopped(stop) },
-		func(s *Store) error { return s.SetDoubt(Overtaken) },
-		func(s *Store) error { want = time.Time{}; return s.SetStopped(time.Time{}) },
-		func(*Store) error { return nil },
-	} {
+	var want Local
+	for _, next := range []Local{{true, 7}, {true, 7}, {true, 0}, {}, {}} {
 		w := openWatched(t, dir, nil)
-		if got := w.Stopped(); !got.Equal(want) {
-			t.Errorf("it has stopped at %v, want %v", got, want)
+		if got := w.Local(); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
-		require.NoError(t, step(w.Store))
+		want = next
+		require.NoError(t, w.SetLocal(next))
+		require.NoError(t, w.SetDoubt(Overtaken))
 		require.NoError(t, w.Close())
 	}
 }

@@ -36,7 +36,7 @@ type Store struct {
 	closed      bool
 	logFile     string // base name of the log file that writes go to
 	doubt       Doubt
-	stopped     int64 // see Stopped; in Unix nanoseconds
+	local       Local
 	watch       dirWatch
 	probedBatch uint64 // the last batch when Probe last ran
 }

@@ -107,7 +107,7 @@ func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n net
 				a.flag, a.value, ip.String())}
 		}
 	}
-	cfg.IsLocal = cfg.GrantAfterIsDefault && len(f.TrustedProxies) == 0 && !slices.Contains(slices.Collect(maps.Values(loopback)), false)
+	cfg.IsLocal = len(f.TrustedProxies) == 0 && !slices.Contains(slices.Collect(maps.Values(loopback)), false)
 	if err := cmp.Or(f.checkClear(cfg.Addresses, loopback), f.checkReach(cfg.Addresses, cfg.Credentials, loopback)); err != nil {
 		return err
 	}

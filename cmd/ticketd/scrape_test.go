@@ -100,10 +100,10 @@ func TestTheAlertOfAWaitingPeriodSaysWhyAndForHowLong(t *testing.T) {
 	var tests []object
 	for _, why := range waitreason.All {
 		severity, advice := "warning", ""
-		if why == waitreason.Outage {
-			severity = "info"
-		}
-		if why == waitreason.Outage || why == waitreason.NewStore {
+		switch why {
+		case waitreason.Outage, waitreason.Opened:
+			severity, advice = "info", "; "+why.Advice()
+		case waitreason.NewStore:
 			advice = "; " + why.Advice()
 		}
 		var checks []object

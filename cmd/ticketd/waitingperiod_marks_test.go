@@ -2,9 +2,11 @@ package main
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 
+	"ticketing/internal/waitreason"
 	"ticketing/test/kit/require"
 )
 
@@ -45,8 +47,7 @@ func TestNoMarkLetsTwoServersGrantOneKey(t *testing.T) {
 	}
 }
 
-// Release 1.10.0 names the mark of an address as its flag does.
-func TestAStoreIsReplacedByAServerOfTheLastRelease(t *testing.T) {
+func TestAStoreIsReplacedUnderAnySpellingOfItsAddress(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "localhost", ""} {
 		t.Run("at "+host+":", func(t *testing.T) {
 			m, dir := newOwnMachine(t), t.TempDir()
@@ -57,6 +58,24 @@ func TestAStoreIsReplacedByAServerOfTheLastRelease(t *testing.T) {
 				require.NoError(t, os.WriteFile(m.marks+"/ticketd-"+mark, []byte{0}, 0o666))
 			}
 			m.serve("--data-dir", dir).expectWait(30 * time.Second)
+		})
+	}
+}
+
+// The start on loopback has found no reason to wait, although the store may have replaced one that served other machines.
+func TestAStoreThatWasExcusedOnLoopbackWaitsOnceItServesOtherMachines(t *testing.T) {
+	proxied := []string{"--trusted-proxies=192.0.2.1", "--insecure", "--allow-plain-http"}
+	for how, end := range map[string]func(*process){"stopped": func(s *process) { s.stop() }, "killed": func(s *process) { s.kill() }} {
+		t.Run(how, func(t *testing.T) {
+			m, dir := newOwnMachine(t), t.TempDir()
+			open := func(flags ...string) *process {
+				return m.serve(slices.Concat(proxied, flags, []string{"--data-dir", dir})...)
+			}
+			end(m.serve("--data-dir", dir).expectWait(0))
+			end(m.serve("--data-dir", dir, "--grant-after=8h").expectWait(0))
+			end(open("--grant-after=8h").expectWait(30 * time.Second).because(waitreason.Opened))
+			end(open("--grant-after=0").expectWait(0))
+			open().expectWait(0)
 		})
 	}
 }

@@ -327,6 +327,15 @@ func TestAClusterOnOldCopiesWaitsAndRaisesItsTokens(t *testing.T) {
 					return err == nil && s.WaitReason == waitreason.Copy && s.GrantsInS > 3000
 				})
 			}
+			c.must(c.Kill(1))
+			c.must(c.Kill(2))
+			require.Eventually(t, "a member without a leader to report no wait", func() bool {
+				s, err := c.Status(t.Context(), 3)
+				return err == nil && s.WaitReason == "" && s.GrantsInS == 0
+			})
+			for n := 1; n <= 2; n++ {
+				c.must(c.Start(n, "--data-dir", copies[n], "--grant-after", period))
+			}
 		}
 	}
 	if _, next := c.grant("after"); next <= token {

@@ -18,21 +18,15 @@ type Keeper struct {
 	address, dataDir string // either may be empty
 }
 
-// Keep returns the keeper of these ports. It marks nothing yet.
-func (d Dir) Keep(ports []netip.AddrPort) *Keeper {
+// Keep returns the keeper of these ports, which marks nothing yet. A standalone server also gives its address, and
+// its data directory if it has one. Those are touched together, so a mark that is younger than the directory is another server's.
+func (d Dir) Keep(ports []netip.AddrPort, address, dataDir string) *Keeper {
 	k := &Keeper{ports: map[string]time.Time{}}
 	for _, at := range ports {
 		k.ports[d.portFile(at)] = time.Time{}
 	}
-	return k
-}
-
-// KeepStandalone is Keep for a standalone server, which also marks its address, the first of ports. It touches dataDir
-// each time, unless that is empty. So a mark that is younger than the directory is another server's.
-func (d Dir) KeepStandalone(ports []netip.AddrPort, dataDir string) *Keeper {
-	k := d.Keep(ports)
-	if len(ports) > 0 {
-		k.address, k.dataDir = d.addressFile(ports[0]), dataDir
+	if address != "" {
+		k.address, k.dataDir = d.addressFile(address), dataDir
 	}
 	return k
 }

@@ -45,8 +45,8 @@ func (d Dir) portFile(at netip.AddrPort) string {
 	return filepath.Join(string(d), portPrefix+strconv.Itoa(int(at.Port())))
 }
 
-func (d Dir) addressFile(at netip.AddrPort) string {
-	return filepath.Join(string(d), addressPrefix+at.String())
+func (d Dir) addressFile(address string) string {
+	return filepath.Join(string(d), addressPrefix+address)
 }
 
 // Use is what the marks of some ports show.
@@ -78,24 +78,29 @@ func (d Dir) Look(ports []netip.AddrPort) (u Use) {
 
 // ShowsReplaced reports whether another standalone server has used the address since the store in dataDir was last
 // used, and so lately that its leases may still run. The port alone would not do, since servers at different addresses
-// of a machine may share that.
-func (d Dir) ShowsReplaced(at netip.AddrPort, dataDir string, lease time.Duration) bool {
+// of a machine may share that. resolve tells the spellings of one address from other addresses.
+func (d Dir) ShowsReplaced(address, dataDir string, lease time.Duration, resolve func(string) (netip.AddrPort, bool)) bool {
+	own, isResolved := resolve(address)
 	store, err := os.Stat(dataDir)
-	if err != nil {
+	if !isResolved || err != nil {
 		return false
 	}
 	marks, _ := os.ReadDir(string(d)) // without them nothing is shown
 	return slices.ContainsFunc(marks, func(mark fs.DirEntry) bool {
-		name, isAddress := strings.CutPrefix(mark.Name(), addressPrefix)
-		if other, err := netip.ParseAddrPort(name); !isAddress || err != nil || !overlap(at, other) {
+		spelling, isAddress := strings.CutPrefix(mark.Name(), addressPrefix)
+		if !isAddress || !strings.HasSuffix(spelling, address[strings.LastIndex(address, ":"):]) {
 			return false
 		}
-		info, err := mark.Info()
-		return err == nil && info.ModTime().Sub(store.ModTime()) > lead && time.Since(info.ModTime()) < lease+2*Interval
+		touched := modified(filepath.Join(string(d), mark.Name()))
+		if touched.Sub(store.ModTime()) <= lead || time.Since(touched) >= lease+2*Interval {
+			return false
+		}
+		other, isResolved := resolve(spelling)
+		return isResolved && overlap(own, other)
 	})
 }
 
-// overlap reports whether a client could have reached both at one address.
+// overlap reports whether a client could have reached two listeners with one port at one address.
 func overlap(a, b netip.AddrPort) bool {
-	return a.Port() == b.Port() && (a.Addr() == b.Addr() || a.Addr().IsUnspecified() || b.Addr().IsUnspecified())
+	return a == b || a.Addr().IsUnspecified() || b.Addr().IsUnspecified()
 }

@@ -26,7 +26,7 @@ func TestMarksShowAUseUntilTheyAreOldOrTakenBack(t *testing.T) {
 	if u := d.Look(ports); len(u.Missing) != 2 || !u.Latest.IsZero() || u.IsUnknown {
 		t.Errorf("without marks: %+v", u)
 	}
-	k := d.Keep(ports)
+	k := d.Keep(ports, "", "")
 	for how, end := range map[string]func(){
 		"taken back": func() { require.NoError(t, k.TakeBack()) },
 		"old": func() {
@@ -51,7 +51,7 @@ func TestMarksShowAUseUntilTheyAreOldOrTakenBack(t *testing.T) {
 
 func TestAServerDoesNotTakeBackTheMarkOfOneThatSharesItsPort(t *testing.T) {
 	d := Dir(t.TempDir())
-	k := d.Keep(ports)
+	k := d.Keep(ports, "", "")
 	require.NoError(t, k.Refresh())
 	setAge(t, d.portFile(sharing), -time.Second) // as the other's refresh does, a tick of the clock later
 	require.NoError(t, k.Refresh())
@@ -62,6 +62,7 @@ func TestAServerDoesNotTakeBackTheMarkOfOneThatSharesItsPort(t *testing.T) {
 }
 
 func TestAStoreIsReplacedOnlyByAnotherServerAtItsAddress(t *testing.T) {
+	resolve := func(address string) (netip.AddrPort, bool) { return netip.MustParseAddrPort(address), true }
 	for name, c := range map[string]struct {
 		other string
 		age   time.Duration
@@ -77,13 +78,12 @@ func TestAStoreIsReplacedOnlyByAnotherServerAtItsAddress(t *testing.T) {
 		d, store := Dir(t.TempDir()), t.TempDir()
 		setAge(t, store, time.Hour)
 		if c.other == "" {
-			require.NoError(t, d.KeepStandalone(ports, store).Refresh())
+			require.NoError(t, d.Keep(ports, first.String(), store).Refresh())
 		} else {
-			other := netip.MustParseAddrPort(c.other)
-			require.NoError(t, d.KeepStandalone([]netip.AddrPort{other}, "").Refresh())
-			setAge(t, d.addressFile(other), c.age)
+			require.NoError(t, d.Keep(nil, c.other, "").Refresh())
+			setAge(t, d.addressFile(c.other), c.age)
 		}
-		if got := d.ShowsReplaced(first, store, 30*time.Second); got != c.want {
+		if got := d.ShowsReplaced(first.String(), store, 30*time.Second, resolve); got != c.want {
 			t.Errorf("%s: replaced: %t", name, got)
 		}
 	}

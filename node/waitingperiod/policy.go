@@ -35,7 +35,7 @@ type Policy struct {
 	IsMember bool
 	IsEmpty  bool // the store has no log yet
 	Ports    Ports
-	// Doubt is lock.WaitCopy or lock.WaitReplaced if the store's files or marks say so, and otherwise 0.
+	// Doubt is lock.WaitCopy, WaitReplaced or WaitOpened if the store's files or marks say so, and otherwise 0.
 	Doubt lock.WaitReason
 }
 
@@ -62,8 +62,11 @@ func (p *Policy) isExcused() bool { return p.NothingHeld || p.Ports != PortsUnkn
 
 // ForDoubt returns the wait that Doubt calls for. Its length is 0 if there is none. A new log has its own period.
 func (p *Policy) ForDoubt() lock.Wait {
-	if p.Doubt == 0 || p.IsEmpty || p.isExcused() {
+	switch {
+	case p.Doubt == 0 || p.IsEmpty || p.isExcused():
 		return lock.Wait{}
+	case p.Doubt == lock.WaitOpened: // most likely a new server, which has only now been given its long period
+		return lock.Wait{Length: p.afterGap(), Reason: p.Doubt}
 	}
 	return lock.Wait{Length: p.whole(), Reason: p.Doubt}
 }

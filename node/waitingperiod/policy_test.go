@@ -51,6 +51,7 @@ func TestWhatANewLeaderLogs(t *testing.T) {
 		"a change of leader in a period": {byDefault, Log{IsDated: true, WasLive: true, Reason: lock.WaitGap, Left: second}, none, false},
 
 		"a copy":                {long.with(onACopy), fresh, lock.Wait{Length: 8 * hour, Reason: lock.WaitCopy}, false},
+		"opened to the network": {long.with(func(p *Policy) { p.Doubt = lock.WaitOpened }), fresh, lock.Wait{Length: Default, Reason: lock.WaitOpened}, false},
 		"a copy without a log":  {long.with(onACopy).with(empty), fresh, none, false},
 		"a log without a date":  {long, Log{FirstPeriod: hour}, lock.Wait{Length: hour, Reason: lock.WaitNewLog}, false},
 		"the log's first entry": {long, Log{FirstPeriod: hour, Age: hour, Reason: lock.WaitNewLog, Left: hour}, none, false},

@@ -179,8 +179,6 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 		Commit:     uint64(n.Consensus.Commit),
 		Applied:    uint64(n.Consensus.Applied),
 		LogTimeS:   seconds(v.now),
-		GrantsInS:  time.Duration(v.period.Left).Seconds(),
-		WaitReason: v.period.Reason.Name(),
 		Keys:       n.Keys,
 		Reserved:   n.Reserved,
 		Waiters:    n.Waiters,
@@ -192,6 +190,9 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 
 		GrantsApplied: n.GrantsApplied,
 		Fingerprint:   memberlist.HexFingerprint(b.cfg.Member),
+	}
+	if n.Consensus.Leader != 0 { // a member that is cut off would otherwise report its last period for ever
+		status.GrantsInS, status.WaitReason = time.Duration(v.period.Left).Seconds(), v.period.Reason.Name()
 	}
 	if err := cmp.Or(b.store().fault(), b.readiness(n)); err != nil {
 		status.Ready, status.NotReady = false, err.Error()

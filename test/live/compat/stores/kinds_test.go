@@ -4,15 +4,20 @@ package stores
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"ticketing/internal/waitreason"
+	"ticketing/lock"
+	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/require"
 )
 
@@ -36,6 +41,12 @@ var kinds = map[string]kind{
 	"safeguards": {writeSafeguards, openSafeguards},
 	"recovered":  {writeRecovered, openRecovered},
 	"regrown":    {writeRegrown, startAll},
+	"waiting":    {writeWaiting, openWaiting},
+}
+
+// kindsOf returns the names of the kinds that a release can write.
+func kindsOf(r cluster.Release) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(kinds)), func(name string) bool { return name == "waiting" && r.Rules < lock.WaitVersion })
 }
 
 const (
@@ -262,4 +273,41 @@ func writeRegrown(s *site) {
 	openRecovered(s)
 	s.growToThree()
 	s.fill()
+}
+
+// writeWaiting has a period beside a lock in its snapshot, and a waiver and another wait in the log after that.
+func writeWaiting(s *site) {
+	n := s.addStandalone()
+	startAll(s)
+	s.dial().must("A", request{lease: 10 * hour, number: 1, limit: 1, keys: []string{"held"}}.frame())
+	restartOnACopy := func(period string) {
+		s.kill(n)
+		origin := filepath.Join(n.dir, "ORIGIN")
+		require.NoError(s.t, os.WriteFile(origin+".part", require.Value(os.ReadFile(origin)), 0o600))
+		require.NoError(s.t, os.Rename(origin+".part", origin))
+		s.startWith(n, "--grant-after="+period)
+	}
+	restartOnACopy("9h")
+	s.snapshot(func() {})
+	restartOnACopy("0s")
+	restartOnACopy("2h")
+}
+
+// openWaiting ends by waiving the period.
+func openWaiting(s *site) {
+	n := s.nodes[0]
+	s.startWith(n, "--grant-after=1s")
+	if status := s.status(n); status.WaitReason != waitreason.Copy || status.GrantsInS < 3600 || status.GrantsInS > 7200 {
+		s.t.Fatalf("it waits for %.0f s, with the reason %q; want the two hours of a copy", status.GrantsInS, status.WaitReason)
+	}
+	s.stop(n)
+	startAll(s)
+}
+
+// startWith gives a node one more flag, for one start.
+func (s *site) startWith(n *node, flag string) {
+	usual := n.flags
+	n.flags = append(slices.Clone(usual), flag)
+	startAll(s)
+	n.flags = usual
 }

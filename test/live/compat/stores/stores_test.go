@@ -31,7 +31,7 @@ func TestEveryReleaseIsArchived(t *testing.T) {
 	for _, a := range readArchives(t, anyRelease) {
 		archived[a.release] = append(archived[a.release], a.kind)
 	}
-	if got, want := archived[cluster.LastRelease.Name], slices.Sorted(maps.Keys(kinds)); !slices.Equal(got, want) {
+	if got, want := archived[cluster.LastRelease.Name], kindsOf(cluster.LastRelease); !slices.Equal(got, want) {
 		t.Errorf("the last release has the archives %q, want %q; see doc.go", got, want)
 	}
 	page, err := os.ReadFile("../../../../docs/UPGRADING.md")
@@ -47,7 +47,7 @@ func TestEveryReleaseIsArchived(t *testing.T) {
 	}
 }
 
-var unreleasedKinds = []string{"members", "standalone"}
+var unreleasedKinds = []string{"members", "standalone", "waiting"}
 
 func TestUnreleasedRulesAreArchived(t *testing.T) {
 	if *record {

@@ -33,8 +33,11 @@ func (t *task) renewsRoutinely() bool {
 }
 
 // drawOverlappingRenewals lets holders renew in the background, as real clients do. So a leader
-// that stalls has several requests with one token, of different ages.
-func drawOverlappingRenewals(r rng, p *Params) { p.RenewBeforeRelease = 0.3 + 0.4*r.Float64() }
+// that stalls has several requests with one token, of different ages. Nobody waits for these
+// renewals, so it also lifts the limit on a connection's requests.
+func drawOverlappingRenewals(r rng, p *Params) {
+	p.RenewBeforeRelease, p.MaxInflight = 0.3+0.4*r.Float64(), []int{1 << 16}
+}
 
 // renewsBeforeRelease sends a renewal whose answer nobody awaits and plans the release, or reports false.
 func (t *task) renewsBeforeRelease() bool {

@@ -273,6 +273,16 @@ func TestAfterAGapTokensRiseToThePresentClockEvenWithoutAWait(t *testing.T) {
 	}
 }
 
+// The lost store may have got its tokens from a clock that is ahead. But no token may be ahead of this one when it is granted.
+func TestANewLogThatWaitsBeginsAboveTheTokensOfAFastClock(t *testing.T) {
+	for period, ahead := range map[lock.Time]uint64{waitingperiod.Default: 5, lock.Time(2 * second): 2, 0: 0} {
+		r := newWorld().standalone(t, func(c *Config) { c.Settings.GrantAfter = period })
+		if seed, want := r.node.table.TokenSeed(), r.node.cfg.Wait.ClockSeed(0)+ahead; seed != want {
+			t.Errorf("with a period of %d ns the tokens begin at %d, want %d", period, seed, want)
+		}
+	}
+}
+
 func TestACopyLogsItsWholePeriodOnce(t *testing.T) {
 	w := newWorld()
 	r := w.standalone(t)

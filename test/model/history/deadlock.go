@@ -34,7 +34,7 @@ func stalledSince(byName map[string]*keyLog, r *Rules, w *Op, since, until int64
 		last := from
 		keys := waitedFor(byName, w, since, from)
 		for _, k := range keys {
-			if k.shared || k.ghosts.overlap(last, due) {
+			if k.shared || k.closed.overlap(last, due) {
 				return 0, 0
 			}
 			from = max(from, k.freeUntilAfter(due))

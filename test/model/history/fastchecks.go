@@ -17,7 +17,7 @@ func (f *findings) implausibleAnswer(o *Op, r *Rules) {
 		o.Place != nil && o.Kind == Acquire && (*o.Place < 0 || *o.Place >= o.Limit):
 		f.add(Answers, o.name(), "the place does not fit the limit: %v", o)
 	case r.mayBlock(o): // from one restart to the next, maybe not in this one
-	case o.Outcome == TimedOut && o.Return < r.waits(o):
+	case o.Outcome == TimedOut && o.Return < r.waits(o) && !r.mayRefuseEntry(o):
 		f.add(Answers, o.name(), "timed out before its wait had elapsed: %v", o)
 	}
 }

@@ -70,6 +70,7 @@ type keyLog struct {
 	holds  []holdInterval
 	place  map[uint64]int // in holds, by token
 	ghosts times          // when an unanswered acquire may hold the key, or a redirected one keep it
+	closed times          // the same, and the waiting periods: when the key may seem free and yet not be granted
 	// when a waiting set may have it reserved
 	reservers reservers
 	sure      times // when it is surely held
@@ -253,6 +254,7 @@ func (k *keyLog) findGhosts(r *Rules) {
 			ghosts = append(ghosts, Interval{o.Call, r.settled(o)})
 		}
 	}
+	k.closed = newTimes(slices.Concat(ghosts, r.Waiting))
 	k.ghosts = newTimes(ghosts)
 }
 

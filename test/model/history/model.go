@@ -116,8 +116,8 @@ func (k *keyLog) grant(r *Rules, s state, o *Op) (state, bool) {
 // droppable reports whether o changes nothing and is right in any order, so the search can
 // skip it; otherwise it would try every order of a crowd that timed out. That holds for Busy,
 // for NotHeld with an unknown or ended token, and for a time-out if the key was surely held or
-// granted meanwhile, may have been held by an unanswered acquire or reserved for a set, or if
-// its client cancelled it. An inspect that finds a holder is like a time-out, but needs a real one.
+// granted meanwhile, may have been held by an unanswered acquire or reserved for a set, if it met
+// a waiting period, or if its client cancelled it. An inspect that finds a holder is like a time-out, but needs a real one.
 // A token that only a request by holder ID has shown is left to brokenPromises.
 func (k *keyLog) droppable(o *Op) bool {
 	switch o.Outcome {
@@ -130,7 +130,7 @@ func (k *keyLog) droppable(o *Op) bool {
 		i, known := k.place[o.Token]
 		return !known || k.holds[i].gone < o.Call
 	case TimedOut:
-		return o.cancelled() <= o.Return || k.ghosts.overlap(o.Call, o.Return) || k.sure.overlap(o.Call, o.Return) ||
+		return o.cancelled() <= o.Return || k.closed.overlap(o.Call, o.Return) || k.sure.overlap(o.Call, o.Return) ||
 			k.reservers.overlap(o) || k.grantedWithin(o.Call, o.Return)
 	case Inspected:
 		return o.Holders > 0 && (k.ghosts.overlap(o.Call, o.Return) || k.sure.overlap(o.Call, o.Return))

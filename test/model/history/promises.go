@@ -31,7 +31,7 @@ func (k *keyLog) brokenPromises(f *findings, r *Rules, queued map[*Op]int64) {
 	var all []promise
 	for _, j := range k.jobs {
 		own := k.promisesTo(j, f, r)
-		k.denied(j, own, f, queued)
+		k.denied(j, own, f, r, queued)
 		all = append(all, own...)
 	}
 	for i, until := range k.heldUntil(r) {
@@ -184,7 +184,7 @@ func (k *keyLog) replacedWrongly(old, p *promise, f *findings, r *Rules) {
 
 // denied finds requests that were answered as if their ID did not hold the key, although it surely did. A release by ID
 // must also not miss a grant to an acquire that was queued before it: it has either found that grant, or ended the wait.
-func (k *keyLog) denied(j *jobLog, promises []promise, f *findings, queued map[*Op]int64) {
+func (k *keyLog) denied(j *jobLog, promises []promise, f *findings, r *Rules, queued map[*Op]int64) {
 	var held, heldOrAwaited []Interval
 	for _, p := range promises {
 		span := Interval{p.first.Return, p.until}
@@ -202,7 +202,7 @@ func (k *keyLog) denied(j *jobLog, promises []promise, f *findings, queued map[*
 			f.add(Answers, k.name, "a release by holder ID has left a grant or a waiter: %v", o)
 		case o.Kind == KeepByID && o.Outcome == NotHeld && holds.enclose(o):
 			f.add(Answers, k.name, "a renewal by holder ID has not found its grant: %v", o)
-		case o.Outcome == TimedOut && o.cancelled() > o.Return && holds.enclose(o):
+		case o.Outcome == TimedOut && o.cancelled() > o.Return && holds.enclose(o) && !r.mayRefuseEntry(o):
 			f.add(Answers, k.name, "a holder could not enter again: %v", o)
 		}
 	}

@@ -24,9 +24,9 @@ func (k *keyLog) idle(f *findings, r *Rules) {
 }
 
 // excused reports whether o may have had to wait for a key that seems free: an unanswered
-// acquire may hold it, a set may reserve it, or o needs other keys too.
+// acquire may hold it, a set may reserve it, a waiting period may go on, or o needs other keys too.
 func (k *keyLog) excused(o *Op, from, until int64) bool {
-	return o.takes() > 1 || k.ghosts.overlap(from, until) || k.reservers.overlap(&Op{Call: from, Return: until})
+	return o.takes() > 1 || k.closed.overlap(from, until) || k.reservers.overlap(&Op{Call: from, Return: until})
 }
 
 // findFree finds for each grant from when on the key was surely free, until that

@@ -25,6 +25,8 @@ type Rules struct {
 	// nothing may take more than Slack longer than it has to.
 	Calm  []Interval
 	Slack time.Duration
+	// Waiting are the waiting periods, in which even a free key is not granted. Each includes the time until its end was decided.
+	Waiting []Interval
 	// Search bounds the search for an explanation, for each key; 0: no bound.
 	Search time.Duration
 }
@@ -79,6 +81,22 @@ func (r *Rules) next(t int64) int {
 func (r *Rules) calmFor(from, until int64) bool {
 	i := r.next(from)
 	return i < len(r.Calm) && r.Calm[i].From <= from && until <= r.Calm[i].Until
+}
+
+// waitingDuring returns the end of a waiting period that has an instant of s, if there is one.
+func (r *Rules) waitingDuring(s Interval) (until int64, found bool) {
+	for _, w := range r.Waiting {
+		if w.From <= s.Until && s.From <= w.Until {
+			return w.Until, true
+		}
+	}
+	return 0, false
+}
+
+// mayRefuseEntry reports whether o may have been refused at once, as a holder is that enters again in a waiting period.
+func (r *Rules) mayRefuseEntry(o *Op) bool {
+	_, waiting := r.waitingDuring(Interval{o.Call, o.Return})
+	return waiting && o.Holder != ""
 }
 
 // mayBlock reports whether o may wait without limit.

@@ -89,8 +89,11 @@ func (k *keyLog) findRivals(r *Rules) {
 
 // obstacle reports whether o may have been kept from the key at some instant of s: it
 // has no room beside all its rivals of that time, or one is a set that may wait for
-// another key. If so, that reason holds at least until the returned time.
-func (k *keyLog) obstacle(o *Op, s Interval) (until int64, possible bool) {
+// another key, or a waiting period goes on. If so, that reason holds at least until the returned time.
+func (k *keyLog) obstacle(o *Op, s Interval, rules *Rules) (until int64, possible bool) {
+	if until, possible = rules.waitingDuring(s); possible {
+		return until, true
+	}
 	until = Never
 	count, limit := 1, min(o.limit(), sharersPerEntry)
 	n := sort.Search(len(k.rivals), func(i int) bool { return k.rivals[i].Call > s.Until })
@@ -124,12 +127,12 @@ func (k *keyLog) needlessWait(f *findings, r *Rules) {
 		waited := o.Return
 		if o.Outcome == TimedOut {
 			waited = min(waited, r.waits(o))
-			if _, possible := k.obstacle(o, Interval{o.Call, o.Return}); !possible && o.cancelled() > o.Return {
+			if _, possible := k.obstacle(o, Interval{o.Call, o.Return}, r); !possible && o.cancelled() > o.Return {
 				f.add(Answers, k.name, "timed out although the key had room: %v", o)
 			}
 		}
 		for from := o.Call; r.by(from, 0) < waited; {
-			until, possible := k.obstacle(o, Interval{from, r.by(from, 0)})
+			until, possible := k.obstacle(o, Interval{from, r.by(from, 0)}, r)
 			if !possible {
 				f.add(Prompt, k.name, "the key had room since %.6fs, but was not granted to %v", float64(from)/1e9, o)
 				break

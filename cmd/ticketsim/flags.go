@@ -23,6 +23,7 @@ type flags struct {
 	Seeds   int           `help:"Number of simulations to run, starting at --seed." default:"1"`
 	For     time.Duration `help:"Run as many simulations as fit in this time, starting at --seed. Takes precedence over --seeds." placeholder:"60s"`
 	Changes bool          `help:"Change the members in every simulation. Without it, a third of them do."`
+	GoBack  bool          `help:"Put the members back to earlier states in every simulation. Without it, 15% of them do."`
 	Load    bool          `help:"Overload a cluster of finite speed, and look for clients that pay for the load of others."`
 	Shrink  bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
 	Bug     string        `help:"Enable this mutation; 'help' lists them." placeholder:"NAME"`
@@ -83,9 +84,9 @@ func (f *flags) overriding(given *kong.Flag) string {
 		return "--bug help"
 	case f.Explore != nil && name != "explore" && name != "bug":
 		return "--explore"
-	case f.Canary && (single || name == "shrink" || name == "changes" || name == "coverage" || name == "load"):
+	case f.Canary && (single || name == "shrink" || name == "changes" || name == "go-back" || name == "coverage" || name == "load"):
 		return "--canary"
-	case f.Load && (single && name != "verbose" || name == "shrink" || name == "changes" || name == "coverage"):
+	case f.Load && (single && name != "verbose" || name == "shrink" || name == "changes" || name == "go-back" || name == "coverage"):
 		return "--load"
 	case f.Coverage && single:
 		return "--coverage"
@@ -128,7 +129,7 @@ func (f *flags) reduce() (err error) {
 }
 
 func (f *flags) options() sim.Options {
-	return sim.Options{Changes: f.Changes, Load: f.Load, Reduction: f.reduction}
+	return sim.Options{Changes: f.Changes, GoBack: f.GoBack, Load: f.Load, Reduction: f.reduction}
 }
 
 func isNone(words []string) bool { return slices.Equal(words, []string{"none"}) }
@@ -157,6 +158,9 @@ func (f *flags) command() string {
 	}
 	if f.Changes {
 		line += " --changes"
+	}
+	if f.GoBack {
+		line += " --go-back"
 	}
 	if f.Load {
 		line += " --load"

@@ -36,6 +36,7 @@ func TestFlagsWithoutEffectAreRefused(t *testing.T) {
 	for args, want := range map[string]string{
 		"--canary --shrink":        "--shrink has no effect with --canary",
 		"--load --shrink":          "--shrink has no effect with --load",
+		"--load --go-back":         "--go-back has no effect with --load",
 		"--load --key k":           "--key has no effect with --load",
 		"--faults none --skip 1s":  "--skip has no effect",
 		"--clients none --tasks 1": "--tasks has no effect",
@@ -61,6 +62,7 @@ func TestTheCommandRepeatsEveryReduction(t *testing.T) {
 	for _, line := range []string{
 		"ticketsim --seed 0",
 		"ticketsim --seed 3 --load",
+		"ticketsim --seed 3 --changes --go-back",
 		"ticketsim --seed 3 --faults none --clients none",
 		"ticketsim --seed 3 --faults 10,11 --clients 7,8 --tasks 1 --max-requests 9 --idle 4.5s --skip 100ms --heal-at 29s",
 	} {

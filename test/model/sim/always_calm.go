@@ -23,7 +23,7 @@ type alwaysCalm struct {
 func (a *alwaysCalm) excuse(sim *Simulation) { a.excusedUntil = sim.now + settling }
 
 func (a *alwaysCalm) applies(sim *Simulation) bool {
-	return sim.now >= max(a.excusedUntil, Time(sim.checks.calmFrom()))
+	return !sim.forked && sim.now >= max(a.excusedUntil, Time(sim.checks.calmFrom()))
 }
 
 func (a *alwaysCalm) started(h *host) { a.newSince[h] = h.sim.now }

@@ -58,9 +58,9 @@ func (a *alwaysDurableBeforeSend) acknowledges(sim *Simulation, h *host, m *cons
 }
 
 // leads is called when a term begins. A standalone server leads before its promise is durable,
-// so it may reuse a ballot after a crash.
+// so it may reuse a ballot after a crash. So may members that have gone back.
 func (a *alwaysDurableBeforeSend) leads(h *host, b consensus.Ballot) {
-	if h.standalone() {
+	if h.standalone() || h.sim.forked {
 		return
 	}
 	if a.leaders == nil {

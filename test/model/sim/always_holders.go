@@ -39,11 +39,25 @@ func (a *alwaysHolders) held(sim *Simulation, l *heldLock) {
 	if !l.valid(sim) {
 		return
 	}
+	if sim.checks.forgotten.isRevived(l) {
+		sim.checks.stats.RevivedLocks++
+		return
+	}
 	for _, key := range l.keys {
 		a.checkRoom(sim, l, key)
 	}
 	a.checkLog(sim, l)
 	a.locks = append(a.locks, l)
+}
+
+// grantedSince returns the valid locks whose acquire was sent at that time or later. With 0 it returns all.
+func (a *alwaysHolders) grantedSince(sim *Simulation, since Time) (locks []*heldLock) {
+	for _, l := range a.locks {
+		if l.valid(sim) && (since == 0 || l.op.Kind == history.Acquire && Time(l.op.Call) >= since) {
+			locks = append(locks, l)
+		}
+	}
+	return locks
 }
 
 // checkRoom uses nothing but what clients have seen.
@@ -106,7 +120,7 @@ func (l *heldLock) predatesRecovery(sim *Simulation) bool {
 }
 
 func (a *alwaysHolders) checkLog(sim *Simulation, l *heldLock) {
-	if l.predatesRecovery(sim) {
+	if l.predatesRecovery(sim) || sim.forked {
 		return
 	}
 	model := sim.checks.replay.model

@@ -36,7 +36,7 @@ func (a *alwaysNoGhosts) logged(sim *Simulation, c *lockmodel.Command) {
 // callEnded is called when the answer to o ends its call.
 func (a *alwaysNoGhosts) callEnded(o *op) {
 	h := o.session.host
-	if o.Kind == history.Acquire && o.Try == 0 || h.life != o.session.life || a.overtaken[o.Request] {
+	if o.Kind == history.Acquire && o.Try == 0 || h.life != o.session.life || a.overtaken[o.Request] || h.sim.forked {
 		return
 	}
 	for _, key := range o.call.request.Keys() { // a pool may have got any of them
@@ -51,6 +51,7 @@ func checkNoGhostAt(h *host, o *op, key string) {
 		case l.Owner != owner || l.Token == o.Token || l.Deadline <= h.node.LogTime():
 		case o.Kind == history.Withdraw && o.call.request.Holder != "" && l.Pinned:
 			h.sim.checks.stats.PinnedWithdrawals++
+		case o.Outcome == history.TimedOut && l.Pinned && h.sim.checks.waits.hasWaitedSince(Time(o.Call)): // nor may a retry replace it then
 		default:
 			checkGhosts.failf("%v has answered %v, but an earlier try still holds the key with %v", h, o, token(l.Token))
 		}

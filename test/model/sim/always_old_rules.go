@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"ticketing/consensus"
 	"ticketing/lock"
 )
@@ -40,6 +42,9 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 	if h.sim.params.SwitchAtOnce && !h.program.Stay && h.isOwnStart(e) && rules < lock.OldestLedVersion {
 		checkRules.failf("%v runs the new program, and begins to lead under rules %d in slot %d", h, rules, e.Slot)
 	}
+	if max(rules, a.newest) < lock.WaitVersion && needsRules8(e) {
+		checkRules.failf("%v wrote a wait, a waiver or a period that may be waived in slot %d, before rules 8", h, e.Slot)
+	}
 	if rules <= max(a.newest, h.sim.params.OldRules) {
 		return
 	}
@@ -66,6 +71,8 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 			h.sim.checks.stats.UpgradesFromRules5++
 		case lock.StampsVersion:
 			h.sim.checks.stats.UpgradesFromRules6++
+		case lock.AwayVersion:
+			h.sim.checks.stats.UpgradesFromRules7++
 		}
 	}
 	list := h.node.List()
@@ -92,6 +99,19 @@ func rulesOf(e *consensus.Entry) uint32 {
 	}
 	version, _ := lock.DecodeUpgrade(e.Payload)
 	return version
+}
+
+// needsRules8 reports whether e has anything that a program with rules 7 can't read.
+func needsRules8(e *consensus.Entry) bool {
+	switch e.Kind {
+	case consensus.KindLeaderStart:
+		s, _ := lock.DecodeSettings(e.Payload) // alwaysReplay reports an error
+		return s.MayWaive
+	case consensus.KindCommands:
+		commands, _ := commandsOf(e.Payload)
+		return slices.ContainsFunc(commands, func(c lock.Command) bool { return c.Op == 'Z' || c.Op == 'z' })
+	}
+	return false
 }
 
 // stuckUpgrade says what a switch waits for though all members run the new program.

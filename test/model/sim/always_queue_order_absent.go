@@ -181,9 +181,10 @@ func (a *alwaysQueueOrder) changeGrant(c *lockmodel.Command, o *lockmodel.Outcom
 	}
 }
 
+func justBefore(p position) Time { return max(p.since, 2) - 1 }
+
 // revoked is called when g is given back unseen. Its retry belongs just before all who wait for its keys now.
 func (a *alwaysQueueOrder) revoked(g *grant) {
-	justBefore := func(p position) Time { return max(p.since, 2) - 1 }
 	x := &waiter{
 		Command: g.acquire.Command, asker: g.acquire.asker, keys: g.keys, position: position{a.now, math.MaxInt},
 		until: g.acquire.until, keptUntil: a.now, wasRevoked: true,
@@ -200,6 +201,24 @@ func (a *alwaysQueueOrder) revoked(g *grant) {
 	if x.returnsUntil != 0 {
 		a.gone = append(a.gone, x)
 	}
+}
+
+// retryInPeriod is called for each acquire. In a waiting period a retry can't replace its grant. It gives the grant back,
+// unless that is pinned, and no answer tells which.
+func (a *alwaysQueueOrder) retryInPeriod(sim *Simulation, x *waiter) {
+	if _, reason := sim.checks.replay.model.WaitingPeriod(); reason == 0 || !x.granted || !isNumbered(x.Command) {
+		return
+	}
+	for _, y := range slices.Concat(a.waiters, a.gone) {
+		if intersect(y.keys, x.keys) {
+			x.best = earlier(x.best, position{since: justBefore(y.best)})
+		}
+	}
+	own := func(g *grant) bool { return g.acquire.asker == x.asker }
+	if slices.ContainsFunc(a.holding, own) {
+		sim.checks.stats.RetriesOfGrantsInPeriod++
+	}
+	a.mayEnd(own)
 }
 
 // comeBack gives x the position of its earlier try, if that is gone.

@@ -31,6 +31,9 @@ type dueAnswer struct {
 func (a *alwaysReplay) applied(sim *Simulation, h *host, e *consensus.Chosen) {
 	if int(e.Slot) == len(a.slots)+1 {
 		a.slots = append(a.slots, a.replay(sim, e))
+		if e.Effective {
+			sim.checks.waits.replayed(sim, e)
+		}
 		sim.checks.holders.applied(sim)
 	}
 	if int(e.Slot) > len(a.slots) {
@@ -56,7 +59,7 @@ func (a *alwaysReplay) replay(sim *Simulation, e *consensus.Chosen) []lockmodel.
 		if err != nil {
 			checkAnswers.failf("slot %d has malformed settings: %v", e.Slot, err)
 		}
-		sim.checks.tokens.started(s.TokenSeed)
+		sim.checks.tokens.raised(s.TokenSeed)
 		a.model.Start(uint64(e.Now), modelSettings(s))
 		if sim.trace.wanted() {
 			sim.narrator.termStarted(s)
@@ -175,7 +178,7 @@ func modelSettings(s lock.Settings) lockmodel.Settings {
 	return lockmodel.Settings{
 		Version: s.Version, MaxKeys: s.MaxKeys, MaxWaiters: s.MaxWaiters, MaxWaitersPerKey: s.MaxWaitersPerKey,
 		WaitZeroBlocks: s.WaitZeroBlocks, ReleaseOnDisconnect: s.ReleaseOnDisconnect, TakeOverExpired: s.TakeOverExpired, TokenSeed: s.TokenSeed,
-		RaiseTokens: s.RaiseTokens, GrantAfter: uint64(s.GrantAfter),
+		RaiseTokens: s.RaiseTokens, GrantAfter: uint64(s.GrantAfter), MayWaive: s.MayWaive,
 	}
 }
 
@@ -192,6 +195,7 @@ func modelCommand(c lock.Command) lockmodel.Command {
 		Op: lockmodel.Op(c.Op), Conn: uint64(c.Conn), Owner: c.Owner, Token: c.Token, Wait: c.Wait, WaitMillis: c.WaitMillis,
 		Lease: c.Lease, Key: c.Key, Set: c.Set, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try, Detailed: c.Detailed, CallID: c.CallID,
 		Take: c.Take, Stamp: uint64(c.Stamp), Holder: c.Holder, Label: lockmodel.Label{Address: c.Address, SecretName: c.SecretName, Note: c.Note},
+		Period: lockmodel.Period{Length: uint64(c.Period.Length), Reason: lockmodel.WaitReason(c.Period.Reason), TokenFloor: c.Period.TokenFloor},
 	}
 	if m.Set != nil {
 		m.Key = ""

@@ -5,7 +5,7 @@ import "sort"
 // alwaysRisingTokens checks that tokens are unique, start above the seed in the log, and
 // increase in real-time order over all keys.
 type alwaysRisingTokens struct {
-	// begin is the highest seed that any term up to the first grant had.
+	// begin is the highest seed or floor that the log had before the first grant.
 	begin   uint64
 	begun   bool   // the log has a grant
 	last    uint64 // the highest that any log has granted
@@ -18,10 +18,17 @@ type answeredToken struct {
 	max uint64 // greatest token answered up to at
 }
 
-// started: a LeaderStart that counts is chosen.
-func (a *alwaysRisingTokens) started(seed uint64) {
+// raised takes the seed of a leader's first entry, or the floor of a wait.
+func (a *alwaysRisingTokens) raised(seed uint64) {
 	if !a.begun {
 		a.begin = max(a.begin, seed)
+	}
+}
+
+// forgetSeeds is called when another log takes over. The seed of one that granted nothing binds no successor.
+func (a *alwaysRisingTokens) forgetSeeds() {
+	if !a.begun {
+		a.begin = 0
 	}
 }
 

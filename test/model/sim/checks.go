@@ -40,6 +40,8 @@ type checks struct {
 	superseded  alwaysSuperseded
 	quotas      alwaysQuotas
 	inspected   alwaysInspected
+	waits       alwaysWaits
+	forgotten   alwaysForgotten
 }
 
 func (c *checks) init(sim *Simulation) {
@@ -58,9 +60,8 @@ func (c *checks) newLog() {
 	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}, grants: map[uint64]*grant{}, ended: alwaysEnded{until: map[uint64]Time{}}}
 	c.replay = alwaysReplay{conns: map[consensus.Ballot]map[lock.Conn]*session{}, model: lockmodel.New(lock.TimeoutsPerEntry)}
 	c.replay.model.Watch = c.step
-	if !c.tokens.begun { // the seed of a log that granted nothing binds no successor
-		c.tokens.begin = 0
-	}
+	c.waits = alwaysWaits{looks: map[consensus.Ballot]look{}, datedFrom: map[consensus.Ballot]consensus.Slot{}}
+	c.tokens.forgetSeeds()
 }
 
 // step takes each command of the chosen log, or nil for the passing of time, with its outcomes.
@@ -70,6 +71,8 @@ func (c *checks) step(command *lockmodel.Command, outcomes []lockmodel.Outcome) 
 	}
 	if command != nil {
 		c.ghosts.logged(c.sim, command)
+		c.waits.step(c.sim, command, outcomes)
+		c.tokens.raised(command.Period.TokenFloor)
 	}
 	c.deadGrants.step(command, outcomes)
 	c.order.step(c.sim, command, outcomes)
@@ -79,7 +82,7 @@ func (c *checks) step(command *lockmodel.Command, outcomes []lockmodel.Outcome) 
 func (c *checks) started(h *host, rec *consensus.Recovered, process uint64) {
 	c.members.started(h, process)
 	c.calm.started(h)
-	if h.onCopy {
+	if !h.isJudgedByTheLog() {
 		return
 	}
 	c.promises.recovered(h, rec)
@@ -101,7 +104,7 @@ func (c *checks) crashed(h *host) {
 
 // durable: a write has reached a disk.
 func (c *checks) durable(h *host, w *consensus.Write) {
-	if h.onCopy {
+	if !h.isJudgedByTheLog() {
 		return
 	}
 	if c.sim.trace.wanted() {
@@ -130,6 +133,10 @@ func (c *checks) flushed(h *host, out *node.Output) {
 		c.members.flushed(h, &st)
 		return
 	}
+	if c.sim.forked {
+		c.flushedInFork(h, &st, out)
+		return
+	}
 	if !h.voter {
 		c.noticeVoter(h)
 	}
@@ -149,7 +156,11 @@ func (c *checks) flushed(h *host, out *node.Output) {
 			c.clock.stamped(c.sim.now, &out.Writes[i].Entries[j])
 			c.rules.wrote(h, plain(&out.Writes[i].Entries[j]))
 			c.lists.wrote(h, &out.Writes[i].Entries[j])
+			c.waits.wrote(h, &out.Writes[i].Entries[j])
 		}
+	}
+	if h.leads() { // a wait is written only in the round after its proposal
+		c.clock.stamped(c.sim.now, &consensus.Entry{Origin: h.term, Slot: st.Last})
 	}
 	for i := range out.Applied {
 		e := &out.Applied[i]
@@ -170,12 +181,44 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	installed := st.Applied > h.applied+consensus.Slot(len(out.Applied))
 	h.applied = st.Applied
 	c.lists.flushed(h, st.Applied, out.Members)
+	c.waits.flushed(h, &st)
 	if installed {
 		c.handedOver.installed(c.sim, h)
 	}
 	h.answers.flushed(h, out, installed)
 	c.notified.flushed(h, ended, out.Idle)
 	c.table(h, installed, len(c.replay.slots) > known)
+}
+
+// returned: the states of e have been put back.
+func (c *checks) returned(e *excursion, doubt lock.WaitReason) {
+	if c.stats.Returns++; doubt != 0 {
+		c.stats.RecognisedReturns++
+	}
+	c.digests = alwaysEqualDigests{}
+	c.tokens.forgetSeeds()
+	c.forgotten.returned(e)
+}
+
+// flushedInFork is what is left of flushed after a return.
+func (c *checks) flushedInFork(h *host, st *consensus.State, out *node.Output) {
+	c.leads(h, st)
+	for i := range out.Applied {
+		if c.sim.trace.wanted() {
+			c.sim.trace.line(c.sim.now, h.name, "apply", "%v", describeEntry(&out.Applied[i]))
+		}
+	}
+	h.applied = st.Applied
+	c.tokens.last = max(c.tokens.last, h.node.Table().LastToken())
+	c.digests.at(h, h.node.Digest())
+}
+
+// heard: h accepts a message that was sent under the hello as.
+func (c *checks) heard(h *host, as *consensus.Hello, m *consensus.Message) {
+	if !c.sim.forked {
+		c.members.heard(h, as, m)
+		c.waits.heard(h, m)
+	}
 }
 
 // table checks the table of h after a round. Listing it is slow, so
@@ -199,7 +242,7 @@ func (c *checks) table(h *host, installed, first bool) {
 
 // replied: an edge has new frames for s.
 func (c *checks) replied(s *session, frames []byte) {
-	if !s.host.onCopy {
+	if s.host.isJudgedByTheLog() {
 		c.sim.trace.mixBytes(frames)
 		c.replay.replied(s, frames)
 	}
@@ -207,8 +250,10 @@ func (c *checks) replied(s *session, frames []byte) {
 
 // delivered: e has dealt with everything that the sequencer has sent it.
 func (c *checks) delivered(e *hostEdge) {
-	c.replay.delivered(e)
-	c.notified.delivered(e)
+	if !c.sim.forked {
+		c.replay.delivered(e)
+		c.notified.delivered(e)
+	}
 }
 
 // noticeVoter notices that a store votes now.
@@ -233,10 +278,10 @@ func (c *checks) wiped(h *host) {
 func (c *checks) sends(h *host, m *consensus.Message) {
 	if h.onCopy {
 		c.members.copySends(h, m)
-		return
+	} else if !c.sim.forked {
+		c.votes.leaves(c.sim, h, m)
+		c.log.proposes(h, m)
 	}
-	c.votes.leaves(c.sim, h, m)
-	c.log.proposes(h, m)
 }
 
 // leads notices that a process has begun or ceased to lead, and reports whether
@@ -327,6 +372,7 @@ func (c *checks) answered(o *op) {
 		c.stats.Mismatches++
 	case history.TimedOut:
 		c.stats.TimeOuts++
+		c.forgotten.timedOut(c.sim, o)
 	case history.Busy:
 		c.stats.Busy++
 	}

@@ -31,6 +31,10 @@ func (c *client) start() {
 		c.session = &session{} // never connected
 		return
 	}
+	if c.id > runClients {
+		c.startLongHolder()
+		return
+	}
 	c.dial()
 	for i := range c.sim.params.Client.Tasks {
 		t := &task{c: c, id: i + 1}

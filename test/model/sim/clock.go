@@ -3,8 +3,8 @@ package sim
 import "ticketing/consensus"
 
 // clock is a node's monotonic clock: it runs a little fast or slow, and never
-// jumps (time that a machine is suspended it counts). Its wall clock may be
-// anything.
+// jumps (time that a machine is suspended it counts). policy.go has its
+// wall clock.
 type clock struct {
 	base consensus.MonotonicTime // reading at since
 	from Time

@@ -80,7 +80,7 @@ func (sim *Simulation) startDuplicates(h *host, f fault) {
 		}
 		duplicate := &host{
 			sim: sim, id: member.id, index: maxHosts + member.index, name: fmt.Sprintf("%s'", member.name),
-			store: member.store, first: member.first, wall: member.wall, onCopy: true,
+			store: member.store, first: member.first, wallAhead: member.wallAhead, onCopy: true,
 			disk: &disk{image: source.clone()}, clock: clock{base: member.clock.base, rate: sim.drawRate()},
 		}
 		sim.checks.stats.Duplicates++

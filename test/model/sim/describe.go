@@ -105,7 +105,7 @@ func describeContent(e *consensus.Entry) string {
 var commandNames = map[byte]string{
 	'A': "acquire", 'a': "acquire", 'R': "release", 'r': "release", 'K': "renew", 'G': "disconnect", 'E': "expire", 'F': "free",
 	'Q': "acquire", 'P': "renew", 'W': "withdraw", 'X': "force", 'N': "identify", 'D': "drain", 'C': "wall clock", 'J': "rejection", 'L': "release later",
-	'S': "acquire", 'U': "renew by ID", 'O': "find by ID",
+	'S': "acquire", 'U': "renew by ID", 'O': "find by ID", 'Z': "wait", 'z': "waive the waiting period",
 }
 
 // describePayload summarizes an entry. It leaves decoding errors to alwaysReplay.
@@ -135,7 +135,7 @@ func describePayload(kind consensus.Kind, payload []byte) string {
 
 func (sim *Simulation) describeFault(h *host, f fault) string {
 	what := faultNames[f.kind]
-	if f.kind.isProcedure() {
+	if f.kind.hasNoLength() {
 		return what
 	}
 	switch f.kind {

@@ -6,7 +6,7 @@ import (
 )
 
 // eventuallyAtRest checks the final state: every request is answered, all nodes have applied
-// the log, one leads, and no key is held or waited for.
+// the log, one leads, no waiting period goes on, and no key is held or waited for.
 func eventuallyAtRest(sim *Simulation) *Failure {
 	for _, c := range sim.clients {
 		for _, o := range c.session.open {
@@ -45,6 +45,8 @@ func eventuallyAtRest(sim *Simulation) *Failure {
 				return false // one example is enough
 			})
 			return f
+		case h.node.WaitingPeriod().Reason != 0:
+			return Recovery.failure("the waiting period of %s never ends", h)
 		case h.node.Table().Detached() > 0:
 			return Recovery.failure("%s still has detached waiters long after the last change of leader", h)
 		case a.Reserved > 0:

@@ -16,7 +16,7 @@ func (e *eventuallyHandedOver) excuse(sim *Simulation) {
 }
 
 func (e *eventuallyHandedOver) stopping(sim *Simulation, h *host) {
-	calm := sim.now >= max(e.excusedUntil, Time(sim.checks.calmFrom()))
+	calm := !sim.forked && sim.now >= max(e.excusedUntil, Time(sim.checks.calmFrom()))
 	if calm && h.leads() && (h.standalone() || len(sim.soundVoters(sim.list())) > 1) {
 		e.since[h] = sim.now
 	}

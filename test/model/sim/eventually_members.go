@@ -15,13 +15,11 @@ func eventuallyChanged(sim *Simulation) *Failure {
 			memberRequest(*c.request), c.waitingFor, sim.operator.lastRefusal)
 	}
 	l := sim.list()
-	learners := len(l.Members) - l.Voters()
 	for _, m := range l.Members {
-		switch voters := l.Voters(); {
+		switch {
 		case !sim.sound(m):
 			return Recovery.failure("node %d of %v can be neither removed nor corrected: %v", m.Node, memberList(l), sim.operator.lastRefusal)
-		case m.Voter || voters == consensus.MaxVoters:
-		case m.Replacing || voters%2 == 0 || learners >= 2:
+		case awaitsPromotion(l, m):
 			return Recovery.failure("%v is never promoted in %v", sim.hostOf(m.Store), memberList(l))
 		}
 	}
@@ -46,6 +44,12 @@ func eventuallyChanged(sim *Simulation) *Failure {
 		}
 	}
 	return nil
+}
+
+// awaitsPromotion reports whether the leader must make m a voter, once it has caught up.
+func awaitsPromotion(l consensus.MemberList, m consensus.Member) bool {
+	voters := l.Voters()
+	return !m.Voter && voters < consensus.MaxVoters && (m.Replacing || voters%2 == 0 || len(l.Members)-voters >= 2)
 }
 
 // knowsItWasListed reports whether the store of h has been a member, and has heard of that. A

@@ -17,8 +17,14 @@ func (sim *Simulation) explain(f *Failure) {
 	for _, number := range f.Requests[:min(len(f.Requests), requestsExplained)] {
 		o := sim.history[slices.IndexFunc(sim.history, func(o *op) bool { return o.number == number })]
 		f.detail("request", "%v, sent to %s at %.3f s", o, o.session.host.name, Time(o.Call).Seconds())
-		f.detail("answered", "%s", cmp.Or(o.answers, "nothing"))
-		f.detail("log says", "%s", cmp.Or(o.logSays, "nothing: no effective entry has this request"))
+		if !sim.forked {
+			f.detail("answered", "%s", cmp.Or(o.answers, "nothing"))
+			f.detail("log says", "%s", cmp.Or(o.logSays, "nothing: no effective entry has this request"))
+		}
+	}
+	if sim.forked {
+		f.detail("went back", "at %.3f s, and the model knows nothing after the first return", sim.checks.forgotten.returnedAt.Seconds())
+		return
 	}
 	for _, key := range f.Keys {
 		f.detail("log has", "%s %s (after slot %d)", key, sim.narrator.state(key), uint64(sim.checks.replay.entry.Slot))
@@ -101,7 +107,7 @@ func (r *Result) LeadUp() (lines []Line) {
 		{6, func(l *Line) bool { return l.Event == "log" && intersect(l.Keys, f.Keys) }},
 		{12, func(l *Line) bool { return l.Event != "recv" && l.sharesSlot(&f.Subject) }},
 		{3, func(l *Line) bool { return l.Event == "fault" }},
-		{3, func(l *Line) bool { return l.Event == "list" }},
+		{3, func(l *Line) bool { return l.Event == "list" || l.Event == "return" }},
 		{4, func(l *Line) bool { return l.Where == "op" }},
 		{5, (*Line).isClusterEvent},
 		{6, func(l *Line) bool { // without a key, what the node did last is the best lead

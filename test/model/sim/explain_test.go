@@ -36,6 +36,9 @@ func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
 				t.Fatalf("seed %d: %v", seed, l)
 			}
 		}
+		if sim.checks.stats.Returns > 0 { // the model knows nothing after that
+			continue
+		}
 		for _, o := range sim.history {
 			if o.Kind == history.Inspect || o.Kind == history.AskTime { // these are not in the log, and so have no explanation
 				continue
@@ -49,7 +52,7 @@ func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
 }
 
 func TestFiltersFollowARequestOrAKey(t *testing.T) {
-	r := Run(2, Options{Explain: true, Reduction: short})
+	r := Run(2, Options{Explain: true, Reduction: short, features: noFeatures})
 	grant := r.lines[slices.IndexFunc(r.lines, func(l Line) bool { return l.Event == "got" && strings.Contains(l.Text, "granted") })]
 	var events []string
 	for _, l := range r.Filter(nil, grant.Requests) {
@@ -87,7 +90,7 @@ func TestReducedRunsPass(t *testing.T) {
 
 func TestShrinkingDropsEverythingAndKeepsTheFailure(t *testing.T) {
 	need.Slow(t)
-	opt := Options{watch: func(sim *Simulation) {
+	opt := Options{features: noFeatures, watch: func(sim *Simulation) {
 		if sim.requests == 0 {
 			checkTokens.failf("a smaller failure of another kind")
 		}

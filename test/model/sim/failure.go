@@ -38,6 +38,7 @@ const (
 	checkNoEffect      Check = "no-effect"
 	checkMatched       Check = "matched-answers"
 	checkTokens        Check = "tokens"
+	checkWaits         Check = "needless-wait"
 	checkUndelivered   Check = "undelivered-grants"
 	checkQuotas        Check = "quotas"
 	checkSuperseded    Check = "superseded-tries"
@@ -73,7 +74,7 @@ var Checks = append([]Check{
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkAway, checkDeadGrants, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
-	checkMatched, checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
+	checkMatched, checkWaits, checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }, loadChecks...)
 
 var loadChecks = []Check{

@@ -32,6 +32,8 @@ const (
 	faultSuspend                        // a client is paused, its clock does not
 	faultSilence                        // some open connections swallow everything, for good; new ones work
 	faultDepose                         // the others briefly take the leader for dead
+	faultGoBack                         // the members go back to an earlier state
+	faultTakeTurns                      // empty stores and the members' own serve in turns
 
 	// The operator's procedures, in procedures.go and recover.go.
 	faultGrow
@@ -48,10 +50,13 @@ const (
 
 func (k faultKind) isProcedure() bool { return k >= faultGrow }
 
+// hasNoLength reports whether the fault takes as long as its steps do.
+func (k faultKind) hasNoLength() bool { return k >= faultGoBack }
+
 var faultNames = [faultKinds]string{
 	"crash", "crash-all", "stop", "stop-all", "pause", "partition", "clog", "lag", "exile", "short-reigns",
 	"wipe", "old-copy", "twin", "revert", "revenant",
-	"stall", "sync-fail", "full", "corrupt", "drift", "suspend", "silence", "depose",
+	"stall", "sync-fail", "full", "corrupt", "drift", "suspend", "silence", "depose", "go-back", "take-turns",
 	"grow", "remove", "replace", "move", "lead", "typo", "lose", "mend", "recover",
 }
 
@@ -118,6 +123,8 @@ func schedule(seed uint64, p *Params) []fault {
 	add(faultLose, c.Lose)
 	add(faultMend, c.Mend)
 	add(faultRecover, c.Recover)
+	add(faultGoBack, p.Forgetting.GoBack)
+	add(faultTakeTurns, p.Forgetting.TakeTurns)
 	slices.SortStableFunc(list, func(a, b fault) int { return cmp.Compare(a.at, b.at) })
 	for i := range list {
 		list[i].number = i

@@ -11,8 +11,11 @@ type feature struct {
 	draw func(r rng, p *Params)
 }
 
-// memberChanges is the feature that Options.Changes switches on.
-const memberChanges = "changes of members"
+// Options.Changes and Options.GoBack switch these features on.
+const (
+	memberChanges = "changes of members"
+	goingBack     = "going back"
+)
 
 // features are drawn in this order. A later one may depend on what an earlier one has set, or overwrite it.
 var features = []feature{
@@ -27,8 +30,12 @@ var features = []feature{
 	{"pools and holder IDs", 0.5, drawJobs},
 	{"stamps", 0.5, drawStamps}, // of the runs with pools and holder IDs
 	{"absences", 0.3, drawAbsences},
+	{"switch from rules 7", 0.2, drawRules7},
 	{"switch at once", 0.4, drawSwitchAtOnce}, // of the runs with an upgrade
 	{"overlapping renewals", 0.1, drawOverlappingRenewals},
+	{"other waiting periods", 0.7, drawWaits},
+	{"wrong clocks", 0.5, drawWrongClocks},
+	{goingBack, 0.15, drawForgetting},
 }
 
 // drawFeatures adds the features that the seed has to p.
@@ -39,7 +46,7 @@ func drawFeatures(seed uint64, opt *Options, p *Params) {
 	}
 	for _, f := range candidates {
 		r := newFeatureRNG(seed, f.name)
-		if r.chance(f.share) || opt.Changes && f.name == memberChanges {
+		if r.chance(f.share) || opt.Changes && f.name == memberChanges || opt.GoBack && f.name == goingBack {
 			f.draw(r, p)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"ticketing/lock"
 )
 
 // hasFeature tells from the final parameters whether a run has a feature, since a later one may have undone it.
@@ -21,6 +23,16 @@ var hasFeature = map[string]func(*Params) bool{
 	"switch at once":         func(p *Params) bool { return p.SwitchAtOnce },
 	"absences":               func(p *Params) bool { return p.Absences.Killed > 0 },
 	"overlapping renewals":   func(p *Params) bool { return p.RenewBeforeRelease > 0 },
+	"switch from rules 7":    func(p *Params) bool { return p.firstRules() == lock.AwayVersion },
+	"other waiting periods":  func(p *Params) bool { return p.Waits.GrantAfter != defaultLease },
+	goingBack:                (*Params).forgets,
+	"wrong clocks":           func(p *Params) bool { return p.Waits.ClockSpread > p.Waits.tolerance() },
+}
+
+// excludes has the features that never meet.
+var excludes = map[string]string{
+	goingBack:        "wrong clocks",        // nothing is promised with those
+	"switch at once": "switch from rules 7", // it is from older rules
 }
 
 // drawnSeeds is how many seeds these tests draw, from 1 on. A hundred would lack some pair by chance.
@@ -61,8 +73,8 @@ func TestEachPairOfFeaturesMeets(t *testing.T) {
 					alone = alone || !hasFeature[b.name](p)
 				}
 			}
-			if !together {
-				t.Errorf("no run has both %s and %s", a.name, b.name)
+			if apart := excludes[a.name] == b.name || excludes[b.name] == a.name; together == apart {
+				t.Errorf("some run has both %s and %s: %v, want %v", a.name, b.name, together, !apart)
 			}
 			// Only a request for a pool or with a holder ID can carry a stamp.
 			needsOther := a.name == "stamps" && b.name == "pools and holder IDs"

@@ -43,6 +43,7 @@ func finallyExplained(sim *Simulation) *Failure {
 		ReleaseOnDisconnect: p.mayReleaseOnDisconnect(),
 		Calm:                []history.Interval{{From: sim.checks.calmFrom(), Until: history.Never}},
 		Slack:               patience,
+		Waiting:             sim.checks.waits.periods,
 		Search:              searchTime,
 	})
 	switch f.Verdict {

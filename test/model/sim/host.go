@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"fmt"
-
 	"ticketing/consensus"
 	"ticketing/jepsen/record"
 	"ticketing/lock"
@@ -19,8 +17,10 @@ type host struct {
 	node    *node.Node // nil: no process
 	disk    *disk
 	clock   clock
-	wall    *int64       // microseconds of the wall clock at time 0
 	program node.Program // that the process runs
+
+	wallAhead *Time           // see wallClock; a duplicate shares it
+	doubt     lock.WaitReason // that the store has recorded, and not settled yet
 
 	addresses consensus.Addresses
 	// misnamed is a wrong peer address under which it is listed. The members dial it all the
@@ -28,9 +28,9 @@ type host struct {
 	misnamed string
 	first    consensus.MemberList // that its store was made with
 	contacts []consensus.Member   // that the process dials
-	// grantAfter and tokenFloor are what ticketd recover has left in its store.
-	grantAfter lock.Time
-	tokenFloor uint64
+	// recoveryPeriod and tokenFloor are what ticketd recover has left in its store.
+	recoveryPeriod lock.Time
+	tokenFloor     uint64
 	// dead: the machine is off, and the end of the faults does not change that.
 	dead bool
 	// retiredIn is the last life in which a process learned of its removal; 0: none has.
@@ -58,19 +58,23 @@ type host struct {
 	floor consensus.Ballot
 
 	// life increases when a process starts or ends. Events for an earlier life are dropped.
-	life     int
-	edges    []*hostEdge
-	conns    map[lock.Conn]*session // of this process, including closed ones
-	out      node.Output
-	inRound  bool
-	wake     consensus.MonotonicTime
-	term     consensus.Ballot // it leads under; zero: it does not
-	shutdown shutdown
-	answers  alwaysDeposed
+	life      int
+	edges     []*hostEdge
+	conns     map[lock.Conn]*session // of this process, including closed ones
+	out       node.Output
+	inRound   bool
+	wake      consensus.MonotonicTime
+	term      consensus.Ballot // it leads under; zero: it does not
+	shutdown  shutdown
+	answers   alwaysDeposed
+	waits     processWaits
+	fatalSlot consensus.Slot // see perhapsDieBetweenEntries; 0 is none
 
 	paused   bool
 	pausedAt Time
 	backlog  []func()
+	// unread, unless it is nil, collects the messages of other members that do not reach the process for now.
+	unread []func()
 }
 
 // String is the name in the trace.
@@ -103,7 +107,7 @@ func (h *host) start() {
 	h.sim.checks.started(h, &rec, cfg.Consensus.Seed)
 	n, err := node.New(cfg, rec, chunks, h.clock.read(h.sim.now))
 	if err != nil {
-		panic(fmt.Sprintf("BUG: %s can't start: %v", h.name, err))
+		checkDigests.failf("%v can't restore its table: %v", h, err)
 	}
 	h.node = n
 	h.begin()
@@ -126,19 +130,14 @@ func (h *host) begin() {
 	h.life++
 	h.conns = map[lock.Conn]*session{}
 	h.edges, h.backlog, h.contacts, h.listSlot = nil, nil, nil, 0
-	h.inRound, h.wake, h.toldStale = false, 0, false
+	h.inRound, h.wake, h.toldStale, h.fatalSlot = false, 0, false, 0
 	h.term, h.shutdown, h.answers, h.paused = consensus.Ballot{}, shutdown{}, alwaysDeposed{}, false
 }
 
-// config is what the next process starts with. As in ticketd, the wall clock seeds the
-// tokens of an empty store, of a standalone server and of a sole voter.
+// config is what the next process starts with.
 func (h *host) config(empty bool) node.Config {
 	p, r := &h.sim.params, h.sim.hostRand
 	s := p.Settings[r.IntN(len(p.Settings))]
-	s.RaiseTokens, s.GrantAfter = h.soleVoter(), h.grantAfter
-	if seed := h.sim.wallMicros(h); empty || h.standalone() || s.RaiseTokens {
-		s.TokenSeed = max(seed, h.tokenFloor)
-	}
 	s.TakeOverExpired = h.standalone()
 	cfg := node.Config{
 		Settings:           s,
@@ -165,7 +164,7 @@ func (h *host) config(empty bool) node.Config {
 			Seed:             r.Uint64(),
 		},
 	}
-	cfg.WallClock = func() int64 { return *h.wall*int64(microsecond) + int64(h.sim.now) }
+	h.configureWaits(&cfg, empty)
 	h.installProgram(&cfg)
 	return cfg
 }
@@ -208,6 +207,9 @@ func (h *host) deliver(life int, f func()) {
 		h.openRound()
 	}
 }
+
+// isJudgedByTheLog reports whether the checkers of the log follow the process.
+func (h *host) isJudgedByTheLog() bool { return !h.onCopy && !h.sim.forked }
 
 // leads reports whether the process thinks that it leads.
 func (h *host) leads() bool { return h.term != consensus.Ballot{} }

@@ -41,7 +41,7 @@ func (sim *Simulation) inject(f fault) {
 		sim.after(f.long, h.resume)
 	case faultDrift:
 		h.setRate(f.speed)
-		*h.wall += int64(f.long / microsecond) // the wall clock is set too
+		h.stepWallClock()
 	case faultSuspend:
 		c := picked(f, sim.clients)
 		c.suspend()
@@ -54,6 +54,10 @@ func (sim *Simulation) inject(f fault) {
 		sim.startDuplicates(h, f)
 	case faultRevert:
 		sim.revertLater(h, f)
+	case faultGoBack:
+		sim.goBack(f)
+	case faultTakeTurns:
+		sim.takeTurns(f)
 	case faultStall, faultSyncFail, faultFull, faultCorrupt:
 		sim.breakDisk(h, f)
 	default:

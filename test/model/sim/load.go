@@ -15,7 +15,7 @@ import (
 // thousands of requests, and a cluster of finite speed. It judges only what its clients see.
 //
 //   - The cluster: load_params.go says how fast it is, load_cluster.go runs it, load_queueing.go says what queueing
-//     costs, and load_faults.go disturbs it.
+//     costs, and load_faults.go disturbs it. load_waits.go has its waiting periods.
 //   - The clients: load_holders.go, load_jobs.go, load_waiters.go, load_absentee.go, load_devices.go, load_quotas.go and
 //     load_probes.go. Each kind checks its own answers. They send requests with load_caller.go, over the connections of
 //     load_conn.go.
@@ -80,6 +80,7 @@ func newLoadRun(seed uint64, opt Options) *loadRun {
 		tenants: map[string]*loadTenant{},
 	}
 	r.loadParams = drawLoadParams(r.rand)
+	r.drawWaits(seed)
 	r.trace.line(0, "--", "world", "%+v", r.loadParams)
 	return r
 }
@@ -96,10 +97,15 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 		}
 	}()
 	r.startCluster()
-	r.drawClients()
-	r.drawDevicePool(seed)
-	interrupt := r.drawInterruption()
-	r.drawAbsentee(seed)
+	var interrupt func()
+	if r.Waits {
+		interrupt = r.drawClientsOfWait()
+	} else {
+		r.drawClients()
+		r.drawDevicePool(seed)
+		interrupt = r.drawInterruption()
+		r.drawAbsentee(seed)
+	}
 	r.startHolders()
 
 	for _, start := range r.starts {

@@ -20,6 +20,7 @@ type loadParams struct {
 	Speedup             float64 // how many times faster links and disks are while they are fast
 	Names               int     // how many teams there are, each with a secret's name of its own
 	ReleaseOnDisconnect bool
+	Waits               bool // a change of leader begins a waiting period; see load_waits.go
 }
 
 func drawLoadParams(r rng) loadParams {

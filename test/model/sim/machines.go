@@ -21,7 +21,8 @@ func (sim *Simulation) newHost() *host {
 		base: consensus.MonotonicTime(sim.clockRand.span(second, 1_000_000*second)),
 		rate: sim.drawRate(),
 	}
-	h.wall = new(int64(sim.clockRand.span(0, 1_000_000*second)))
+	h.wallAhead = new(Time)
+	h.stepWallClock()
 	sim.everyHost = append(sim.everyHost, h)
 	return h
 }

@@ -61,7 +61,12 @@ func (n *network) carry(from, to *host, s *consensus.Send) {
 		if l.cuts > 0 || l.breaks != breaks || n.sim.params.Network.Ordered && l.conn != conn {
 			return
 		}
-		to.deliver(to.life, func() { to.handleMessage(from, as, &m) })
+		life, handle := to.life, func() { to.handleMessage(from, as, &m) }
+		if to.unread != nil {
+			to.unread = append(to.unread, func() { to.deliver(life, handle) })
+			return
+		}
+		to.deliver(life, handle)
 	})
 }
 

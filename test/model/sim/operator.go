@@ -81,8 +81,10 @@ func (sim *Simulation) operate(h *host, f fault) {
 func (sim *Simulation) canOperate(h *host, f fault) bool {
 	idle := sim.operator.procedures == 0
 	switch {
-	case sim.operator.procedures >= proceduresMax, len(sim.everyHost) > maxHosts-2*proceduresMax:
+	case sim.mayForget(), sim.operator.procedures >= proceduresMax, len(sim.everyHost) > maxHosts-2*proceduresMax:
 		return false
+	case sim.params.forgets() && sim.now > sim.params.Duration/4 && f.kind != faultMend:
+		return false // the members have to come to rest before they can go back
 	case slices.ContainsFunc(sim.hosts, func(h *host) bool { return h.onCopy }):
 		return false // a new member could not tell the copy from the store
 	case h.standalone():

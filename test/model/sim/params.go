@@ -26,6 +26,8 @@ type Params struct {
 	UpgradeDelay Time   // 0: there is only the new program, whose rules are those of Settings
 	OldRules     uint32 // those under which the old program runs
 	NewProgramAt Time   // no process runs the new program earlier
+	// RollbacksUntil is when the operator completes the upgrade. With 0, that is left to chance.
+	RollbacksUntil Time
 	// StayOnOldRules says that the new program runs with --stay-on-version.
 	StayOnOldRules bool
 	// SwitchAtOnce says that the new program leaves OldRules with its first entry as a leader, as ticketd does with
@@ -49,7 +51,9 @@ type Params struct {
 	// CommitNoticesMax is that of consensus.Config.
 	CommitNoticesMax int
 
-	Absences AbsenceParams
+	Absences   AbsenceParams
+	Waits      WaitParams
+	Forgetting ForgetParams
 
 	Network NetworkParams
 	Client  ClientParams
@@ -168,6 +172,7 @@ func draw(seed uint64) Params {
 		ElectionTimeout: 500 * millisecond,
 		SnapshotBytes:   []uint64{2 << 10, 20 << 10, 1 << 20}[r.IntN(3)],
 		RealStore:       r.chance(0.1),
+		Waits:           usualWaits,
 	}
 	for range r.between(1, 3) {
 		p.Settings = append(p.Settings, drawSettings(r))

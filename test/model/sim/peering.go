@@ -240,7 +240,7 @@ func (h *host) handleMessage(from *host, as *consensus.Hello, m *consensus.Messa
 		h.sim.checks.stats.NotAdmitted++
 		return
 	}
-	h.sim.checks.members.heard(h, as, m)
+	h.sim.checks.heard(h, as, m)
 	if h.sim.trace.wanted() {
 		h.sim.trace.line(h.sim.now, h.name, "recv", "%s %v", from.name, (*message)(m))
 	}

@@ -68,7 +68,7 @@ func (p *procedure) joinAs(h *host, request node.MemberRequest) {
 			h.switchOff("it has not joined")
 			return
 		}
-		h.first, h.join, h.grantAfter = o.by.node.List(), false, 0
+		h.first, h.join, h.recoveryPeriod = o.by.node.List(), false, 0
 		p.after(p.r.around(300*millisecond), func() {
 			if h.id == 0 {
 				p.sim.commission(h, o.Node)

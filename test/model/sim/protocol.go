@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ticketing/internal/waitreason"
 	"ticketing/lock/lockmodel"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
@@ -102,14 +103,23 @@ func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 	panic(fmt.Sprintf("BUG: result %d", o.Result))
 }
 
+var waitReasons = [...]waitreason.Reason{
+	lockmodel.WaitNewLog: waitreason.NewStore, lockmodel.WaitGap: waitreason.Outage,
+	lockmodel.WaitCopy: waitreason.Copy, lockmodel.WaitReplaced: waitreason.Replaced,
+}
+
 func refusalOnWire(why *lockmodel.Refusal) proto.Refusal {
 	obstacles := [...]proto.Obstacle{
 		lockmodel.RefusedHeld: proto.ObstacleHeld, lockmodel.RefusedDone: proto.ObstacleDone, lockmodel.RefusedReserved: proto.ObstacleReserved,
 		lockmodel.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod, lockmodel.RefusedSuperseded: proto.ObstacleSuperseded,
 		lockmodel.RefusedHolderConflict: proto.ObstacleHolderConflict, lockmodel.RefusedNothingHeld: proto.ObstacleNothingHeld,
 	}
+	note := why.Note
+	if why.Reason == lockmodel.RefusedWaitingPeriod {
+		note = waitReasons[why.WaitReason].After()
+	}
 	return proto.Refusal{
-		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders), Address: []byte(why.Address), Note: []byte(why.Note),
+		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders), Address: []byte(why.Address), Note: []byte(note),
 		HeldMillis: why.Held / uint64(millisecond), RemainingMillis: uint32(why.Remaining / uint64(millisecond)),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"ticketing/consensus"
-	"ticketing/lock"
 )
 
 // A majority is lost, and ticketd recover makes a cluster of one out of a survivor. That has a
@@ -33,16 +32,17 @@ func (p *procedure) recoverOn(survivor *host) {
 	h := sim.newHost()
 	h.addresses = survivor.addresses
 	sim.commission(h, survivor.id)
+	sim.forked = false
 	sim.checks.newLog()
 	h.becomeClusterOfOne()
 	h.first.Generation = survivor.first.Generation + 1
 	h.first.Cluster = survivor.clusterID().Successor(h.first.Cluster)
 	sim.predecessor = survivor.clusterID()
-	h.grantAfter, h.tokenFloor = lock.Time(Time(sim.params.Client.LeaseMax)*second), sim.checks.tokens.last
+	h.recoveryPeriod, h.tokenFloor = sim.params.longestLease(), sim.checks.tokens.last
 	sim.founders, sim.params.UpgradeDelay = []*host{h}, 0
 	sim.params.StayOnOldRules = false
 	sim.checks.stats.Recovered++
-	sim.trace.line(sim.now, h.name, "recover", "a cluster of one takes the place of %s, and grants nothing for %d s", survivor.name, sim.params.Client.LeaseMax)
+	sim.trace.line(sim.now, h.name, "recover", "a cluster of one takes the place of %s, and grants nothing for %.0f s", survivor.name, Time(h.recoveryPeriod).Seconds())
 	p.after(p.r.around(100*millisecond), h.restart)
 }
 

@@ -26,6 +26,8 @@ var regressions = []struct {
 	{"new-address-trusted", checkQuorum, 1, typoWhileAMemberIsLost},
 	{"recovery-grants-at-once", checkLimits, 10, majorityIsLostUnderHolders},
 	{"answer-behind-unknown", checkMatched, 8, leaderIsDeafToRenewalsAndReleases},
+	{"undated-period-runs-on", checkLimits, 4, undatedStateIsPutBack},
+	{"new-log-ignores-fast-clocks", checkTokens, 4, emptyStoreFollowsAClockThatWasAhead},
 }
 
 func TestRegressionScenariosPass(t *testing.T) {

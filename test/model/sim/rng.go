@@ -29,6 +29,8 @@ const (
 	streamLoad
 	streamJobs
 	streamAbsences
+	streamWaits
+	streamForgetting
 )
 
 func newRNG(seed, name uint64) rng {

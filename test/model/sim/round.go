@@ -1,10 +1,6 @@
 package sim
 
-import (
-	"fmt"
-
-	"ticketing/consensus"
-)
+import "ticketing/consensus"
 
 // openRound plans the end of the round that begins with this event.
 func (h *host) openRound() {
@@ -32,7 +28,7 @@ func (h *host) endRound(life int) {
 	h.node.EndRound(now, &h.out)
 	h.countDeferrals(now)
 	if h.out.Err != nil {
-		panic(fmt.Sprintf("BUG: the log can't be followed: %v", h.out.Err))
+		checkDigests.failf("%v can't follow the log: %v", h, h.out.Err)
 	}
 	before := h.term
 	h.sim.checks.flushed(h, &h.out)
@@ -71,6 +67,7 @@ func (h *host) endRound(life int) {
 		h.retire()
 	}
 	h.planWake(h.out.Wake)
+	h.perhapsDieBetweenEntries()
 }
 
 func (h *host) planWake(at consensus.MonotonicTime) {

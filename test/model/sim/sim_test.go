@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"runtime"
+	"slices"
 	"testing"
 
 	"ticketing/test/kit/need"
@@ -45,6 +46,18 @@ func TestNoClientPaysForTheLoadOfOthers(t *testing.T) {
 		}
 		return true
 	})
+}
+
+func TestSomeRunsWithLoadHaveAWaitingPeriod(t *testing.T) {
+	need.Slow(t)
+	seed := *firstSeed
+	for !newLoadRun(seed, Options{}).Waits {
+		seed++
+	}
+	r := Run(seed, Options{Load: true, Explain: true})
+	if r.Failed() || !slices.ContainsFunc(r.lines, func(l Line) bool { return l.Event == "wait" }) {
+		t.Errorf("seed %d fails, or has no waiting period: %v", seed, r.Failure)
+	}
 }
 
 func TestTheSameSeedGivesTheSameRunWithLoad(t *testing.T) {

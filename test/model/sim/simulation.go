@@ -37,16 +37,24 @@ type Simulation struct {
 	addressesMade int
 	lostStores    map[consensus.StoreID]*image
 
+	excursion *excursion // nil if none is under way
+	uneven    *excursion // whose states of different moments are in use, or nil
+	// forked says that the members have gone back to an earlier state, so that the log's checkers are off.
+	forked      bool
+	longHolders []*longHolder
+
 	reduction Reduction
 	faults    []fault // that the reduction leaves
 
-	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand, jobRand, absenceRand rng
+	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand, jobRand, absenceRand, waitRand rng
 
 	// faulty: faults have not ended yet.
 	faulty bool
 	// shortUntil: terms that begin before then are disrupted.
-	shortUntil  Time
-	staleLeader *staleLeader // the last, nil: none yet
+	shortUntil Time
+	// fragileUntil: a leader that is elected before then dies between its first entries.
+	fragileUntil Time
+	staleLeader  *staleLeader // the last, nil: none yet
 	// closing: clients begin nothing new.
 	closing bool
 }
@@ -59,7 +67,9 @@ type Options struct {
 	Members int
 	// Changes makes an operator change the members, which otherwise depends on the seed.
 	Changes bool
-	// Load makes it a run with load (see load.go). Members, Changes and Reduction then have no effect, and the
+	// GoBack makes the members go back to earlier states, which otherwise depends on the seed.
+	GoBack bool
+	// Load makes it a run with load (see load.go). Members, Changes, GoBack and Reduction then have no effect, and the
 	// Result has neither Stats nor Timeline.
 	Load bool
 	// Explain keeps the trace, for Failure.Details and for Timeline, Filter and LeadUp of the Result.
@@ -141,6 +151,12 @@ func (sim *Simulation) run() (f *Failure) {
 	if stuck := sim.live(); stuck != nil {
 		return stuck
 	}
+	if sim.forked {
+		return nil
+	}
+	if f := sim.checks.waits.atRest(sim); f != nil {
+		return f
+	}
 	return finallyExplained(sim)
 }
 
@@ -175,6 +191,7 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 		inspectRand: newRNG(seed, streamInspects),
 		jobRand:     newRNG(seed, streamJobs),
 		absenceRand: newRNG(seed, streamAbsences),
+		waitRand:    newRNG(seed, streamWaits),
 		lostStores:  map[consensus.StoreID]*image{},
 		faulty:      true,
 		trace:       trace{out: opt.Trace, keep: opt.Explain, hash: seed},
@@ -202,14 +219,6 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 // drawRate draws the rate of a clock.
 func (sim *Simulation) drawRate() float64 { return 1 + sim.params.Drift*(2*sim.clockRand.Float64()-1) }
 
-// wallMicros is what the host's wall clock shows: it may jump at will.
-func (sim *Simulation) wallMicros(h *host) uint64 {
-	if sim.clockRand.chance(0.2) {
-		*h.wall = int64(sim.clockRand.span(0, 1_000_000*second))
-	}
-	return uint64(*h.wall) + uint64(sim.now/microsecond)
-}
-
 // calmFactorMax times runDuration is how long clients may take for their requests. Eight
 // that want one key and forget to release it make only three a second.
 const calmFactorMax = 30
@@ -233,6 +242,9 @@ func (sim *Simulation) live() (stuck *Failure) {
 	}
 	if at := sim.params.Absences.CutEvery; at != 0 {
 		sim.at(max(at, sim.reduction.Idle), sim.keepCutting)
+	}
+	if at := sim.params.RollbacksUntil; at != 0 {
+		sim.at(at, sim.completeUpgrade)
 	}
 	sim.until(sim.params.Duration)
 	sim.heal()
@@ -303,6 +315,7 @@ func (sim *Simulation) heal() {
 	sim.faulty = false
 	sim.shortUntil, sim.staleLeader = 0, nil
 	sim.network.heal()
+	sim.endExcursion()
 	sim.stopDuplicates()
 	for _, h := range sim.hosts {
 		h.replaceReverted()
@@ -346,9 +359,31 @@ func (sim *Simulation) rollingRestart() {
 	if !sim.params.Rolling {
 		return
 	}
+	if sim.params.Waits.QuickRolling {
+		sim.after(aftermath, func() { sim.rollQuickly(sim.members()) })
+		return
+	}
 	for i, h := range sim.members() {
 		sim.after(aftermath+Time(i)*rollingPause, h.stop)
 	}
+}
+
+// rollQuickly restarts the first of hosts, and goes on as soon as its new process follows the leader.
+func (sim *Simulation) rollQuickly(hosts []*host) {
+	if len(hosts) == 0 || sim.closing {
+		return
+	}
+	h, stoppedAt := hosts[0], sim.now
+	h.stop()
+	var watch func()
+	watch = func() {
+		if h.waits.startedAt > stoppedAt && h.waits.hasFollowed || sim.now >= stoppedAt+rollingPause {
+			sim.rollQuickly(hosts[1:])
+		} else {
+			sim.after(sim.params.Heartbeat, watch)
+		}
+	}
+	watch()
 }
 
 // rollingPause is how long an operator waits between two restarts.

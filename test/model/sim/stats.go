@@ -5,6 +5,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
+	"ticketing/lock/lockmodel"
 	"ticketing/test/model/history"
 )
 
@@ -62,6 +63,21 @@ type Stats struct {
 
 	Deferrals int // rounds that left routine renewals or acquires for a later entry
 
+	WaitsForGap, WaitsForDoubt, WaitsForNoDate int // in the log
+	WaitsInPeriod                              int // of these, while one went on
+	Waivers, IdleEntries                       int
+	GapsWithoutWait                            int // terms whose clock was a gap away from the log's date
+	RenewedInPeriod, EntriesRefused            int // renewals; holders that wanted to enter again
+	RetriesOfGrantsInPeriod                    int
+
+	Returns, Turns                        int // to an earlier state; of these, between two sets of stores
+	RecognisedReturns                     int
+	UnevenReturns, LogsApart              int // to states of different moments; of these, with a leader that lacked entries of one
+	ReturnsWithAbsentees                  int
+	ForgottenLocks                        int // that clients relied on at a return, and that were granted after its states
+	ForgottenLocksProtected, RevivedLocks int // time-outs of acquires for the key of such a lock; renewals of a lock that had ended
+	RenewedAfterReturn                    int // renewals of a lock that the earlier state had too
+
 	Overslept               int // leaders that woke up after another had taken over
 	LateAnswers, LateGrants int // by deposed leaders; grants include renewals
 	StaleAnswers            int // that they had to suppress
@@ -84,6 +100,7 @@ type Stats struct {
 	UpgradesFromRules4          int
 	UpgradesFromRules5          int
 	UpgradesFromRules6          int
+	UpgradesFromRules7          int
 	UpgradesAtOnce              int // other switches, by a leader's first entry
 	RolledBack                  int // starts of the old program after the new one
 	Rejected, NotAdmitted       int // hellos; messages
@@ -124,6 +141,33 @@ func (s *Stats) countJob(o *op) {
 	count(&s.Conflicts, o.Outcome == history.Conflict)
 	count(&s.RenewalsByID, o.Outcome == history.Kept)
 	count(&s.ReleasesByID, o.Outcome == history.Found)
+}
+
+func (s *Stats) countWait(reason lockmodel.WaitReason, inPeriod bool) {
+	switch reason {
+	case lockmodel.WaitGap:
+		s.WaitsForGap++
+	case lockmodel.WaitNewLog:
+		s.WaitsForNoDate++
+	default:
+		s.WaitsForDoubt++
+	}
+	if inPeriod {
+		s.WaitsInPeriod++
+	}
+}
+
+// countInPeriod counts the answer to a command in a waiting period.
+func (s *Stats) countInPeriod(c *lockmodel.Command, outcomes []lockmodel.Outcome) {
+	for _, o := range outcomes {
+		switch {
+		case o.Conn != c.Conn || o.Owner != c.Owner:
+		case o.Result == lockmodel.Kept:
+			s.RenewedInPeriod++
+		case o.Refusal.Reason == lockmodel.RefusedWaitingPeriod && c.WaitMillis != 0:
+			s.EntriesRefused++
+		}
+	}
 }
 
 func (s *Stats) countReturn(superseded, afterRevoke bool) {

@@ -35,7 +35,7 @@ func (d *image) record() (consensus.MembershipRecord, bool) {
 func (sim *Simulation) canLoseStore(h *host) bool {
 	l := sim.list()
 	voters := sim.soundVoters(l)
-	if len(sim.duplicates) > 0 || len(voters) < max(3, l.Voters()) || !slices.Contains(voters, h) {
+	if sim.mayForget() || len(sim.duplicates) > 0 || len(voters) < max(3, l.Voters()) || !slices.Contains(voters, h) {
 		return false
 	}
 	for _, other := range voters {
@@ -54,6 +54,8 @@ func (sim *Simulation) skips(h *host, f fault) bool {
 		return !sim.canLoseStore(h)
 	case faultOldCopy:
 		return !sim.canDetectCopy(h)
+	case faultGoBack, faultTakeTurns:
+		return !sim.canForget(f)
 	}
 	return f.kind.isProcedure() && !sim.canOperate(h, f)
 }

@@ -123,7 +123,7 @@ func (sim *Simulation) traceFault(h *host, f fault) {
 	}
 	where := "--"
 	switch f.kind {
-	case faultCrashAll, faultStopAll, faultPartition, faultSilence, faultShortTerms, faultStaleLeader, faultGrow, faultMend:
+	case faultCrashAll, faultStopAll, faultPartition, faultSilence, faultShortTerms, faultStaleLeader, faultGoBack, faultTakeTurns, faultGrow, faultMend:
 	case faultSuspend:
 		e.Kind = "client-pause" // the report has a lane for it
 	default:
@@ -135,7 +135,7 @@ func (sim *Simulation) traceFault(h *host, f fault) {
 	case faultDrift, faultSilence: // these are never undone
 		e.Until = e.From
 	}
-	if f.kind.isProcedure() { // its length is not known yet
+	if f.kind.hasNoLength() {
 		e.Until = e.From
 	}
 	if sim.skips(h, f) {

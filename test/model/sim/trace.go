@@ -66,7 +66,8 @@ func (l Line) String() string {
 // isClusterEvent reports whether l may matter to every key and request.
 func (l *Line) isClusterEvent() bool {
 	switch l.Event {
-	case "fault", "heal", "start", "crash", "role", "term", "replace", "convert", "recover", "ask", "done", "abort", "list", "ambush":
+	case "fault", "heal", "start", "crash", "role", "term", "replace", "convert", "recover", "ask", "done", "abort", "list", "ambush",
+		"absent", "save", "return":
 		return true
 	}
 	return false

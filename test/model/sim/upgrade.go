@@ -24,7 +24,8 @@ func (h *host) installProgram(cfg *node.Config) {
 	sim, p := h.sim, &h.sim.params
 	if p.UpgradeDelay != 0 {
 		cfg.Upgrade = node.UpgradeConfig{From: p.OldRules, Delay: consensus.MonotonicTime(p.UpgradeDelay), Stay: p.StayOnOldRules}
-		isOld := sim.faulty && !sim.checks.rules.written && (sim.now < p.NewProgramAt || sim.hostRand.chance(0.4))
+		mayBeOld := sim.faulty && !sim.checks.rules.written && (p.RollbacksUntil == 0 || sim.now < p.RollbacksUntil)
+		isOld := mayBeOld && (sim.now < p.NewProgramAt || sim.hostRand.chance(0.4))
 		if isOld {
 			cfg.Settings.Version = p.oldProgramKnows()
 		}
@@ -36,6 +37,15 @@ func (h *host) installProgram(cfg *node.Config) {
 	}
 	h.program = node.Program{Rules: cfg.Settings.Version, Stay: cfg.Upgrade.Stay}
 	sim.checks.rules.started(h)
+}
+
+// completeUpgrade restarts the members that still run the old program.
+func (sim *Simulation) completeUpgrade() {
+	for i, h := range sim.hosts {
+		if h.program.Rules < lock.Version {
+			sim.after(Time(i)*second/2, func() { sim.down(h, second/4, h.stop) })
+		}
+	}
 }
 
 // commandsOf decodes the payload of an entry. An upgrade has no commands.

@@ -28,7 +28,7 @@ func catchAll(f *flags, stdout, stderr io.Writer) int {
 		case f.Bug == "" && needsTest(b):
 			fmt.Fprintf(stdout, "%-30s not tried: make sim-canary runs %s for it\n", b.Name, b.Check)
 		default:
-			active.Bug, f.Load = b.Name, sim.Check(b.Check).NeedsLoad()
+			active.Bug, f.Load, f.GoBack = b.Name, sim.Check(b.Check).NeedsLoad(), b.GoBack
 			text, seed, caught := hunt(b, sim.Run(b.Seed, f.options()), func(each func(sim.Result) bool) { search(f, each) })
 			fmt.Fprintf(stdout, "%-30s %s\n", b.Name, text)
 			if tried++; !caught {

@@ -25,6 +25,8 @@ type Bug struct {
 	About string
 	Check string // one of the simulator, or the name of a test
 	Seed  uint64 // with which Check caught it
+	// GoBack says that the simulator needs its flag --go-back for that.
+	GoBack bool
 
 	file    string
 	patches []patch
@@ -124,6 +126,7 @@ func (b *Bug) parseLine(origin, word, rest string) (err error) {
 		b.About = rest
 	case word == "caught":
 		_, err = fmt.Sscan(rest, &b.Seed, &b.Check)
+		b.GoBack = strings.HasSuffix(rest, " --go-back")
 	case word == "in":
 		p := patch{origin: origin}
 		_, err = fmt.Sscan(rest, &p.dir, &p.decl)

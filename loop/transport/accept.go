@@ -42,6 +42,7 @@ func (t *Transport) serve(nc net.Conn, arrival uint64) error {
 	if err != nil {
 		return err
 	}
+	avoidBBR(nc) // for tunnels above all, in which this end sends too
 	switch {
 	case who.Visitor && secure != nil:
 		return t.serveVisitor(secure, &who)

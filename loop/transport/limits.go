@@ -66,6 +66,17 @@ const (
 	// This also keeps an advised election timeout to about 5 s, so that a job with the default lease survives a failover.
 	distanceMax = time.Second
 
+	// nearbyRoundTrip is the round trip below which Reno replaces BBR. Above it, Reno saves no locks under heavy loss,
+	// and a little loss would make it too slow for the log.
+	nearbyRoundTrip = 10 * time.Millisecond
+
+	// congestionReview is how often a connection to a member is checked for that.
+	congestionReview = time.Second
+
+	// snapshotPause is how long after its last chunk a snapshot counts as sent. A member that still needs chunks asks
+	// for them sooner, and the entries that it needs next get a head start.
+	snapshotPause = 5 * time.Second
+
 	// stopFlush is how long a stopping server waits for its last messages to be taken.
 	stopFlush = 250 * time.Millisecond
 

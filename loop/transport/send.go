@@ -18,6 +18,10 @@ type outgoing struct {
 	address string      // that was dialled
 	who     peer.Member // what has answered there
 	silent  atomic.Bool // it was closed because the member had stopped answering
+
+	// These belong to the driving goroutine. See congestion.go.
+	replacedBBR string
+	reviewAt    consensus.MonotonicTime
 }
 
 // Send carries out what a round has for the other members, with one write to each. It
@@ -31,9 +35,10 @@ func (t *Transport) Send(out *node.Output) {
 	for i := range out.Sends {
 		t.addMessage(&out.Sends[i])
 	}
-	unsent := 0
+	unsent, now := 0, t.driver.Clock()
 	for _, m := range t.members {
 		if m.out != nil {
+			m.out.reviewCongestion(now)
 			t.write(m)
 			unsent += m.out.writer.Buffered()
 		}
@@ -95,6 +100,9 @@ func (t *Transport) addMessage(s *consensus.Send) {
 	case m.out.writer.Buffered()+len(m.batch) > t.limits.OutboundBytes:
 		t.metrics.backedUp.Inc()
 	default:
+		if s.Message.Type == consensus.MsgChunk {
+			m.out.restoreBBR(t.driver.Clock())
+		}
 		m.batch = peer.AppendMessage(m.batch, &s.Message)
 		t.metrics.sent.Inc()
 	}

@@ -3,6 +3,7 @@
 package socket
 
 import (
+	"net"
 	"syscall"
 	"time"
 	"unsafe"
@@ -68,4 +69,28 @@ func resendSoon(fd int, least time.Duration) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_THIN_LINEAR_TIMEOUTS, 1)
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMaxMillis, int(resendMax.Milliseconds()))
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMinMicros, int(least.Microseconds()))
+}
+
+// CongestionOf returns the congestion control of nc, or "" if it is closed, and its shortest recent round trip.
+func CongestionOf(nc net.Conn) (algorithm string, roundTrip time.Duration) {
+	withDescriptor(nc, func(fd int) {
+		if info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			algorithm, _ = unix.GetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION)
+			roundTrip = time.Duration(info.Min_rtt) * time.Microsecond
+		}
+	})
+	return algorithm, roundTrip
+}
+
+// SetCongestion changes the congestion control of nc. It ignores a refusal, as from a route with "congctl lock",
+// because the connection works with any algorithm.
+func SetCongestion(nc net.Conn, algorithm string) {
+	withDescriptor(nc, func(fd int) { _ = unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, algorithm) })
+}
+
+// withDescriptor calls f unless nc is closed.
+func withDescriptor(nc net.Conn, f func(fd int)) {
+	if raw, err := tcpOf(nc).SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { f(int(fd)) })
+	}
 }

@@ -3,6 +3,7 @@
 package socket
 
 import (
+	"net"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,3 +26,9 @@ func (o *Options) tcpOptions() map[int]int {
 
 // resendSoon does nothing, because only Linux has the options for Options.Resend.
 func resendSoon(int, time.Duration) {}
+
+// CongestionOf reports no congestion control, because only Linux tells it.
+func CongestionOf(net.Conn) (algorithm string, roundTrip time.Duration) { return "", 0 }
+
+// SetCongestion does nothing, because only Linux lets a socket choose.
+func SetCongestion(net.Conn, string) {}

@@ -34,6 +34,7 @@ type nemesis struct {
 	script   Script
 	operator Operator
 	memory   *memoryWatch // nil for a cluster on disk
+	waits    *waitWatch   // nil for a cluster in memory
 	stranded atomic.Bool  // a change of the members has failed half-way
 	stalled  atomic.Int64 // for how long the machine has stalled so far
 	scripts  int          // injected so far
@@ -140,6 +141,9 @@ func (m *nemesis) calm(ctx context.Context, name string, r Round, settle time.Du
 	}
 	if m.waitWatchingStalls(ctx, max(r.Calm, m.now()+settle)) > standsStill {
 		m.waitWatchingStalls(ctx, m.now()+settle) // the cluster has to recover from that too
+	}
+	if m.waits != nil {
+		m.sitOutWait(ctx)
 	}
 	from := m.now()
 	if stood := m.waitWatchingStalls(ctx, from+r.End-r.Calm); stood > standsStill {

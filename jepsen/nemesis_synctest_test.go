@@ -42,6 +42,8 @@ type fake struct {
 	damaged            bool // a copy makes the members reject node 2 for good
 
 	lateFor func(now time.Duration) time.Duration // nil: no answer is late
+
+	waitsUntil time.Duration // the end of a waiting period
 }
 
 func newFake() *fake { return &fake{began: time.Now(), down: map[int]bool{}, leading: 2} }
@@ -172,6 +174,7 @@ func (f *fake) Status(_ context.Context, n int) (api.Status, error) {
 	}
 	if n == f.leading {
 		s.Role, s.Ballot = "leader", "5.2"
+		s.GrantsInS = max(0, f.waitsUntil-time.Since(f.began)).Seconds()
 	}
 	return s, nil
 }
@@ -220,9 +223,10 @@ func runRounds(t *testing.T, f *fake, rounds ...Round) (c finishedRun) {
 	d, h := newEventLog(time.Now(), io.Discard), newNodeReservations()
 	ctx, done := context.WithCancel(t.Context())
 	w := &watch{cluster: f, eventLog: d, reserved: h, ballots: map[string]bool{}}
+	w.waits = newWaitWatch(d, &api.Status{Settings: map[string]string{api.SettingGrantAfter: "30s"}})
 	w.begin(ctx, f.Size())
 	m := &nemesis{cluster: f, clients: fakeClients{f}, eventLog: d, reserved: h, operator: newFakeMembers(t, f, f.Size())}
-	m.script = f.script
+	m.script, m.waits = f.script, w.waits
 	if slices.ContainsFunc(rounds, func(r Round) bool { return slices.ContainsFunc(r.Faults, KindKillMajority.is) }) {
 		m.memory = newMemoryWatch(d, time.Second, "")
 	}
@@ -231,6 +235,7 @@ func runRounds(t *testing.T, f *fake, rounds ...Round) (c finishedRun) {
 	c.run.Asked, c.run.LeftOut = leftOut(Options{Plan: plan, Asked: Kinds}, d)
 	done()
 	w.asking.Wait()
+	w.waits.end()
 	d.fill(&c.run)
 	return c
 }

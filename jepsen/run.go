@@ -58,6 +58,8 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w := &watch{cluster: c, eventLog: d, reserved: h, ballots: map[string]bool{}}
 	if o.InMemory {
 		w.memory = newMemoryWatch(d, o.MaxLease, status.ClusterID)
+	} else {
+		w.waits = newWaitWatch(d, &status)
 	}
 	nodes, highest := c.Size(), c.Size()
 	if o.Plan.Has(KindMembers) {
@@ -71,7 +73,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	})
 	m := &nemesis{
 		cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator, memory: w.memory,
-		needsRedundancy: needsRedundancy,
+		waits: w.waits, needsRedundancy: needsRedundancy,
 	}
 	err = m.run(ctx, o.Plan)
 	if m.allRun() && !m.endedEarly {
@@ -84,6 +86,8 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.asking.Wait()
 	if w.memory != nil {
 		w.memory.endLoss()
+	} else {
+		w.waits.end()
 	}
 
 	run := &record.Run{
@@ -93,6 +97,11 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	}
 	if o.InMemory {
 		run.MaxLease = int64(o.MaxLease)
+	} else {
+		run.WaitingPeriod = int64(w.waits.period)
+	}
+	if o.Attached && !o.InMemory {
+		run.ClockSkew = int64(checker.ClockTolerance(w.waits.period))
 	}
 	if highest > nodes {
 		run.HighestNode = highest

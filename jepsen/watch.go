@@ -17,6 +17,7 @@ type watch struct {
 	eventLog *eventLog
 	reserved *nodeReservations
 	memory   *memoryWatch // nil for a cluster on disk
+	waits    *waitWatch   // nil for a cluster in memory
 	asking   sync.WaitGroup
 
 	mu      sync.Mutex
@@ -60,6 +61,9 @@ func (w *watch) look(ctx context.Context, n int) {
 	if w.memory != nil {
 		clusterID = s.ClusterID
 		w.memory.observe(n, asked, &s)
+	}
+	if w.waits != nil {
+		w.waits.observe(n, losses, &s)
 	}
 	for _, d := range s.Digests {
 		w.eventLog.digest(record.Digest{Node: n, Index: d.Index, Hash: d.Hash, Cluster: clusterID})

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 	"ticketing/test/kit/cluster"
 	"ticketing/test/kit/markdown"
@@ -103,6 +104,15 @@ func TestRunWithTheExampleForThePythonLibrary(t *testing.T) {
 	t.Setenv("PYTHONPATH", "../../client/python/src")
 	t.Setenv("TICKET_SECRETS_DIR", "/the/folder/of/another/cluster")
 	runWithScript(t, examples+"pause.sh", "library_workload.py", "--faults=script", "--program", cluster.Build(t, "ticketing/cmd/ticketd"))
+}
+
+func TestTheWaitAfterALongOutageIsNoViolation(t *testing.T) {
+	need.Nightly(t)
+	const script = "#!/bin/sh\n[ $1$2 != inject1 ] || { kill -KILL $(echo $JEPSEN_PIDS | tr , ' '); sleep 26; }\n"
+	r := runWithScript(t, write(t, t.TempDir()+"/outage", script), "workload.py", "--faults=script", "--program", cluster.Build(t, "ticketing/cmd/ticketd"))
+	if waits := countOf(r, checker.Waited).Value; waits != 1 {
+		t.Errorf("the cluster has waited %d times", waits)
+	}
 }
 
 func TestRunOnAnAttachedCluster(t *testing.T) {

@@ -47,7 +47,7 @@ func (t *target) start(s *settings, plan jepsen.Plan) (err error) {
 	t.own, err = testbed.New(testbed.Options{
 		Program: s.Program, OldProgram: s.OldProgram, Bug: s.Bug, Dir: s.Out, Nodes: s.Nodes, MaxLeaseInMemory: s.maxLease(),
 		Netns: s.Netns, Disks: s.disks, TLS: s.PeerTLS, Clocks: slices.Contains(s.kinds, jepsen.KindClock),
-		Waits:       slices.ContainsFunc(s.kinds, jepsen.Kind.Forgets),
+		Waits:       !s.Memory,
 		VaryIOLoops: os.Getenv(testbed.IOLoopsVariable) == "", Ticket: when(plan.Has(jepsen.KindMembers), s.ticket()),
 	})
 	if err != nil {

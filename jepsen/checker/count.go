@@ -40,7 +40,8 @@ const (
 	CalmPhases     = "calm phases"
 	Faults         = "faults" // of all kinds, whose effect was seen
 	NoEffect       = "faults without effect"
-	LostClusters   = "lost clusters" // in memory
+	LostClusters   = "lost clusters"   // in memory
+	Waited         = "waiting periods" // on disk
 	Stalls         = "machine stalls"
 	FaultCount     = "fault "  // and its kind
 	ChangeCount    = "change " // and one of record.Event.Changes
@@ -72,6 +73,8 @@ func count(r *record.Run, least map[string]int) []record.Count {
 			of[LeaderChanges]++
 		case e.Kind == record.LossKind:
 			of[LostClusters]++
+		case e.Kind == record.WaitKind:
+			of[Waited]++
 		case e.Kind == record.CalmKind:
 			of[CalmPhases]++
 		}

@@ -19,6 +19,7 @@ const (
 	UnexpectedReplies = "unexpected replies" // every reply answers what was asked, once
 	Serves            = "serves in calm"     // without a fault there are grants, the leader stays, and no request fails
 	Losses            = "losses"             // a cluster in memory is lost only with a majority, and repairs itself in time
+	Waits             = "waiting periods"    // a cluster on disk waits when it may have forgotten locks, and only then
 	NotVacuous        = "not vacuous"        // enough happened
 )
 
@@ -58,6 +59,10 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 		var verdict record.Verdict
 		verdict, explained = judgeLosses(r, o.Slack)
 		ofLosses = append(ofLosses, verdict)
+	} else if r.WaitingPeriod > 0 || len(spansOf(r.Events, record.WaitKind)) > 0 {
+		verdict, allowed := judgeWaits(r, o.Slack)
+		ofLosses = append(ofLosses, verdict)
+		forgetTimeOuts(ops, allowed, o.Slack)
 	}
 	forgetDenials(ops, explained, o.Slack)
 	forgetLogTimes(ops, explained)

@@ -1,6 +1,7 @@
 package checker_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -27,6 +28,7 @@ import (
 // in seconds:
 //
 //	slack 0.1 · drift 0.05 · nodes 3 · search 0.01 · memory 10 (its --max-lease)
+//	period 30 5                        the waiting period on disk, and perhaps the skew of the clocks
 //	calm 10 20
 //	event 1.0 2.0 kill 2,3             with an effect, unless "harmless" follows
 //	silenced 2,3                       by the last event
@@ -106,6 +108,8 @@ func (s *story) read(line string) (err error) {
 		s.run.Nodes = int(historytest.Number(rest, &err))
 	case "memory":
 		s.run.MaxLease = historytest.Seconds(rest, &err)
+	case "period":
+		s.run.WaitingPeriod, s.run.ClockSkew = historytest.Seconds(f[0], &err), historytest.Seconds(cmp.Or(f[1], "0"), &err)
 	case "silenced":
 		s.run.Events[len(s.run.Events)-1].Silenced = nodesIn(rest, &err)
 	case "calm":
@@ -216,7 +220,8 @@ func TestStories(t *testing.T) {
 		}
 	}
 	verdicts, _ := checker.Judge(&record.Run{MaxLease: 1}, checker.Options{})
-	for _, v := range verdicts {
+	onDisk, _ := checker.Judge(&record.Run{WaitingPeriod: 1}, checker.Options{})
+	for _, v := range append(verdicts, onDisk...) {
 		if !caught[v.Check] && v.Check != "mutual exclusion" {
 			t.Errorf("no story that only the check %q catches", v.Check)
 		}

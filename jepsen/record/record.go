@@ -41,6 +41,10 @@ type Run struct {
 
 	// MaxLease is the --max-lease of a cluster in memory, and otherwise 0.
 	MaxLease int64 `json:"max_lease_in_memory,omitempty"`
+	// WaitingPeriod is the longer of --grant-after and --max-lease of a cluster on disk, or 0 if that never waits.
+	WaitingPeriod int64 `json:"waiting_period,omitempty"`
+	// ClockSkew is by how much the nodes' wall clocks may differ.
+	ClockSkew int64 `json:"clock_skew,omitempty"`
 
 	Clients   int      `json:"clients,omitempty"`
 	Workloads []string `json:"workloads,omitempty"`
@@ -217,6 +221,8 @@ const (
 	// LossKind lasts from when a new cluster in memory was first seen until it, or a later one, was seen to grant.
 	// On disk it lasts from when all stores were replaced until shortly after the waiting period.
 	LossKind = "loss"
+	// WaitKind lasts from when the leader of a cluster on disk was first seen in a waiting period until one was seen to grant.
+	WaitKind = "waiting-period"
 	// VoteKind: a node of a cluster in memory has its vote for the first time since it was started.
 	VoteKind = "vote"
 )
@@ -224,7 +230,7 @@ const (
 // IsFault reports whether e is something that was done to the nodes or clients.
 func (e *Event) IsFault() bool {
 	switch e.Kind {
-	case CalmKind, LeaderKind, StartKind, ExitKind, MisjudgedKind, StallKind, LossKind, VoteKind:
+	case CalmKind, LeaderKind, StartKind, ExitKind, MisjudgedKind, StallKind, LossKind, WaitKind, VoteKind:
 		return false
 	}
 	return true

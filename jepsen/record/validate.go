@@ -197,7 +197,8 @@ func (r *Run) validate() error {
 			return fmt.Errorf(`"result" is %q: must be one of %q`, v.Result, results)
 		}
 	}
-	return cmp.Or(validTime("end", r.End), validTime("max_lease_in_memory", r.MaxLease))
+	return cmp.Or(validTime("end", r.End), validTime("max_lease_in_memory", r.MaxLease),
+		validTime("waiting_period", r.WaitingPeriod), validTime("clock_skew", r.ClockSkew))
 }
 
 func (r *Run) validEvent(i int) error {
@@ -210,7 +211,7 @@ func (r *Run) validEvent(i int) error {
 		return errors.New(`"kind" is empty`)
 	case e.Kind == CalmKind && slices.ContainsFunc(r.Events[:i], touches):
 		return errors.New("calm phases must not overlap or touch")
-	case slices.Contains([]string{LeaderKind, StartKind, ExitKind, MisjudgedKind, VoteKind}, e.Kind) && len(e.Nodes) != 1:
+	case slices.Contains([]string{LeaderKind, StartKind, ExitKind, MisjudgedKind, WaitKind, VoteKind}, e.Kind) && len(e.Nodes) != 1:
 		return fmt.Errorf(`"nodes" must name one node for %s`, e.Kind)
 	}
 	return cmp.Or(validSpan("from", e.From, "until", e.Until), validNodes(r.Highest(), slices.Concat(e.Nodes, e.Silenced)...))

@@ -60,6 +60,8 @@ func ownLane(e *record.Event) string {
 		return "script"
 	case record.LossKind:
 		return "new cluster"
+	case record.WaitKind:
+		return "waiting period"
 	case record.StallKind:
 		return "test machine"
 	}

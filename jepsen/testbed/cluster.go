@@ -17,6 +17,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -38,7 +39,8 @@ type Options struct {
 	TLS     bool     // members use mutual TLS
 	// MaxLeaseInMemory, if not 0, makes it a cluster in memory with that --max-lease.
 	MaxLeaseInMemory time.Duration
-	// Waits gives the nodes their default waiting period, or that of TICKETD_GRANT_AFTER. Otherwise they have none.
+	// Waits gives nodes on disk their default waiting period, or that of TICKETD_GRANT_AFTER, except while
+	// StartAll founds the cluster. Otherwise they never have one, not even after an outage.
 	Waits bool
 	// Names: the member list has host names instead of addresses. It requires proxies.
 	Names bool
@@ -77,7 +79,8 @@ type Cluster struct {
 	links
 	disks  []*cluster.Disk // by number less one; nil: none
 	skewed bool
-	waits  bool // its first start may begin a waiting period
+
+	waits, inMemory bool
 
 	commands   []cluster.Command // by number less one
 	oldProgram string
@@ -127,7 +130,7 @@ type links interface {
 // New makes everything and starts nothing. Close removes it again; after an error
 // nothing is left.
 func New(opt Options) (g *Cluster, err error) {
-	g = &Cluster{dir: opt.Dir, skewed: opt.Clocks, waits: opt.Waits || opt.MaxLeaseInMemory != 0, oldProgram: opt.OldProgram}
+	g = &Cluster{dir: opt.Dir, skewed: opt.Clocks, waits: opt.Waits, inMemory: opt.MaxLeaseInMemory != 0, oldProgram: opt.OldProgram}
 	defer func() {
 		if err != nil {
 			g, err = nil, errors.Join(err, g.Close())
@@ -250,6 +253,9 @@ func (g *Cluster) Close() error {
 	}
 	if g.Cluster != nil {
 		errs = append(errs, g.Cluster.Close())
+	}
+	for _, m := range slices.Concat(g.machines...) {
+		errs = append(errs, m.RemoveMarks())
 	}
 	for i := range g.copies {
 		errs = append(errs, g.RemoveCopy(i+1))

@@ -1,8 +1,8 @@
 package testbed
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,12 +28,9 @@ func (g *Cluster) makeCommands(opt Options) error {
 			args = append(args, clockFlag, g.clockFile(n))
 			err = g.SkewClock(n, 1, 0)
 		}
-		var env []string
+		env := g.waitingEnv()
 		if opt.Bug != "" {
 			env = append(env, active.Variable+"="+opt.Bug)
-		}
-		if opt.Waits && os.Getenv("TICKETD_GRANT_AFTER") == "" {
-			env = append(env, cluster.DefaultWaitingPeriod)
 		}
 		if opt.VaryIOLoops {
 			env = append(env, fmt.Sprint(IOLoopsVariable, "=", 3-(n-1)%3))
@@ -67,44 +64,52 @@ func (g *Cluster) credentials(opt Options) ([]string, error) {
 func (g *Cluster) UseOldProgram(n int, old bool) {
 	command := g.commands[n-1]
 	if old {
-		command.Program, command.Env = g.oldProgram, nil
+		command.Program, command.Env = g.oldProgram, g.waitingEnv()
 	}
 	g.SetCommand(n, command)
 }
 
-// StartAll starts every node. If there is an old program, that founds the cluster
-// first: the new one might choose rules that the old one does not know. A cluster with a
-// waiting period is waited for until it grants.
-func (g *Cluster) StartAll() error {
-	if g.oldProgram != "" {
-		if err := g.foundWithOldProgram(); err != nil {
-			return fmt.Errorf("start the cluster with %s: %w", g.oldProgram, err)
-		}
+func (g *Cluster) waitingEnv() []string {
+	if g.waits {
+		return cluster.WaitingEnv()
 	}
-	if err := g.Cluster.StartAll(); err != nil || !g.waits {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), foundingTimeout)
-	defer cancel()
-	if err := g.AwaitSettled(ctx); err != nil {
-		return err
-	}
-	return cluster.Poll(ctx, func() bool {
-		s, err := g.Status(ctx, 1)
-		return err == nil && s.GrantsInS == 0
-	})
+	return nil
 }
 
-func (g *Cluster) foundWithOldProgram() error {
-	for n := 1; n <= g.Size(); n++ {
-		g.UseOldProgram(n, true)
-		defer g.UseOldProgram(n, false)
-	}
-	if err := g.Cluster.StartAll(); err != nil {
-		return err
-	}
+// StartAll starts every node of a new cluster. One that can have a waiting period is waited for until it grants.
+func (g *Cluster) StartAll() error {
 	ctx, cancel := context.WithTimeout(context.Background(), foundingTimeout)
 	defer cancel()
-	_, err := g.Leader(ctx)
-	return errors.Join(err, g.Cluster.Close())
+	if g.waits || g.oldProgram != "" {
+		if err := g.found(ctx); err != nil {
+			return fmt.Errorf("found the cluster with %s: %w", cmp.Or(g.oldProgram, g.commands[0].Program), err)
+		}
+	}
+	switch err := g.Cluster.StartAll(); {
+	case err != nil:
+		return err
+	case g.inMemory:
+		return g.AwaitSettled(ctx)
+	case g.waits:
+		return g.awaitGrants(ctx)
+	}
+	return nil
+}
+
+// found uses the old program if there is one, since the new one might choose rules that the old one does not know.
+func (g *Cluster) found(ctx context.Context) error {
+	for n := 1; n <= g.Size(); n++ {
+		g.UseOldProgram(n, g.oldProgram != "")
+		defer g.UseOldProgram(n, false)
+	}
+	return g.Found(ctx)
+}
+
+func (g *Cluster) awaitGrants(ctx context.Context) error {
+	return cluster.Poll(ctx, func() bool {
+		return slices.ContainsFunc(g.Numbers(), func(n int) bool {
+			s, err := g.Status(ctx, n)
+			return err == nil && s.Role == "leader" && s.Ready && s.GrantsInS == 0
+		})
+	})
 }

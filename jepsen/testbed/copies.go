@@ -49,6 +49,7 @@ func (g *Cluster) Revert(n int) error {
 // nodes, but listens on ports of its own, where nobody dials it.
 func (g *Cluster) StartCopy(n int) error {
 	cmd := g.CopyCommand(n, g.SnapshotDir(n))
+	cmd.Args = append(cmd.Args, cluster.NothingHeldFlag) // a wait would hide what it grants, and leave marks for its ports
 	server, err := cluster.LaunchOn(g.Host(n), cmd, filepath.Join(g.dir, fmt.Sprintf("copy%d.log", n)))
 	if err != nil {
 		return fmt.Errorf("copy of node %d: %w", n, err)

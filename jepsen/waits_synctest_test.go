@@ -1,0 +1,65 @@
+package jepsen
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/internal/api"
+	"ticketing/jepsen/record"
+)
+
+func TestThePeriodIsTheLongerOfTwoSettings(t *testing.T) {
+	for _, c := range []struct {
+		grantAfter string
+		maxLeaseS  float64
+		want       time.Duration
+	}{{"30s", 0, 30 * time.Second}, {"0s", 10, 10 * time.Second}, {"1m0s", 10, time.Minute}, {"0s", 0, 0}} {
+		s := api.Status{Settings: map[string]string{api.SettingGrantAfter: c.grantAfter}, MaxLeaseS: c.maxLeaseS}
+		if got := newWaitWatch(nil, &s).period; got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+func TestOnlyTheLatestLeaderBeginsOrEndsAWait(t *testing.T) {
+	log := newEventLog(time.Now(), io.Discard)
+	w := newWaitWatch(log, &api.Status{})
+	for _, step := range []struct {
+		who       string
+		losses    int64
+		status    api.Status
+		isWaiting bool
+	}{
+		{"a follower", 0, api.Status{Role: "follower", Ready: true, Applied: 10, GrantsInS: 5}, false},
+		{"the leader", 0, api.Status{Role: "leader", Ready: true, Applied: 10, GrantsInS: 30}, true},
+		{"a leader that wakes up", 0, api.Status{Role: "leader", Ready: true, Applied: 9}, true},
+		{"a leader that has not looked for a gap", 0, api.Status{Role: "leader", Applied: 11}, true},
+		{"the leader at the end", 0, api.Status{Role: "leader", Ready: true, Applied: 40}, false},
+		{"a leader that wakes up in the period", 0, api.Status{Role: "leader", Ready: true, Applied: 20, GrantsInS: 20}, false},
+		{"the leader of older stores", 1, api.Status{Role: "leader", Ready: true, Applied: 5, GrantsInS: 30}, true},
+		{"a late answer from before that loss", 0, api.Status{Role: "leader", Ready: true, Applied: 50}, true},
+	} {
+		if w.observe(1, step.losses, &step.status); w.isOver() == step.isWaiting {
+			t.Fatalf("after %s, the cluster counts as waiting: %v", step.who, !step.isWaiting)
+		}
+	}
+	w.end()
+	if periods, _ := log.count(record.WaitKind); periods != 2 {
+		t.Errorf("%d periods are recorded", periods)
+	}
+}
+
+func TestACalmPhaseIsPostponedByAWaitButNotForEver(t *testing.T) {
+	for until, want := range map[time.Duration]string{0: "6s-9s ", seconds(30.05): "30.25s-33.25s ", time.Hour: "42s-45s "} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			f.waitsUntil = until
+			c := runRounds(t, f, Round{Calm: seconds(6), End: seconds(9)})
+			if got, waits := c.calmPhases(), c.events(record.WaitKind); got != want || (len(waits) == 1) != (until > 0) {
+				t.Errorf("a wait until %v: calm at %s, want %s; recorded as %+v", until, got, want, waits)
+			}
+		})
+	}
+}

@@ -497,10 +497,10 @@ jepsen-memory: build mutants ## the faults against clusters in memory of 3 and 5
 	done
 
 .PHONY: jepsen-stores
-jepsen-stores: build ## all stores are lost, or restored from old copies; the report is in .cache/jepsen-stores
+jepsen-stores: build ## all stores are lost, restored or reverted; the report is in .cache/jepsen-stores
 	bin/ticketjepsen clean .cache/jepsen-stores
 	rm -rf .cache/jepsen-stores
-	bin/ticketjepsen --proxy --faults wipe-all,restore-all --for 60s --seed $(SEED) --out .cache/jepsen-stores
+	bin/ticketjepsen --proxy --faults wipe-all,restore-all,revert-all,revert-all-but-one --for 120s --seed $(SEED) --out .cache/jepsen-stores
 
 .PHONY: bank
 bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m)

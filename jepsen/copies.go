@@ -1,11 +1,9 @@
 package jepsen
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"ticketing/internal/api"
@@ -132,43 +130,4 @@ func (m *nemesis) checkReverted(ctx context.Context, n int, lagging, witnesses [
 		m.eventLog.note(record.MisjudgedKind, []int{n}, fmt.Sprintf("node %d was rejected as stale, and serves with a lagging node", n))
 	}
 	return errors.Join(err, eachLink(links, m.cluster.Heal))
-}
-
-// restoreAll backs up the stores of the stopped nodes, lets the clients work on, and then puts the backups back.
-func (m *nemesis) restoreAll(ctx context.Context) (effect string, err error) {
-	nodes := m.allNodes()
-	err = errors.Join(each(nodes, m.cluster.Kill), each(nodes, m.cluster.Snapshot))
-	m.start(nodes...)
-	if err != nil {
-		return "", err
-	}
-	if err := m.awaitGrants(ctx); err != nil {
-		return "", err
-	}
-	m.waitUntil(ctx, m.now()+backupAge)
-	return m.forget(ctx, m.cluster.Revert)
-}
-
-// forget kills all nodes, replaces their stores, and records a loss that lasts until they grant again.
-func (m *nemesis) forget(ctx context.Context, replace func(n int) error) (effect string, err error) {
-	nodes, before := m.allNodes(), m.statuses(ctx)[int(m.eventLog.leader.Load())]
-	loss := record.Event{From: m.eventLog.now(), Kind: record.LossKind, What: "the cluster had forgotten locks"}
-	err = errors.Join(each(nodes, m.cluster.Kill), each(nodes, replace))
-	m.eventLog.losses.Add(1)
-	m.start(nodes...)
-	if err == nil {
-		err = m.awaitGrants(ctx)
-	}
-	m.waitUntil(ctx, m.now()+restoredOutlast)
-	loss.Until = m.eventLog.now()
-	m.eventLog.write(loss)
-	return sayIf(err == nil, "all nodes started without their latest locks, of which %d were held", before.Keys), err
-}
-
-func (m *nemesis) awaitGrants(ctx context.Context) error {
-	grants := func(s api.Status) bool { return s.Role == "leader" && s.Ready && s.GrantsInS == 0 }
-	if m.poll(ctx, repairTimeout, func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(m.statuses(ctx))), grants) }) {
-		return nil
-	}
-	return cmp.Or(ctx.Err(), errors.New("no leader grants anything"))
 }

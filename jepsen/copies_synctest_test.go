@@ -80,24 +80,3 @@ func TestASnapshotWaitsForItsNodeButACopyDoesNotHoldIt(t *testing.T) {
 		}
 	})
 }
-
-func TestAllStoresAreReplacedWhileNoNodeRuns(t *testing.T) {
-	for kind, want := range map[Kind]string{
-		KindWipeAll:    "kill refound start",
-		KindRestoreAll: "kill snapshot start kill revert start",
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c := runOneFault(t, newFake(), Fault{Kind: kind})
-			var steps []string
-			for _, done := range c.done {
-				steps = append(steps, strings.Fields(done)[1])
-			}
-			if got := strings.Join(slices.Compact(slices.Clone(steps)), " "); got != want || len(steps) != 3*len(strings.Fields(want)) || c.err != nil {
-				t.Errorf("%s: %v, %v", kind, c.done, c.err)
-			}
-			if losses := c.events(record.LossKind); len(losses) != 1 || c.run.LeftOut[string(kind)] != "" {
-				t.Errorf("%s: losses %+v, left out: %v", kind, losses, c.run.LeftOut)
-			}
-		})
-	}
-}

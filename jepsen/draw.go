@@ -260,6 +260,8 @@ func (d *planner) fault(k Kind, window span) Fault {
 		f = d.at(f, []int{1, d.nodes/2 + 1, d.nodes}[d.IntN(3)])
 	case KindCorrupt, KindMembers:
 		f.Seed = d.Uint64()
+	case KindRevertAllButOne:
+		f.Seed, f.Paused = d.Uint64(), d.IntN(2) == 0
 	case KindKill, KindPause, KindDiskFull, KindDiskFreeze:
 		f = d.at(f, 1+d.IntN(4)/3)
 	case KindPower: // of all nodes, too: what one has not synced another may still have

@@ -156,7 +156,7 @@ func wrong(f Fault, nodes int) string {
 func TestNothingThatKeepsAStoreFromBeingReplacedIsInItsRound(t *testing.T) {
 	harmless := []Kind{KindClock, KindClient, KindClientPause, KindWallClock}
 	losesStore := func(f Fault) bool {
-		return slices.Contains([]Kind{KindWipe, KindCorrupt, KindRevert, KindMembers, KindWipeAll, KindRestoreAll}, f.Kind)
+		return slices.Contains([]Kind{KindWipe, KindCorrupt, KindRevert, KindMembers, KindWipeAll, KindRestoreAll, KindRevertAll, KindRevertAllButOne}, f.Kind)
 	}
 	wipes, company := 0, 0
 	eachPlan(t, func(t *testing.T, p Plan) {
@@ -177,6 +177,16 @@ func TestNothingThatKeepsAStoreFromBeingReplacedIsInItsRound(t *testing.T) {
 	}
 }
 
+func TestNoLocksAreForgottenBesideAWrongWallClock(t *testing.T) {
+	eachPlan(t, func(t *testing.T, p Plan) {
+		for i := range p.Rounds {
+			if kinds := kindsOf(p.Rounds[i : i+1]); slices.Contains(kinds, KindWallClock) && slices.ContainsFunc(kinds, Kind.Forgets) {
+				t.Errorf("round %d has %v", i+1, kinds)
+			}
+		}
+	})
+}
+
 // What one fault does, no other does or undoes at the same time.
 func TestFaultsDoNotUndoEachOther(t *testing.T) {
 	eachPlan(t, func(t *testing.T, p Plan) {
@@ -194,7 +204,7 @@ func TestFaultsDoNotUndoEachOther(t *testing.T) {
 
 func meddle(f, g Fault) bool {
 	stops := []Kind{KindWipeAll, KindRestoreAll, KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
-		KindUpgrade, KindScript, KindKillMajority, KindStop}
+		KindUpgrade, KindScript, KindKillMajority, KindStop, KindRevertAll, KindRevertAllButOne}
 	all := func(f Fault) bool { return len(f.Nodes) == 0 && !f.AtLeader }
 	common := f.AtLeader && g.AtLeader || all(f) || all(g) ||
 		slices.ContainsFunc(f.Nodes, func(n int) bool { return slices.Contains(g.Nodes, n) })
@@ -263,6 +273,7 @@ func TestShortRunsHaveEachKind(t *testing.T) {
 		kinds  []Kind
 	}{{time.Minute, usual}, {90 * time.Second, usual}, {90 * time.Second, Kinds[:slices.Index(Kinds, KindUpgrade)]},
 		{9 * time.Minute, Kinds[:slices.Index(Kinds, KindWipeAll)]}, {time.Minute, []Kind{KindWipeAll, KindRestoreAll, KindKill, KindClient}},
+		{2 * time.Minute, Kinds[slices.Index(Kinds, KindWipeAll):]},
 	} {
 		for seed := range uint64(seeds()) {
 			p := Draw(seed, c.length, c.kinds, 3, 16, ordinary)

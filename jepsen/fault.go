@@ -1,6 +1,7 @@
 package jepsen
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,8 +27,9 @@ type Fault struct {
 	// Client is the index among the clients at work, from 0. From equal to Until:
 	// its connection is reset. Else nothing is read or sent on it meanwhile.
 	Client int
-	Seed   uint64 // chooses the follower and the byte to corrupt, and the details of a change
+	Seed   uint64 // chooses a follower, the byte to corrupt, and the details of a change
 	Late   int    // so many of a killed majority stay down until the others grant without them
+	Paused bool   // the node that is away during a revert is paused, and not down
 
 	LossPercent int // of the packets in each direction
 
@@ -145,7 +147,9 @@ func (f Fault) String() string {
 		return "corrupt a follower's store"
 	case KindMembers:
 		return fmt.Sprintf("members: %s%s", f.Change, sayIf(f.Interruption != Uninterrupted, ", interrupted by %s", f.Interruption))
-	case KindKillAll, KindClientPause, KindUpgrade, KindScript, KindWipeAll, KindRestoreAll:
+	case KindRevertAllButOne:
+		return fmt.Sprintf("%s, which is %s", f.Kind, cmp.Or(sayIf(f.Paused, "paused"), "down"))
+	case KindKillAll, KindClientPause, KindUpgrade, KindScript, KindWipeAll, KindRestoreAll, KindRevertAll:
 		return string(f.Kind)
 	}
 	return fmt.Sprintf("%s %s", f.Kind, f.whom())
@@ -174,7 +178,11 @@ func (f Fault) whom() string {
 // clash reports whether a and b can't be in one round as they are: two that stop
 // the same process or disk, or undo what the other does, at the same time; or a
 // wipe and anything that keeps the other nodes from replacing the store.
+// Nor can a server notice what it has forgotten if its wall clock is wrong.
 func clash(a, b Fault) bool {
+	if a.Kind.Forgets() && b.Kind == KindWallClock || b.Kind.Forgets() && a.Kind == KindWallClock {
+		return true
+	}
 	if a.Kind.needsAll() && !b.Kind.besideWipe() || b.Kind.needsAll() && !a.Kind.besideWipe() {
 		return true
 	}

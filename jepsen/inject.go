@@ -51,9 +51,13 @@ func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
 	case KindRevert:
 		return finished(m.revert(ctx, nodes[0]))
 	case KindWipeAll:
-		return finished(m.forget(ctx, m.cluster.Refound))
+		return finished(m.wipeAll(ctx))
 	case KindRestoreAll:
 		return finished(m.restoreAll(ctx))
+	case KindRevertAll:
+		return finished(m.revertAll(ctx))
+	case KindRevertAllButOne:
+		return finished(m.revertAllButOne(ctx, f))
 	case KindUpgrade:
 		return finished(m.rollBackAndUpgrade(ctx, f, nodes), nil)
 	case KindClock:

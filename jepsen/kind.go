@@ -41,13 +41,16 @@ const (
 
 	KindWipeAll    Kind = "wipe-all"    // all stores are lost, and the nodes found a new cluster
 	KindRestoreAll Kind = "restore-all" // all stores are copied, and later replaced by those copies
+
+	KindRevertAll       Kind = "revert-all"         // all disks go back to snapshots that were taken while the nodes ran
+	KindRevertAllButOne Kind = "revert-all-but-one" // the same while one node is away, which keeps its store: Fault.Paused
 )
 
 // Kinds lists every kind of fault.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
 	KindWipe, KindCorrupt, KindCopy, KindRevert, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks,
 	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock, KindKillMajority, KindStop, KindLostPackets,
-	KindWipeAll, KindRestoreAll}
+	KindWipeAll, KindRestoreAll, KindRevertAll, KindRevertAllButOne}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -80,10 +83,10 @@ func KindNames() string {
 func (k Kind) takesNode() bool {
 	switch k {
 	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
-		KindUpgrade, KindScript, KindKillMajority, KindStop, KindWipeAll, KindRestoreAll:
+		KindUpgrade, KindScript, KindKillMajority, KindStop:
 		return true
 	}
-	return false
+	return k.Forgets()
 }
 
 // onLinks reports whether a fault of this kind is done to links between nodes.
@@ -100,9 +103,11 @@ func (k Kind) wipes() bool {
 	return k == KindWipe || k == KindCorrupt || k == KindRevert || k.Forgets()
 }
 
-// Forgets reports whether a fault of this kind makes a cluster on disk forget locks. The nodes then need
-// their default waiting period, which each such fault has to wait out.
-func (k Kind) Forgets() bool { return k == KindWipeAll || k == KindRestoreAll }
+// Forgets reports whether a fault of this kind makes a cluster on disk forget locks. Each such fault
+// has to sit out a waiting period.
+func (k Kind) Forgets() bool {
+	return k == KindWipeAll || k == KindRestoreAll || k == KindRevertAll || k == KindRevertAllButOne
+}
 
 // needsAll reports whether a fault of this kind gives up stores, and so needs all other nodes.
 func (k Kind) needsAll() bool { return k.wipes() || k == KindMembers }

@@ -144,6 +144,10 @@ const lastComesAfter = 1500 * time.Millisecond
 const (
 	// backupAge is for how long the clients work between a backup and its restore.
 	backupAge = 6 * time.Second
+	// snapshotAge is the same for the snapshot of a disk. A server can notice a revert only after 30 s.
+	snapshotAge = 31 * time.Second
+	// headStart is how long a node that was away during a revert runs before the others. It campaigns by then.
+	headStart = time.Second
 	// restoredOutlast is by how much a restored lease may outlast the waiting period, since it stands still until there is a leader.
 	restoredOutlast = 3 * time.Second
 )
@@ -161,8 +165,6 @@ var lengths = map[Kind]span{
 	KindMembers:    {2 * time.Second, 2 * time.Second},
 	KindCorrupt:    {2 * time.Second, 2 * time.Second},
 	KindRevert:     {2 * time.Second, 2 * time.Second},
-	KindWipeAll:    {2 * time.Second, 2 * time.Second}, // these two last until the waiting period is over
-	KindRestoreAll: {2 * time.Second, 2 * time.Second},
 	KindCopy:       {3 * time.Second, 8 * time.Second},
 	KindUpgrade:    {6 * time.Second, 10 * time.Second},
 	KindScript:     {3 * time.Second, 6 * time.Second},
@@ -176,4 +178,9 @@ var lengths = map[Kind]span{
 	KindStop:         {2 * time.Second, 2 * time.Second}, // or as long as the nodes wait for each other
 
 	KindLostPackets: {6 * time.Second, 9 * time.Second},
+
+	KindWipeAll:         {2 * time.Second, 2 * time.Second}, // these four last until the waiting period is over
+	KindRestoreAll:      {2 * time.Second, 2 * time.Second},
+	KindRevertAll:       {2 * time.Second, 2 * time.Second},
+	KindRevertAllButOne: {2 * time.Second, 2 * time.Second},
 }

@@ -14,6 +14,7 @@ const (
 	NeedDisks      = "disks"
 	NeedWallClock  = "wall-clock" // permission to set it
 	NeedOldProgram = "old-program"
+	NeedNewRules   = "new-rules" // the newest rules, which an old program holds up
 	NeedScript     = "script"
 	NeedClocks     = "clocks"
 	NeedOperator   = "operator" // the program ticket, which changes the members
@@ -53,6 +54,9 @@ var needs = map[Kind][]string{
 
 	KindWipeAll:    {NeedNodes, NeedStores},
 	KindRestoreAll: {NeedNodes, NeedStores},
+
+	KindRevertAll:       {NeedNodes, NeedStores, NeedNewRules}, // under rules 7, nothing notices a revert
+	KindRevertAllButOne: {NeedNodes, NeedStores, NeedNewRules},
 }
 
 // Missing names the first unmet need of each kind. missing describes what a need

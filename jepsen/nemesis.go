@@ -261,8 +261,7 @@ func (m *nemesis) targets(f Fault) []int {
 	case f.Kind == KindClient || f.Kind == KindClientPause || f.Kind == KindWallClock:
 		return nil
 	case f.Kind == KindCorrupt:
-		followers := slices.Delete(m.allNodes(), leader-1, leader)
-		return []int{followers[f.Seed%uint64(len(followers))]}
+		return []int{m.follower(leader, f.Seed)}
 	case f.AtLeader:
 		return []int{leader}
 	case len(f.Nodes) > 0:
@@ -271,6 +270,11 @@ func (m *nemesis) targets(f Fault) []int {
 		return append(slices.Delete(m.allNodes(), leader-1, leader), leader)
 	}
 	return m.allNodes()
+}
+
+func (m *nemesis) follower(leader int, seed uint64) int {
+	followers := slices.Delete(m.allNodes(), leader-1, leader)
+	return followers[seed%uint64(len(followers))]
 }
 
 func (m *nemesis) allNodes() []int { return numbers(1, m.cluster.Size()) }

@@ -136,11 +136,13 @@ func (f *fake) Disturbed() (delayed, discarded, reset int64) {
 func (f *fake) LosePackets(percent int, _ ...int) error { return f.did("lose %d", percent) }
 func (f *fake) LostPackets() (int64, error)             { return f.times("lose"), nil }
 
-func (f *fake) Snapshot(n int) error   { return f.did("snapshot %d", n) }
-func (f *fake) Refound(n int) error    { return f.did("refound %d", n) }
-func (f *fake) Revert(n int) error     { f.setDown(n, true); return f.did("revert %d", n) }
-func (f *fake) StartCopy(n int) error  { return f.did("copy %d", n) }
-func (f *fake) RemoveCopy(n int) error { return f.did("remove copy %d", n) }
+func (f *fake) Snapshot(n int) error             { return f.did("snapshot %d", n) }
+func (f *fake) Refound(n int) error              { return f.did("refound %d", n) }
+func (f *fake) Revert(n int) error               { f.setDown(n, true); return f.did("revert %d", n) }
+func (f *fake) StartCopy(n int) error            { return f.did("copy %d", n) }
+func (f *fake) RemoveCopy(n int) error           { return f.did("remove copy %d", n) }
+func (f *fake) RevertDisk(n int) error           { return f.did("rewind %d", n) }
+func (f *fake) SnapshotDisks(nodes ...int) error { return f.did("snapshots %v", nodes) }
 func (f *fake) CopyLog(int) string {
 	return sayIf(f.felt("copy"), "connected to cluster member\n") + f.logged
 }

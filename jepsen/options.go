@@ -89,6 +89,8 @@ type Cluster interface {
 	Refound(n int) error
 	Snapshot(n int) error
 	Revert(n int) error
+	SnapshotDisks(nodes ...int) error
+	RevertDisk(n int) error
 	StartCopy(n int) error
 	CopyLog(n int) string
 	RemoveCopy(n int) error

@@ -37,7 +37,7 @@ func (w *waitWatch) observe(n int, losses int64, s *api.Status) {
 	if losses > w.losses {
 		w.losses, w.applied = losses, 0
 	}
-	if s.Role != "leader" || !s.Ready || losses < w.losses || s.Applied < w.applied {
+	if !serves(*s) || losses < w.losses || s.Applied < w.applied {
 		return
 	}
 	w.applied = s.Applied

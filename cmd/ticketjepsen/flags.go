@@ -14,7 +14,7 @@ import (
 
 type flags struct {
 	For       time.Duration `default:"60s" placeholder:"DURATION" help:"How long to inject faults (default ${default})."`
-	Faults    string        `placeholder:"KIND,..." help:"Faults to inject (default: all that are possible on this machine, except wall-clock, wipe-all and restore-all): ${faults}."`
+	Faults    string        `placeholder:"KIND,..." help:"Faults to inject (default: all that are possible on this machine, except wall-clock and those that lose, restore or revert all stores): ${faults}."`
 	Workloads string        `placeholder:"NAME,..." help:"Client workloads (default: all): ${workloads}."`
 	Nodes     int           `default:"3" placeholder:"3|5" help:"Number of servers (default ${default})."`
 	Memory    bool          `help:"Run the servers as a cluster in memory, with a --max-lease of 10s."`

@@ -59,7 +59,10 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 		var verdict record.Verdict
 		verdict, explained = judgeLosses(r, o.Slack)
 		ofLosses = append(ofLosses, verdict)
-	} else if r.WaitingPeriod > 0 || len(spansOf(r.Events, record.WaitKind)) > 0 {
+	} else {
+		forgetRevivals(ops, explained)
+	}
+	if r.WaitingPeriod > 0 || len(spansOf(r.Events, record.WaitKind)) > 0 {
 		verdict, allowed := judgeWaits(r, o.Slack)
 		ofLosses = append(ofLosses, verdict)
 		forgetTimeOuts(ops, allowed, o.Slack)

@@ -7,7 +7,7 @@
 // this process. Everything that is made is removed by Close.
 //
 // Start reading at cluster.go; then proxy.go or netns_linux.go (links), disks.go,
-// store.go, copies.go, clock.go, and machines.go and operator.go (changes of the members).
+// store.go, copies.go, disksnapshot.go, clock.go, and machines.go and operator.go (changes of the members).
 package testbed
 
 import (
@@ -86,6 +86,7 @@ type Cluster struct {
 	oldProgram string
 
 	copies []atomic.Pointer[cluster.Server] // by number less one; nil: none runs
+	saved  [][]savedFile                    // by number less one; see SnapshotDisks
 
 	size     atomic.Int64 // see Size
 	machines [][]*machine // by number less one; see makeMachines
@@ -141,6 +142,7 @@ func New(opt Options) (g *Cluster, err error) {
 	}
 	g.size.Store(int64(opt.Nodes))
 	g.copies = make([]atomic.Pointer[cluster.Server], opt.highest())
+	g.saved = make([][]savedFile, opt.highest())
 	if g.links, err = newLinks(opt); err != nil {
 		return g, err
 	}
@@ -174,7 +176,7 @@ func New(opt Options) (g *Cluster, err error) {
 }
 
 // ownNames are the files that a cluster creates in its directory, and may remove.
-var ownNames = regexp.MustCompile(`^(node\d(\.log)?|copy\d\.log|snapshot\d|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|members\.log|(cert|key|ca)\.pem)$`)
+var ownNames = regexp.MustCompile(`^(node\d(\.log|\.links)?|copy\d\.log|snapshot\d|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|members\.log|(cert|key|ca)\.pem)$`)
 
 // checkDir fails if a file in dir would be overwritten or removed.
 func checkDir(dir string) error {

@@ -21,6 +21,7 @@ var faultKinds = []fault{
 	{"answers", "Its answers to the clients are lost", 1, (*faultTrial).loseAnswers},
 	{"one-machine", "One of two client machines is cut off from it", 1, (*faultTrial).cutOffOneMachine},
 	{"restart", "All are killed and restart at once", 1, (*faultTrial).restartAll},
+	{"outage", "Two of three are down, the leader among them", 1, (*faultTrial).killMajority},
 	{"loss", "A tenth of all packets are lost", 1, losePackets(10)},
 	{"heavy-loss", "30 % of all packets are lost", 8, losePackets(30)},
 }
@@ -87,6 +88,13 @@ func linksFrom(senders, receivers []int) (links []machineLink) {
 func (t *faultTrial) restartAll(int) (func() error, error) {
 	all := slices.Concat(t.servers, t.sentinels)
 	return func() error { return nil }, errors.Join(killProcesses(all), startProcesses(all))
+}
+
+// killMajority takes whole machines, so their Sentinels end too.
+func (t *faultTrial) killMajority(leader int) (func() error, error) {
+	survivor := t.network.Host(serverMachines[leader%len(serverMachines)])
+	majority := slices.DeleteFunc(slices.Concat(t.servers, t.sentinels), func(p *faultProcess) bool { return p.host.IP() == survivor.IP() })
+	return func() error { return startProcesses(majority) }, killProcesses(majority)
 }
 
 func losePackets(percent int) func(*faultTrial, int) (func() error, error) {

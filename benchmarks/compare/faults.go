@@ -113,9 +113,10 @@ func judgeFaultTrial(r record, conditions faultConditions) error {
 	return nil
 }
 
+// mustKeepLocks leaves out the outage, which is longer than a lease.
 func mustKeepLocks(r record, conditions faultConditions) bool {
 	conditions.spareClients = false
-	return r.Variant == "disk" && conditions == tableConditions
+	return r.Variant == "disk" && r.Load != "outage" && conditions == tableConditions
 }
 
 // losesByChance reports whether so many packets are lost that a holder's renewals can fail until its time to stop.

@@ -21,6 +21,8 @@ func TestFaultsAreJudgedByOurPromisesAndTheControl(t *testing.T) {
 		"an overlap in memory":               {faultRecord("ticketd", "memory", "restart", 1, 0, 1), true},
 		"a loss on disk beside the majority": {faultRecord("ticketd", "disk", "partition", 0, 1, 1), true},
 		"losses on one cut-off machine":      {faultRecord("ticketd", "disk", "one-machine", 0, 10, 25), true},
+		"losses on disk in an outage":        {faultRecord("ticketd", "disk", "outage", 0, 20, 56), false},
+		"an overlap after an outage":         {faultRecord("ticketd", "disk", "outage", 1, 20, 56), true},
 		"losses in memory":                   {faultRecord("ticketd", "memory", "restart", 0, 20, 1), false},
 		"harm to a rival":                    {faultRecord("etcd", "etcd", "freeze", 5, 5, 1), false},
 		"the control overlaps":               {faultRecord("redis", "redis-defaults", "partition", 10, 0, 1), false},
@@ -60,7 +62,7 @@ func TestHeavyLossMayCostLocksOnlyIfItHitsTheClientsAndNotEachTime(t *testing.T)
 }
 
 func TestFaultsAndSystemsAreChosenByName(t *testing.T) {
-	for names, trials := range map[string]int{"": 80, "etcd": 16, "disk heavy-loss": 8, "-runs 3 disk kill heavy-loss": 6, "freeze": 5, "kill disk redis": 2} {
+	for names, trials := range map[string]int{"": 85, "etcd": 17, "disk heavy-loss": 8, "-runs 3 disk kill heavy-loss": 6, "freeze": 5, "kill disk redis": 2} {
 		if plan, err := planFaults(strings.Fields(names)); err != nil || len(plan.trials()) != trials {
 			t.Errorf("%q: got %v, error %v", names, plan, err)
 		}

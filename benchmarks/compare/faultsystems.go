@@ -53,11 +53,19 @@ func (t *faultTrial) installTicketd(maxLeaseInMemory time.Duration) error {
 		return err
 	}
 	for _, n := range serverMachines {
-		t.servers = append(t.servers, t.newProcess("ticketd", n, members.ServeCommand(n).Args...))
+		p := t.newProcess("ticketd", n, members.ServeCommand(n).Args...)
+		p.env = cluster.WaitingEnv()
+		t.servers = append(t.servers, p)
+		t.ticketdMachines = append(t.ticketdMachines, members.Machine(n))
 	}
 	t.addrs = members.Addrs()
 	t.findLeader = members.Leader
-	return nil
+	if maxLeaseInMemory != 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), faultSetupTimeout)
+	defer cancel()
+	return members.Found(ctx)
 }
 
 func (t *faultTrial) installEtcd() error {

@@ -29,6 +29,8 @@ const (
 	controlPartitionLength = 50 * time.Second
 	// faultAftermath lets every holder find out what has become of its lease.
 	faultAftermath = faultLease
+	// outageAftermath outlasts the 30 s for which ticketing on disk waits after an outage.
+	outageAftermath = 45 * time.Second
 	// faultSetupTimeout includes the waiting period of a new cluster in memory.
 	faultSetupTimeout = 3 * time.Minute
 
@@ -61,6 +63,7 @@ type faultTrial struct {
 	servers, sentinels []*faultProcess // in the order of serverMachines
 	addrs              []string        // for the clients
 	findLeader         func(context.Context) (machine int, err error)
+	ticketdMachines    []*cluster.Machine // nil for a rival
 }
 
 // faultProcess is a program on one of the machines. It can be started again.
@@ -68,6 +71,7 @@ type faultProcess struct {
 	*cluster.Process // nil before the first start
 	host             cluster.Host
 	command          []string
+	env              []string // added to this process's environment
 	log              cluster.Log
 	stdout           *os.File // nil: the log
 }
@@ -87,7 +91,7 @@ func (t *faultTrial) run(ctx context.Context) (_ map[string]any, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, killProcesses(t.processes()), t.network.Close()) }()
+	defer func() { err = errors.Join(err, t.cleanUp()) }()
 	leader, err := t.setUp(ctx)
 	if err != nil {
 		return nil, err
@@ -97,10 +101,18 @@ func (t *faultTrial) run(ctx context.Context) (_ map[string]any, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(letPass(ctx, t.faultLength()), repair(), letPass(ctx, faultAftermath)); err != nil {
+	if err := errors.Join(letPass(ctx, t.faultLength()), repair(), letPass(ctx, t.aftermath())); err != nil {
 		return nil, err
 	}
 	return t.sumUp(begin, monotonicNow())
+}
+
+func (t *faultTrial) cleanUp() error {
+	err := errors.Join(killProcesses(t.processes()), t.network.Close())
+	for _, m := range t.ticketdMachines {
+		err = errors.Join(err, m.RemoveMarks())
+	}
+	return err
 }
 
 // newFaultNetwork makes a testbed only for its network. Its own members never start, and in memory they need no stores.
@@ -113,6 +125,13 @@ func (t *faultTrial) faultLength() time.Duration {
 		return controlPartitionLength
 	}
 	return faultLength
+}
+
+func (t *faultTrial) aftermath() time.Duration {
+	if t.fault.name == "outage" {
+		return outageAftermath
+	}
+	return faultAftermath
 }
 
 // setUp starts the servers and the clients, and returns the leader's machine when it is time for the fault.
@@ -232,6 +251,7 @@ func (t *faultTrial) newProcess(name string, machine int, command ...string) *fa
 
 func (p *faultProcess) start() (err error) {
 	cmd := exec.Command(p.command[0], p.command[1:]...)
+	cmd.Env = append(cmd.Environ(), p.env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // for a share of the processors that other trials cannot take
 	if p.stdout != nil {
 		cmd.Stdout = p.stdout

@@ -65,19 +65,20 @@ func reserve(port int) net.Listener {
 	return own
 }
 
-// probe binds a socket to a port of 127.0.0.1, which fails if a program listens there.
+// probe binds a socket to a port of 127.0.0.1, which fails if a program listens there, or has left TIME_WAIT.
+// A server would take that for a predecessor, and wait.
 // The socket itself must not listen. A child process that is forked meanwhile keeps it open
 // for a moment after we close it, and the program that gets the port would find it in use.
-// A socket that is only bound does not hinder a program that sets SO_REUSEADDR, as servers do.
+// A bound socket with SO_REUSEADDR does not hinder a program that sets that too, as servers do.
 func probe(port int) (fd int, err error) {
 	fd, err = syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return -1, err
 	}
 	syscall.CloseOnExec(fd)
-	err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+	err = syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}})
 	if err == nil {
-		err = syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}})
+		err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
 	}
 	if err != nil {
 		_ = syscall.Close(fd)

@@ -1,19 +1,58 @@
 package main
 
 import (
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"ticketing/test/kit/need"
+	"ticketing/test/kit/require"
+	"ticketing/test/kit/secretfiles"
 )
+
+var httpExamples = map[string]string{"sh": "lock.sh", "ruby": "lock.rb", "php": "lock.php"}
+
+// They leave it to the server to refuse a bad file, and take only text.
+func TestTheHTTPExamplesReadASecretFileAsTheClientsDo(t *testing.T) {
+	t.Parallel()
+	need.Slow(t)
+	need.Program(t, "curl")
+	need.Program(t, "jq")
+	echo := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, fmt.Sprintf(`{"got":"%x"}`, r.Header.Get("Authorization")), http.StatusUnauthorized)
+	}))
+	t.Cleanup(echo.Close)
+	for program, file := range httpExamples {
+		t.Run(program, func(t *testing.T) {
+			need.Program(t, program)
+			folder := t.TempDir()
+			require.NoError(t, os.WriteFile(folder+"/ca.crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: echo.Certificate().Raw}), 0o600))
+			for _, c := range secretfiles.Read("../../client/testdata/secrets.txt") {
+				if c.Error != "" || !utf8.ValidString(c.Secret) {
+					continue
+				}
+				require.NoError(t, os.WriteFile(folder+"/client-secret", []byte(c.Contents), 0o600))
+				cmd := exec.CommandContext(t.Context(), program, "../../docs/examples/"+file, echo.URL)
+				cmd.Env = append(os.Environ(), "TICKET_SECRETS_DIR="+folder)
+				if said, _ := cmd.CombinedOutput(); !strings.Contains(string(said), fmt.Sprintf(`"%x"`, "Bearer "+c.Secret)) {
+					t.Errorf("%s: %s", c.Line, said)
+				}
+			}
+		})
+	}
+}
 
 func TestTheHTTPExamplesSitOutAWaitingPeriodOrNameIt(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "curl")
 	need.Program(t, "jq")
-	for program, file := range map[string]string{"sh": "lock.sh", "ruby": "lock.rb", "php": "lock.php"} {
+	for program, file := range httpExamples {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
 			need.Program(t, program)

@@ -17,7 +17,10 @@ const PATIENCE = 3; // seconds for a node to answer
 if ($folder) {
     $tls = ['cafile' => "$folder/ca.crt"];
     is_readable($tls['cafile']) || throw new RuntimeException("cannot read $tls[cafile]");
-    $secret = $secret ?: trim((new SplFileObject("$folder/client-secret"))->fgets());
+    if (!$secret) { // the first line that is no comment, without the spaces and quotes around it
+        $lines = preg_replace('/^\x{FEFF}?\s*|\s+$/u', '', iterator_to_array(new SplFileObject("$folder/client-secret")));
+        $secret = preg_replace('/^(["\'])(.+)\1$/', '$2', current(preg_grep('/^[^#]/', $lines)));
+    }
     if (preg_grep('~^https://~', $nodes, PREG_GREP_INVERT)) { // the secret would travel in clear
         throw new RuntimeException('with TICKET_SECRETS_DIR, each URL must begin with https://');
     }

@@ -20,7 +20,10 @@ folder, secret = ENV.fetch("TICKET_SECRETS_DIR", ""), ENV.fetch("TICKET_SECRET",
 CA_FILE = folder.empty? ? nil : "#{folder}/ca.crt"
 if CA_FILE
   abort "cannot read #{CA_FILE}" unless File.readable?(CA_FILE)
-  secret = File.open("#{folder}/client-secret", &:readline).strip if secret.empty?
+  if secret.empty? # the first line that is no comment, without the spaces and quotes around it
+    lines = File.readlines("#{folder}/client-secret", encoding: "UTF-8").map { _1.gsub(/\A\uFEFF?[[:space:]]*|[[:space:]]+\z/, "") }
+    secret = lines.grep(/\A[^#]/).first.to_s.sub(/\A(["'])(.+)\1\z/, '\2')
+  end
   # Otherwise the secret would travel in clear.
   abort "with TICKET_SECRETS_DIR, each URL must begin with https://" unless NODES.all?(URI::HTTPS)
 end

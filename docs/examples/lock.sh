@@ -27,7 +27,9 @@ secret=${TICKET_SECRET:-} ca_file=
 if [ -n "${TICKET_SECRETS_DIR:-}" ]; then
   ca_file=$TICKET_SECRETS_DIR/ca.crt
   [ -r "$ca_file" ] || fail "cannot read $ca_file"
-  [ -n "$secret" ] || secret=$(head -n 1 "$TICKET_SECRETS_DIR/client-secret")
+  # The secret is the first line that is no comment, without the spaces and quotes around it.
+  [ -n "$secret" ] || secret=$(jq -Rrn 'first(inputs | sub("^[\ufeff\\s]+"; "") | sub("\\s+$"; "") | select(test("^[^#]")))
+    | sub("^(?<quote>[\"\u0027])(?<bare>.+)\\k<quote>$"; .bare)' "$TICKET_SECRETS_DIR/client-secret")
   for url; do # or the secret would travel in clear
     case $url in https://*) ;; *) fail "with TICKET_SECRETS_DIR, each URL must begin with https://" ;; esac
   done

@@ -2,7 +2,10 @@ package credentials
 
 import (
 	"crypto/x509"
+	"fmt"
+	"io"
 	"io/fs"
+	"math"
 	"os"
 	"sync"
 )
@@ -12,9 +15,12 @@ func ClientSecret(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := ReadFile(path)
+	text, err := readUpTo(path, fileMaxBytes)
 	if err != nil {
 		return nil, err
+	}
+	if len(text) == fileMaxBytes {
+		return nil, fmt.Errorf("%s is too large for a secret file, which must be under %d KiB", path, fileMaxBytes>>10)
 	}
 	secrets, err := parseSecrets(path, text)
 	if err != nil {
@@ -59,13 +65,15 @@ type pipe struct {
 }
 
 // ReadFile returns the current contents of a regular file, or the first of a pipe. It refuses UTF-16.
-func ReadFile(path string) ([]byte, error) {
+func ReadFile(path string) ([]byte, error) { return readUpTo(path, math.MaxInt64) }
+
+func readUpTo(path string, limit int64) ([]byte, error) {
 	var text []byte
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {
-		text, err = readPipe(path, info)
+		text, err = readPipe(path, info, limit)
 	} else {
-		text, err = os.ReadFile(path)
+		text, err = readStart(path, limit)
 	}
 	if err != nil {
 		return nil, err
@@ -73,15 +81,24 @@ func ReadFile(path string) ([]byte, error) {
 	return text, checkEncoding(path, text)
 }
 
-func readPipe(path string, info fs.FileInfo) ([]byte, error) {
+func readPipe(path string, info fs.FileInfo, limit int64) ([]byte, error) {
 	pipes.Lock()
 	defer pipes.Unlock()
 	if known, ok := pipes.byPath[path]; ok && os.SameFile(known.info, info) {
 		return known.text, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := readStart(path, limit)
 	if err == nil {
 		pipes.byPath[path] = pipe{info, text}
 	}
 	return text, err
+}
+
+func readStart(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, limit))
 }

@@ -1,5 +1,6 @@
+import { isUtf8 } from "node:buffer";
 import { X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { closeSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
@@ -10,14 +11,19 @@ import type { ClientOptions } from "./options.js";
 // Files are read as Latin-1, which has one character for each byte, because a secret need not be UTF-8.
 const BYTE_ORDER_MARK = /^\xEF\xBB\xBF/;
 const UTF_16_MARK = /^(\xFF\xFE|\xFE\xFF)/;
-const SURROUNDING_SPACE = /^[\t-\r ]+|[\t-\r ]+$/g;
+/** Unicode's white space, in UTF-8. */
+const SPACE = String.raw`(?:[\t-\r ]|\xC2[\x85\xA0]|\xE1\x9A\x80|\xE2\x80[\x80-\x8A\xA8\xA9\xAF]|\xE2\x81\x9F|\xE3\x80\x80)`;
+const SURROUNDING_SPACE = new RegExp(`^${SPACE}+|(?<!${SPACE})${SPACE}+$`, "g");
+const CONTROL = /[\p{Cc}--\t]/v;
+/** The servers have the same. */
+const SECRET_FILE_BOUND = 256 << 10;
 
 /** What the pipes among the files have given. A second read would find nothing, or block. */
 const pipes = new Map<string, string>();
 
 /** Reads synchronously, since Node's thread pool may be taken up by slow name lookups. */
-export function readText(path: string): string {
-  const text = pipes.get(path) ?? readFileSync(path, "latin1");
+export function readText(path: string, read: (path: string) => Buffer = readFileSync): string {
+  const text = pipes.get(path) ?? read(path).toString("latin1");
   if (!pipes.has(path) && !statSync(path).isFile()) {
     pipes.set(path, text);
   }
@@ -27,9 +33,35 @@ export function readText(path: string): string {
   return text.replace(BYTE_ORDER_MARK, "");
 }
 
-/** Returns the first line that is no comment, without spaces and quotes around it. */
+function readBounded(path: string): Buffer {
+  const buffer = Buffer.allocUnsafe(SECRET_FILE_BOUND);
+  const file = openSync(path, "r");
+  try {
+    for (let length = 0; length < buffer.length; ) {
+      const count = readSync(file, buffer.subarray(length));
+      if (count === 0) {
+        return buffer.subarray(0, length);
+      }
+      length += count;
+    }
+  } finally {
+    closeSync(file);
+  }
+  throw new Error(`${path} is too large for a secret file, which must be under ${SECRET_FILE_BOUND >> 10} KiB`);
+}
+
+function isTextWithControl(line: string): boolean {
+  const bytes = Buffer.from(line, "latin1");
+  return isUtf8(bytes) && CONTROL.test(bytes.toString());
+}
+
+/** Follows the rules of client/testdata/secrets.txt. */
 function readSecret(path: string): Buffer {
-  const lines = readText(path).split("\n").map((line) => line.replace(SURROUNDING_SPACE, ""));
+  const lines = readText(path, readBounded).split("\n").map((line) => line.replace(BYTE_ORDER_MARK, "").replace(SURROUNDING_SPACE, ""));
+  const bad = lines.findIndex(isTextWithControl);
+  if (bad >= 0) {
+    throw new Error(`line ${bad + 1} of ${path} contains a control character: save the file as UTF-8, with LF or CRLF line ends`);
+  }
   const secret = lines.find((line) => line && !line.startsWith("#"));
   if (!secret) {
     throw new Error(`${path} contains no secret: it is empty or has only comments (put a secret that starts with # in quotes)`);

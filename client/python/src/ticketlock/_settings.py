@@ -14,6 +14,11 @@ from ._timers import RETRY_TIME
 
 type TLS = bool | str | os.PathLike[str] | ssl.SSLContext
 
+_SECRET_FILE_BOUND = 256 << 10  # the servers' too
+_WHITE_SPACE = "\t\v\f\r \x85\xa0\u1680\u2028\u2029\u202f\u205f\u3000" + "".join(map(chr, range(0x2000, 0x200B)))
+_CONTROL = re.compile(r"[\0-\x08\n-\x1f\x7f-\x9f]")
+_NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")
+
 
 @dataclasses.dataclass(frozen=True)
 class Fixed[T]:
@@ -28,26 +33,28 @@ class FromFile[T]:
 
     _path: str
     _parse: Callable[[str, bytes], T]
+    _bound: int
     _contents: bytes
     _value: T
 
-    def __init__(self, path: str | os.PathLike[str], parse: Callable[[str, bytes], T]) -> None:
+    def __init__(self, path: str | os.PathLike[str], parse: Callable[[str, bytes], T], bound: int = -1) -> None:
         path = os.path.expanduser(path)
         path = path if os.path.isabs(path) else os.path.join(os.getcwd(), path)  # a daemon changes its directory
-        self.__setstate__((path, parse, _read(path)))
+        self.__setstate__((path, parse, bound, _read(path, bound)))
 
     def read(self) -> T:
         """Return the last good contents, which are the present ones unless the file is being replaced."""
         with contextlib.suppress(OSError, ValueError):
-            if os.path.isfile(self._path) and (contents := _read(self._path)) != self._contents:  # a pipe could block
+            is_regular = os.path.isfile(self._path)  # a pipe could block
+            if is_regular and (contents := _read(self._path, self._bound)) != self._contents:
                 self._value, self._contents = self._parse(self._path, contents), contents
         return self._value
 
-    def __getstate__(self) -> tuple[str, Callable[[str, bytes], T], bytes]:
-        return self._path, self._parse, self._contents  # an SSLContext cannot be pickled, but it can be made again
+    def __getstate__(self) -> tuple[str, Callable[[str, bytes], T], int, bytes]:
+        return self._path, self._parse, self._bound, self._contents  # an SSLContext cannot be pickled
 
-    def __setstate__(self, state: tuple[str, Callable[[str, bytes], T], bytes]) -> None:
-        self._path, self._parse, self._contents = state
+    def __setstate__(self, state: tuple[str, Callable[[str, bytes], T], int, bytes]) -> None:
+        self._path, self._parse, self._bound, self._contents = state
         self._value = self._parse(self._path, self._contents)
 
 
@@ -110,14 +117,20 @@ def load_secret(given: str | bytes | None, folder: Folder) -> SecretSource:
         return Fixed(given.encode() if isinstance(given, str) else given)
     if not (path := read_variable("TICKET_AUTH_TOKEN_FILE") or folder.secret):
         return Fixed(b"")
-    return FromFile(path, _parse_secret)
+    return FromFile(path, _parse_secret, _SECRET_FILE_BOUND)
 
 
 def _parse_secret(path: str, contents: bytes) -> bytes:
-    for line in map(bytes.strip, contents.split(b"\n")):
-        if line and not line.startswith(b"#"):
-            quoted = re.fullmatch(rb"""(["'])(.+)\1""", line)
-            return quoted[2] if quoted else line
+    """Follow the rules of client/testdata/secrets.txt. A secret need not be UTF-8."""
+    lines = contents.decode(errors="surrogateescape").split("\n")
+    lines = [line.removeprefix("\ufeff").strip(_WHITE_SPACE) for line in lines]
+    for number, line in enumerate(lines, 1):
+        if _CONTROL.search(line) and not _NOT_UTF_8.search(line):
+            advice = "save the file as UTF-8, with LF or CRLF line ends"
+            raise ValueError(f"line {number} of {path} contains a control character: {advice}")
+    for line in lines:
+        if line and not line.startswith("#"):
+            return re.sub(r"""^(["'])(.+)\1$""", r"\2", line).encode(errors="surrogateescape")
     advice = "put a secret that starts with # in quotes"
     raise ValueError(f"{path} contains no secret: it is empty or has only comments ({advice})")
 
@@ -157,9 +170,11 @@ def _is_on(variable: str, *, default: bool) -> bool:
     return value in ("true", "yes", "1") if value else default
 
 
-def _read(path: str) -> bytes:
+def _read(path: str, bound: int = -1) -> bytes:
     with open(path, "rb") as file:
-        contents = file.read()
+        contents = file.read(bound)
+    if len(contents) == bound:
+        raise ValueError(f"{path} is too large: it must be under {bound >> 10} KiB")
     if contents.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise ValueError(f"{path} is encoded as UTF-16: save it as UTF-8")
     return contents.removeprefix(codecs.BOM_UTF8)

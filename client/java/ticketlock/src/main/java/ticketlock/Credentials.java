@@ -1,9 +1,11 @@
 package ticketlock;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -11,6 +13,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
+import java.util.Arrays;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
@@ -24,6 +27,12 @@ final class Credentials {
     // Notepad begins a file with one of these byte order marks.
     private static final String UTF_8_MARK = "\357\273\277";
     private static final Pattern UTF_16_MARK = Pattern.compile("\377\376|\376\377");
+    /** Unicode's white space, in UTF-8. */
+    private static final String SPACE =
+            "(?:\\s|\\xC2[\\x85\\xA0]|\\xE1\\x9A\\x80|\\xE2\\x80[\\x80-\\x8A\\xA8\\xA9\\xAF]|\\xE2\\x81\\x9F|\\xE3\\x80\\x80)";
+    private static final Pattern PADDING = Pattern.compile("^(?:" + UTF_8_MARK + ")?" + SPACE + "*+|(?<!" + SPACE + ")" + SPACE + "++\\z");
+    /** The servers have the same. */
+    private static final int SECRET_FILE_BOUND = 256 << 10;
     /** Finds the beginning of a certificate that is not commented out. */
     private static final Pattern CERTIFICATE = Pattern.compile("(?md)^[^#\n]*?(-----BEGIN CERTIFICATE-----)");
 
@@ -78,7 +87,7 @@ final class Credentials {
         if (file == null) {
             return;
         }
-        String found = secretIn(read(file));
+        String found = secretIn(file, read(file, SECRET_FILE_BOUND));
         if (found == null) {
             throw new IOException(file + " contains no secret: it is empty or has only comments (put a secret that starts with # in"
                     + " quotes)");
@@ -88,15 +97,26 @@ final class Credentials {
         }
     }
 
-    /** Returns the first line that is neither blank nor a comment, without white space and quotes around it, or null. */
-    static String secretIn(String text) {
-        for (String line : text.split("\n")) {
-            String trimmed = line.replaceAll("^\\s+|\\s+\\z", ""); // $ would also match before a last byte of 0x85
-            if (!trimmed.isEmpty() && !trimmed.startsWith("#")) {
-                return trimmed.replaceFirst("(?s)^([\"'])(.+)\\1\\z", "$2");
+    /** Follows the rules of client/testdata/secrets.txt. It returns null if the text has no secret. */
+    static String secretIn(Path file, String text) throws IOException {
+        String found = null;
+        String[] lines = text.split("\n");
+        for (int i = 0; i < lines.length; i++) {
+            String line = PADDING.matcher(lines[i]).replaceAll("");
+            if (isTextWithControl(line.getBytes(ISO_8859_1))) {
+                throw new IOException("line " + (i + 1) + " of " + file + " contains a control character: save the file as UTF-8, with LF"
+                        + " or CRLF line ends");
+            }
+            if (found == null && !line.isEmpty() && !line.startsWith("#")) {
+                found = line.replaceFirst("(?s)^([\"'])(.+)\\1\\z", "$2");
             }
         }
-        return null;
+        return found;
+    }
+
+    private static boolean isTextWithControl(byte[] line) {
+        String text = new String(line, UTF_8);
+        return text.chars().anyMatch(c -> c != '\t' && Character.isISOControl(c)) && Arrays.equals(text.getBytes(UTF_8), line);
     }
 
     private void readAuthorities(Path file) throws IOException {
@@ -144,11 +164,18 @@ final class Credentials {
 
     /** Returns a character for each byte of the file, without a byte order mark. */
     static String read(Path file) throws IOException {
+        return read(file, Integer.MAX_VALUE);
+    }
+
+    private static String read(Path file, int bound) throws IOException {
         String text;
-        try {
-            text = new String(Files.readAllBytes(file), ISO_8859_1);
+        try (InputStream in = Files.newInputStream(file)) {
+            text = new String(in.readNBytes(bound), ISO_8859_1);
         } catch (IOException e) {
             throw new IOException("cannot read " + file + ": " + (e instanceof NoSuchFileException ? "no such file" : e), e);
+        }
+        if (text.length() == bound) {
+            throw new IOException(file + " is too large: it must be under " + (bound >> 10) + " KiB");
         }
         if (UTF_16_MARK.matcher(text).lookingAt()) {
             throw new IOException(file + " is encoded as UTF-16: save it as UTF-8");

@@ -259,8 +259,16 @@ class FuzzTest {
 
     @Property
     void findsASecretWhateverCommentsAndLineEndsTheFileHas(@ForAll("secretFiles") String text) {
-        String secret = Credentials.secretIn(text);
+        String secret = secretIn(text);
         assertTrue(secret == null || !secret.isEmpty() && !secret.contains("\n") && text.contains(secret), secret);
-        assertEquals(secret, Credentials.secretIn("# comment\n\n" + text.replace("\n", "\r\n")));
+        assertEquals(secret, secretIn("# comment\n\n" + text.replace("\n", "\r\n")));
+    }
+
+    private static String secretIn(String text) {
+        try {
+            return Credentials.secretIn(null, text);
+        } catch (IOException refused) {
+            return null;
+        }
     }
 }

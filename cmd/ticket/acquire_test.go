@@ -21,12 +21,12 @@ import (
 func TestAKeyIsAcquiredAndReleased(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	token, _ := wantCode(t, ticket(t, s, "acquire", "k"), 0)
+	token, _ := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k"), 0)
 	token = strings.TrimSpace(token)
 	if _, err := strconv.ParseUint(token, 10, 64); err != nil {
 		t.Fatalf("printed %q", token)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exit.NotAcquired); !strings.Contains(stderr, "k not acquired: the key is held") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--wait=0s"), exit.NotAcquired); !strings.Contains(stderr, "k not acquired: the key is held") {
 		t.Errorf("printed %q", stderr)
 	}
 	wantCode(t, ticket(t, s, "release", "k", "1"), exit.No)
@@ -64,7 +64,7 @@ func TestAnAcquireWaitsItsTurn(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	lock := take(t, s, "k", time.Second, time.Minute)
-	cmd := ticket(t, s, "acquire", "k")
+	cmd := ticket(t, s, "acquire", "--lease=30s", "k")
 	done := make(chan int)
 	go func() { code, _, _ := finish(t, cmd); done <- code }()
 	require.Eventually(t, "one waits", func() bool { return hasWaiter(t, s) })
@@ -79,7 +79,7 @@ func TestAnAcquireWaitsItsTurn(t *testing.T) {
 func TestAcquireFailsWithoutAServer(t *testing.T) {
 	t.Parallel()
 	s := &cluster.Server{Addr: refusingAddr(t), HTTP: refusingAddr(t)}
-	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exit.NotAcquired)
+	_, stderr := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--wait=0s"), exit.NotAcquired)
 	if !strings.Contains(stderr, "refused") {
 		t.Errorf("printed %q, and not why", stderr)
 	}
@@ -100,9 +100,9 @@ func TestTheSecretIsTheFirstLineOfItsFile(t *testing.T) {
 	}
 	s := serveProcess(t, "--auth-token-file="+file("server", "new\nold\n"), "--admin-token-file="+file("admin", "boss"))
 	for text, want := range map[string]int{"new\nother\n": 0, "old\r\n": 0, "old": 0, "neither\n": exit.NotAcquired} {
-		wantCode(t, ticket(t, s, "acquire", strconv.Itoa(len(text)), "--auth-token-file="+file("client", text)), want)
+		wantCode(t, ticket(t, s, "acquire", "--lease=30s", strconv.Itoa(len(text)), "--auth-token-file="+file("client", text)), want)
 	}
-	wantCode(t, ticket(t, s, "acquire", "k"), exit.NotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k"), exit.NotAcquired)
 	wantCode(t, ticket(t, s, "status"), exit.No)
 	wantCode(t, ticket(t, s, "status", "--ready"), 0)
 	wantCode(t, ticket(t, s, "status", "--admin-token-file="+file("mine", "boss\n")), 0)
@@ -153,7 +153,7 @@ func TestASignalEndsTheWait(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	take(t, s, "k", time.Second, time.Minute)
-	for _, args := range [][]string{{"run", "k", "--", "true"}, {"acquire", "k"}} {
+	for _, args := range [][]string{{"run", "k", "--", "true"}, {"acquire", "--lease=30s", "k"}} {
 		signalEndsTheWait(t, s, ticket(t, s, args...))
 	}
 }
@@ -181,14 +181,14 @@ func TestTicketOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := serveProcess(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
-	wantCode(t, ticket(t, s, "acquire", "k", "--addr="+s.TLS, "--tls", "--tls-ca="+ca), 0)
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s", "--addr="+s.TLS, "--tls"), exit.NotAcquired); !strings.Contains(stderr, "certificate") {
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--addr="+s.TLS, "--tls", "--tls-ca="+ca), 0)
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--wait=0s", "--addr="+s.TLS, "--tls"), exit.NotAcquired); !strings.Contains(stderr, "certificate") {
 		t.Errorf("printed %q", stderr)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls"), exit.NotAcquired); !strings.Contains(stderr, "does not use TLS") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--tls"), exit.NotAcquired); !strings.Contains(stderr, "does not use TLS") {
 		t.Errorf("printed %q", stderr)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls", "--tls-ca="+key), exit.Usage); !strings.Contains(stderr, "CA file") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--tls", "--tls-ca="+key), exit.Usage); !strings.Contains(stderr, "CA file") {
 		t.Errorf("printed %q", stderr)
 	}
 }
@@ -200,7 +200,7 @@ func TestAKeyIsReleasedOnBehalfOfItsHolder(t *testing.T) {
 	if stdout, _ := wantCode(t, ticket(t, s, "force-release", "k"), 0); stdout != "k is released\n" {
 		t.Errorf("printed %q", stdout)
 	}
-	wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), 0)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--wait=0s"), 0)
 	if _, stderr := wantCode(t, ticket(t, s, "force-release", "nobodys"), exit.No); !strings.Contains(stderr, `"nobodys" is not held`) {
 		t.Errorf("printed %q", stderr)
 	}

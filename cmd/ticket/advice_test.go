@@ -27,13 +27,13 @@ func TestAdviceNamesTheFileOfTheSecretsDirectory(t *testing.T) {
 		file, contents, args string
 		code                 int
 	}{
-		{"client-secret", "another-secret", "acquire k -n", exit.NotAcquired},
+		{"client-secret", "another-secret", "acquire --lease=30s k -n", exit.NotAcquired},
 		{"client-secret", "another-secret", "inspect k", exit.No},
 		{"ca.crt", otherCA, "run k -- true", exit.NotAcquired},
 		{"ca.crt", otherCA, "locks", exit.No},
 		{"ca.crt", "no certificate", "locks", exit.Usage},
 		{"admin-secret", "another-secret", "locks", exit.No},
-		{"addresses", refusingAddr(t), "acquire k -n", exit.NotAcquired},
+		{"addresses", refusingAddr(t), "acquire --lease=30s k -n", exit.NotAcquired},
 	} {
 		dir := t.TempDir()
 		require.NoError(t, os.CopyFS(dir, os.DirFS(certs+"/localhost")))
@@ -54,7 +54,7 @@ func TestAdviceAtAFullServerNamesItsLimit(t *testing.T) {
 	other, err := rawclient.Dial(s.Addr, "")
 	require.NoError(t, err)
 	defer other.Close()
-	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "-n"), exit.NotAcquired)
+	_, stderr := wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "-n"), exit.NotAcquired)
 	if !strings.Contains(stderr, "--max-conns") || strings.Contains(stderr, "--addr") || strings.Contains(stderr, "--tls") {
 		t.Errorf("got %s", stderr)
 	}

@@ -43,7 +43,7 @@ func TestAKeyThatIsNotUTF8NeverMatchesAnother(t *testing.T) {
 	s := serve(t)
 	lock := take(t, s, mangled, patience, time.Hour)
 	for _, args := range [][]string{
-		{"run", latin1, "--wait=0s", "--", "true"}, {"acquire", latin1, "--wait=0s"}, {"release", latin1, "1"}, {"force-release", latin1},
+		{"run", latin1, "--wait=0s", "--", "true"}, {"acquire", "--lease=30s", latin1, "--wait=0s"}, {"release", latin1, "1"}, {"force-release", latin1},
 	} {
 		if _, stderr := wantCode(t, ticket(t, s, args...), exit.Usage); !strings.Contains(stderr, `"caf\xe9"`) {
 			t.Errorf("%q does not name the key: %q", args, stderr)
@@ -81,6 +81,6 @@ func TestBothProgramsUseFileNamesUnchanged(t *testing.T) {
 	if files, err := os.ReadDir(data); len(files) == 0 {
 		t.Errorf("no store in %q, error %v", data, err)
 	}
-	wantCode(t, ticket(t, s, "acquire", "k", "--auth-token-file", secret), 0)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--auth-token-file", secret), 0)
 	wantCode(t, inEnv(ticket(t, s, "status"), "TICKET_ADMIN_TOKEN_FILE="+secret), 0)
 }

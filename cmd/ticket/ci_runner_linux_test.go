@@ -189,7 +189,7 @@ func TestACancelledJobLeavesTheQueue(t *testing.T) {
 			t.Run(system+"/"+name, func(t *testing.T) {
 				r := newRepository(t)
 				const everything = "'staging gpu/rig1/0 gpu/rig1/1 gpu/rig1/2 gpu/rig1/3'"
-				wantCode(t, r.command("ticket acquire --all --holder-id other "+everything), 0)
+				wantCode(t, r.command("ticket acquire --lease=30s --all --holder-id other "+everything), 0)
 				s := r.startStep(by, job.command)
 				r.awaitWaiters(job.key, 1)
 				by.cancel(s)

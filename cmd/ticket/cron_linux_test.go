@@ -91,8 +91,8 @@ func TestAWaitingPeriodIsNoConflict(t *testing.T) {
 			t.Errorf("%s: ticket printed %q", name, stderr)
 		}
 	}
-	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "k", "-n")
-	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "a b", "--all", "-n")
+	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "--lease=30s", "k", "-n")
+	wantFailure(t, server, exit.NotAcquired, exit.ReasonUnreachable, why, "acquire", "--lease=30s", "a b", "--all", "-n")
 }
 
 // Waiting cures neither of these at once, and the server that has answered is known to run.

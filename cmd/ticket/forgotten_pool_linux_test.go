@@ -18,7 +18,7 @@ func TestAPoolFileIsNotTakenForAKey(t *testing.T) {
 	}{
 		"ticket run gpus -- true":                    {2, true},
 		"ticket run -q 'k ./gpus' --take 1 -- true":  {2, true},
-		"ticket acquire $PWD/gpus":                   {2, true},
+		"ticket acquire $PWD/gpus --lease 1m":        {2, true},
 		"CI=true ticket inspect $PWD/gpus":           {0, true},
 		"CI=true ticket waiters gpus":                {0, true},
 		"CI=true ticket waiters":                     {0, false},

@@ -55,8 +55,20 @@ func TestARenewalWithoutALeaseIsRefusedIfItWouldDoNothing(t *testing.T) {
 	wantCode(t, ticket(t, s, "renew", "long", "1"), exit.No)
 	wantCode(t, inEnv(ticket(t, s, "renew", "long", long), "TICKET_LEASE=30s"), 0)
 	wantCode(t, ticket(t, s, "renew", "long", long, "--lease=30s"), 0)
-	token, _ := wantCode(t, ticket(t, s, "acquire", "default"), 0)
+	token, _ := wantCode(t, ticket(t, s, "acquire", "default", "--lease=30s"), 0)
 	wantCode(t, ticket(t, s, "renew", "default", strings.TrimSpace(token)), 0)
+}
+
+func TestAcquireNeedsALease(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	for _, args := range [][]string{{"k"}, {"k", "-n"}, {"k j", "--all"}, {"k j", "--take=1"}, {"k", "--shared"}, {"k", "--holder-id=job"}} {
+		cmd := inEnv(ticket(t, s, append([]string{"acquire"}, args...)...), "TICKET_LEASE= ")
+		if _, stderr := wantCode(t, cmd, exit.Usage); !strings.Contains(stderr, "needs --lease") || !strings.Contains(stderr, "ticket run") {
+			t.Errorf("acquire %q printed %q", args, stderr)
+		}
+	}
+	wantCode(t, inEnv(ticket(t, s, "acquire", "k", "-n"), "TICKET_LEASE=1m"), 0)
 }
 
 func TestMemberCommandsRejectBadNumbers(t *testing.T) {

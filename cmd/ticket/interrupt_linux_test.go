@@ -94,7 +94,7 @@ func TestSIGINTEndsAShellLoop(t *testing.T) {
 func TestSIGINTWhileWaitingKillsTicket(t *testing.T) {
 	t.Parallel()
 	for way, prepare := range interrupters {
-		for _, args := range []string{"run k --wait=1h -- true", "acquire k --wait=1h"} {
+		for _, args := range []string{"run k --wait=1h -- true", "acquire --lease=30s k --wait=1h"} {
 			t.Run(way+"/"+args, func(t *testing.T) {
 				s := serve(t)
 				take(t, s, "k", patience, time.Hour)

@@ -74,13 +74,13 @@ func TestTheErrorForANameLeadsToTicketKey(t *testing.T) {
 	for _, name := range []string{long, "two\nlines", "two  spaces", "bye bye", "a b c d e f g h i j k l m n o p q"} {
 		check(exit.Usage, true, "run", name, "true")
 	}
-	check(exit.Usage, true, "acquire", long)
+	check(exit.Usage, true, "acquire", "--lease=30s", long)
 	for _, command := range []string{"renew", "release"} {
 		check(exit.Usage, true, command, long, "1")
 		check(exit.No, true, command, "monthly report", "1")
 		check(exit.No, false, command, "report", "1")
 	}
 	for _, noName := range []string{"", "caf\xe9"} {
-		check(exit.Usage, false, "acquire", noName)
+		check(exit.Usage, false, "acquire", "--lease=30s", noName)
 	}
 }

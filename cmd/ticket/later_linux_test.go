@@ -66,7 +66,7 @@ func TestNoLingerWaitsForDescendants(t *testing.T) {
 
 func TestReleaseAfter(t *testing.T) {
 	s := newScene(t)
-	token, _ := wantCode(t, s.command("ticket acquire k"), 0)
+	token, _ := wantCode(t, s.command("ticket acquire --lease=30s k"), 0)
 	token = strings.TrimSpace(token)
 	release := func(rest string, code int) string {
 		stdout, _ := wantCode(t, s.command("ticket release k "+rest), code)
@@ -84,9 +84,9 @@ func TestReleaseAfter(t *testing.T) {
 	release(token, 0)
 
 	// A set, and a delay that is shorter than the lease. History keeps it, since it lasts for over a second.
-	token, _ = wantCode(t, s.command("ticket acquire 'k j' --all --wait=0"), 0)
+	token, _ = wantCode(t, s.command("ticket acquire --lease=30s 'k j' --all --wait=0"), 0)
 	wantCode(t, s.command("ticket release 'k j' "+strings.TrimSpace(token)+" --after=1.1"), 0)
-	wantCode(t, s.command("ticket acquire k"), 0)
+	wantCode(t, s.command("ticket acquire --lease=30s k"), 0)
 	if history, _ := wantCode(t, s.command("ticket history k --limit=1"), 0); !strings.Contains(history, " released ") {
 		t.Errorf("the history is\n%s", history)
 	}

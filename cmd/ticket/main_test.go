@@ -203,7 +203,7 @@ func TestBadUsage(t *testing.T) {
 		"", "fly", "run", "run k", "run k --", "acquire", "acquire k --wait=x", "acquire k --lease=49ms", "acquire k --lease=0s",
 		"acquire k --lease=1200h", "acquire k --lease=-1s", "release k", "release k x", "release k -1",
 		"acquire k --addr=nowhere", "run k --lease=0s -- true", "status --fly", "acquire k --auth-token-file=/does/not/exist",
-		"acquire k --auth-token-file=" + empty, "status --admin-token-file=" + empty, "locks --limit=x",
+		"acquire --lease=30s k --auth-token-file=" + empty, "status --admin-token-file=" + empty, "locks --limit=x",
 		"acquire k --limit=0", "acquire k --limit=65536", "run k --limit=2 --shared -- true", "run k --lease=100ms -- true", "force-release k x",
 	} {
 		_, stderr := wantCode(t, ticket(t, nil, strings.Fields(args)...), exit.Usage)
@@ -212,7 +212,7 @@ func TestBadUsage(t *testing.T) {
 		}
 	}
 	for _, key := range []string{"", "a ", "a  b", "a b a", "a b c d e f g h i j k l m n o p q", "a\nb", strings.Repeat("k", 129)} {
-		wantCode(t, ticket(t, nil, "acquire", key), exit.Usage)
+		wantCode(t, ticket(t, nil, "acquire", "--lease=30s", key), exit.Usage)
 	}
 }
 

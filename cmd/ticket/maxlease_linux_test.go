@@ -72,7 +72,6 @@ func TestRunShortensNoLeaseThatWasChosenOrWouldBeTooShort(t *testing.T) {
 		line  string
 	}{
 		"the variable is a choice":    {10 * time.Second, "env TICKET_LEASE=30s ticket run k -- true"},
-		"acquire does not renew":      {10 * time.Second, "env TICKET_LEASE= ticket acquire k"},
 		"no time to stop the command": {249 * time.Millisecond, "env TICKET_LEASE= ticket run k -- true"},
 	} {
 		t.Run(name, func(t *testing.T) {

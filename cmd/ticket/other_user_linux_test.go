@@ -74,7 +74,7 @@ func TestALeftoverOfAnotherUserKeepsTheLockAndIsNamed(t *testing.T) {
 			foreigner := s.awaitForeigner()
 			want := fmt.Sprintf(`cannot end "sleep" (pid %d): signals to another user's process are not permitted`, foreigner.Pid)
 			require.Eventually(t, "ticket says why it waits", func() bool { return strings.Contains(s.read("errors"), want) })
-			wantCode(t, s.command("ticket acquire k -n"), 75)
+			wantCode(t, s.command("ticket acquire --lease=30s k -n"), 75)
 
 			s.must(foreigner.Kill())
 			s.wantEnd(job, c.end)

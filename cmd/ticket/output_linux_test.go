@@ -77,7 +77,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 			t.Errorf("colours in spite of %s: %q", env, text)
 		}
 	}
-	for _, args := range [][]string{{"locks"}, {"status"}, {"acquire", "k", "--wait=0s"}} {
+	for _, args := range [][]string{{"locks"}, {"status"}, {"acquire", "--lease=30s", "k", "--wait=0s"}} {
 		_, stdout, stderr := finish(t, inEnv(ticket(t, s, args...), "TERM=xterm", "NO_COLOR="))
 		if strings.Contains(stdout+stderr, "\x1b") {
 			t.Errorf("%q: colours without a terminal: %q", args, stdout+stderr)
@@ -86,7 +86,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 	if text := onTerminal(t, inEnv(ticket(t, s, "status"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(output.Green)+"OK: ") {
 		t.Errorf("got %q", text)
 	}
-	if text := onTerminal(t, inEnv(ticket(t, s, "acquire", "k", "--wait=0s"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(output.Red)+"ticket:") {
+	if text := onTerminal(t, inEnv(ticket(t, s, "acquire", "--lease=30s", "k", "--wait=0s"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(output.Red)+"ticket:") {
 		t.Errorf("got %q", text)
 	}
 }

@@ -28,8 +28,8 @@ func TestJSONEverywhere(t *testing.T) {
 		stdout, stderr string // must be in there
 	}{
 		{"acquire k --lease=1h", 0, `"token":"`, ""},
-		{"acquire k --wait=x", exit.Usage, "", `"exit_code":2`},
-		{"acquire held --wait=0s", exit.NotAcquired, "", `","exit_code":75,"reason":"held"}`},
+		{"acquire --lease=30s k --wait=x", exit.Usage, "", `"exit_code":2`},
+		{"acquire --lease=30s held --wait=0s", exit.NotAcquired, "", `","exit_code":75,"reason":"held"}`},
 		{"run held --wait=0s -- true", exit.NotAcquired, "", `"exit_code":75`},
 		{"run r -- false", 1, "", ""},
 		{"run r -- no-such-command", exit.NoCommand, "", `"exit_code":127`},

@@ -289,8 +289,8 @@ func TestJobControlWorksAfterACheck(t *testing.T) {
 
 func TestInspectShowsEachDeviceOfAPool(t *testing.T) {
 	s := newPoolScene(t, "e DEV=5 out # smoke\nd DEV=4 out\n"+threeDevices)
-	wantCode(t, s.command("ticket acquire d --note repair"), 0)
-	wantCode(t, s.command("ticket acquire a --note alice"), 0)
+	wantCode(t, s.command("ticket acquire --lease=30s d --note repair"), 0)
+	wantCode(t, s.command("ticket acquire --lease=30s a --note alice"), 0)
 	s.start("ticket run 'a b' --all -- true")
 	s.awaitQueued()
 	stdout, _ := wantCode(t, s.command("env DEV=1 ticket inspect --pool p"), 0)

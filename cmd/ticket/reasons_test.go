@@ -38,21 +38,21 @@ func TestWhatCanNeverWorkFailsAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := serveProcess(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
-		wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, advice, "acquire", "k", "--wait=forever", "--tls", "--addr", s.TLS)
-		wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, "--auth-token-file", "acquire", "k", "--wait=forever", "--auth-token-file", cert)
+		wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, advice, "acquire", "--lease=30s", "k", "--wait=forever", "--tls", "--addr", s.TLS)
+		wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, "--auth-token-file", "acquire", "--lease=30s", "k", "--wait=forever", "--auth-token-file", cert)
 	}
-	wantFailure(t, nil, exit.Usage, "", "1 to 65535", "acquire", "k", "--wait=forever", "--addr=127.0.0.1:99999")
+	wantFailure(t, nil, exit.Usage, "", "1 to 65535", "acquire", "--lease=30s", "k", "--wait=forever", "--addr=127.0.0.1:99999")
 }
 
 func TestReasons(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "--max-keys=1")
 	take(t, s, "k", time.Second, time.Hour)
-	wantFailure(t, s, exit.NotAcquired, exit.ReasonHeld, "held", "acquire", "k", "-n")
-	wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, "limit", "acquire", "other", "-n")
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonHeld, "held", "acquire", "--lease=30s", "k", "-n")
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonRefused, "limit", "acquire", "--lease=30s", "other", "-n")
 	wantFailure(t, s, exit.No, exit.ReasonRefused, "not held", "force-release", "other")
-	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
-	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--secrets-dir", "acquire", "k", "-n", "--addr", refusingAddr(t))
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--addr", "acquire", "--lease=30s", "k", "-n", "--addr", refusingAddr(t))
+	wantFailure(t, s, exit.NotAcquired, exit.ReasonUnreachable, "--secrets-dir", "acquire", "--lease=30s", "k", "-n", "--addr", refusingAddr(t))
 	wantFailure(t, s, exit.No, exit.ReasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
 	expired := new(remote.SecretsFolder).Advise(x509.CertificateInvalidError{Reason: x509.Expired})
 	if exit.ReasonOf(expired) != exit.ReasonRefused || !strings.Contains(expired.Error(), "clock") {

@@ -98,5 +98,5 @@ func TestARefusedRelayIsUnreachableAndPointsToTheLeader(t *testing.T) {
 	t.Parallel()
 	s := stageWithLeaderOne(t, refusingRelays)
 	wantFailure(t, &cluster.Server{Addr: s.lockAddrs()[1]}, exit.NotAcquired, exit.ReasonUnreachable,
-		"check that --addr leads to all members, and that this machine reaches the leader", "acquire", "k", "-n")
+		"check that --addr leads to all members, and that this machine reaches the leader", "acquire", "--lease=30s", "k", "-n")
 }

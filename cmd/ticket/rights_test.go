@@ -18,13 +18,15 @@ func TestCommandsWithANamedSecret(t *testing.T) {
 		want string
 	}{
 		{"acquire a/x --note job --lease 1h", 0, ""},
-		{"acquire a/x -n", exit.NotAcquired, "held by job for "},
+		{"acquire --lease=30s a/x -n", exit.NotAcquired, "held by job for "},
 		{"locks", 0, "team-a: job"},
 		{"watch a/x --count 1", 0, "held by team-a: job"},
 		{"force-release a/x", 0, "released"},
 		{"history", 0, "team-a: job"},
-		{"run b/x --wait forever -E 0 -q -- true", exit.NotAcquired, "permission denied"},
-		{"run b/x -n -E 0 -q -- true", exit.NotAcquired, "permission denied"},
+		{"run b/x --wait forever -E 0 -q -- true", exit.Usage, "permission denied"},
+		{"run b/x -n -E 0 -q -- true", exit.Usage, "permission denied"},
+		{"acquire b/x --lease 1h", exit.Usage, "permission denied"},
+		{"acquire b/x --lease 1h --holder-id job", exit.Usage, "permission denied"},
 		{"watch b/x", exit.No, "no read right"},
 		// A script would repeat these after 75, which says that no server has answered.
 		{"renew b/x 7", exit.No, "not renewed"},

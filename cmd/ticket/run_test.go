@@ -19,8 +19,22 @@ import (
 // wantFree checks that nobody holds the key.
 func wantFree(t *testing.T, acquire *exec.Cmd) {
 	t.Helper()
-	acquire.Args = append(acquire.Args, "acquire", "k", "--wait=0s")
+	acquire.Args = append(acquire.Args, "acquire", "--lease=30s", "k", "--wait=0s")
 	wantCode(t, acquire, 0)
+}
+
+func TestACommandIsFoundInARelativeFolderOfPATH(t *testing.T) {
+	t.Parallel()
+	s, project := serve(t), t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(project, "tools"), 0o700))
+	require.NoError(t, os.Symlink(require.Value(exec.LookPath("echo")), filepath.Join(project, "tools", "migrate")))
+	for _, c := range []struct{ dir, path string }{{"", "tools"}, {"tools", "."}, {"tools", ":"}} {
+		cmd := inEnv(ticket(t, s, "run", "k", "--", "migrate", "done"), "PATH="+c.path)
+		cmd.Dir = filepath.Join(project, c.dir)
+		if stdout, _ := wantCode(t, cmd, 0); stdout != "done\n" {
+			t.Errorf("with PATH=%s the command printed %q", c.path, stdout)
+		}
+	}
 }
 
 func TestACommandRunsUnderTheLock(t *testing.T) {
@@ -108,7 +122,7 @@ func TestALockOutlivesTheServerThatGaveIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start()
-	wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exit.NotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "k", "--wait=0s"), exit.NotAcquired)
 	in.Close()
 	waitFor(t, cmd, 0, stderr)
 	wantFree(t, ticket(t, s))

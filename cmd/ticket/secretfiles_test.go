@@ -19,7 +19,7 @@ func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
 		{"# old\nword\n", "\n'word'\n"},
 	} {
 		s := serveProcess(t, flags(tc.server)...)
-		for _, args := range [][]string{{"acquire", "k"}, {"status"}} {
+		for _, args := range [][]string{{"acquire", "--lease=30s", "k"}, {"status"}} {
 			_, stderr := wantCode(t, ticket(t, s, append(args, flags(tc.client)...)...), 0)
 			if strings.Contains(stderr, "secret") {
 				t.Errorf("%s with %q: standard error is %q", args[0], tc.client, stderr)

@@ -78,8 +78,8 @@ func TestOneFolderServesLocksAndAdministration(t *testing.T) {
 		code         int
 		want         string
 	}{
-		{"clients", "acquire k", 0, ""},
-		{"localhost", "acquire k --wait 0 --addr " + s.TLS, exit.NotAcquired, "held"},
+		{"clients", "acquire --lease=30s k", 0, ""},
+		{"localhost", "acquire --lease=30s k --wait 0 --addr " + s.TLS, exit.NotAcquired, "held"},
 		{"localhost", "locks", 0, "\nk "},
 		{"clients", "locks", exit.No, "@operators"},
 		{"clients", "locks k", exit.No, "ticket inspect"},
@@ -90,7 +90,7 @@ func TestOneFolderServesLocksAndAdministration(t *testing.T) {
 		{"@operators", "inspect k --addr " + s.TLS, 0, "k is held by"},
 		{"@operators", "force-release k", 0, "released"},
 		{"localhost", "locks --admin-token-file " + dir + "/missing", exit.Usage, "/missing"},
-		{"missing", "acquire k", exit.Usage, "does not exist"},
+		{"missing", "acquire --lease=30s k", exit.Usage, "does not exist"},
 		{"missing", "status", exit.Usage, "does not exist"},
 		{"missing", "version", 0, ""},
 	} {
@@ -123,7 +123,7 @@ func TestWithAFolderCommandsFollowTheLeaderOverTLS(t *testing.T) {
 		t.Fatal(status)
 	}
 	wantCode(t, with("127.0.0.1", "member lead 1"), 0)
-	wantCode(t, with("clients", "acquire k"), 0)
+	wantCode(t, with("clients", "acquire --lease=30s k"), 0)
 	wantCode(t, with("127.0.0.1", "member lead 2"), 0)
 	for _, step := range []struct {
 		folder, args string
@@ -133,7 +133,7 @@ func TestWithAFolderCommandsFollowTheLeaderOverTLS(t *testing.T) {
 		{"127.0.0.1", "locks", 0, "\nk "},
 		{"127.0.0.1", "force-release k", 0, "answered by https://" + c.http[1]},
 		{"clients", "run k --addr " + strings.Join(c.client[:], ",") + " -- true", 0, ""},
-		{"clients", "acquire k --wait 0", 0, ""}, // the folder names only node 1, which relays
+		{"clients", "acquire --lease=30s k --wait 0", 0, ""}, // the folder names only node 1, which relays
 	} {
 		if stdout, stderr := wantCode(t, with(step.folder, step.args), step.code); !strings.Contains(stdout+stderr, step.want) {
 			t.Errorf("%+v:\n%s%s", step, stdout, stderr)

@@ -48,7 +48,7 @@ func TestReadersAreNamedAndForcedOutByToken(t *testing.T) {
 	s := serve(t)
 	refusedFor := func(want string) {
 		// TICKET_LIMIT is for ticket locks, and must not let a writer in.
-		writer := inEnv(ticket(t, s, "acquire", "k", "-w", "10ms"), "TICKET_LIMIT=100")
+		writer := inEnv(ticket(t, s, "acquire", "--lease=30s", "k", "-w", "10ms"), "TICKET_LIMIT=100")
 		if _, stderr := wantCode(t, writer, exit.NotAcquired); !strings.Contains(stderr, " held by "+want+" for ") {
 			t.Errorf("printed %q, want %s", stderr, want)
 		}
@@ -65,8 +65,8 @@ func TestSeveralKeysAreRenewedAndReleasedTogether(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	token, _ := wantCode(t, ticket(t, s, "acquire", "b a", "--all", "--lease=1h"), 0)
-	wantCode(t, ticket(t, s, "acquire", "b c", "--all", "-n"), exit.NotAcquired)
-	wantCode(t, ticket(t, s, "acquire", "a,b", "-n"), 0)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "b c", "--all", "-n"), exit.NotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "a,b", "-n"), 0)
 	wantCode(t, ticket(t, s, "renew", "b a", strings.TrimSpace(token), "--lease=1h"), 0)
 	wantCode(t, ticket(t, s, "release", "b a", strings.TrimSpace(token)), 0)
 	wantCode(t, ticket(t, s, "run", "a b c", "--all", "-n", "true"), 0)

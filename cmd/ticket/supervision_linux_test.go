@@ -75,7 +75,7 @@ func TestAProgramDecidesAboutItsChildren(t *testing.T) {
 			s.wantSignals(child)
 			s.must(syscall.Kill(parent, syscall.SIGKILL))
 			s.wantSignals(child, term)
-			wantCode(t, s.command("ticket acquire k -n"), 75)
+			wantCode(t, s.command("ticket acquire --lease=30s k -n"), 75)
 			s.must(syscall.Kill(child, syscall.SIGKILL))
 			s.awaitExit(first.Process.Pid)
 			wantFree(t, ticket(t, s.server))
@@ -266,7 +266,7 @@ func TestTicketEndsTheWorkIfTheGuardDies(t *testing.T) {
 				t.Error("the work has outlived ticket")
 			}
 			s.awaitWork()
-			s.wantEnd(s.start("ticket acquire k --wait=0s"), "exit status 75")
+			s.wantEnd(s.start("ticket acquire --lease=30s k --wait=0s"), "exit status 75")
 		})
 	}
 }

@@ -45,10 +45,10 @@ func TestAcquirePrintsTheKeysThatItTook(t *testing.T) {
 	if keys != "b c" {
 		t.Errorf("it printed %q", stdout)
 	}
-	wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=2", "-n"), exit.NotAcquired)
+	wantCode(t, ticket(t, s, "acquire", "--lease=30s", "a b c d", "--take=2", "-n"), exit.NotAcquired)
 	wantCode(t, ticket(t, s, "renew", keys, token, "--lease=1h"), 0)
 	wantCode(t, ticket(t, s, "release", keys, token), 0)
-	stdout, _ = wantCode(t, ticket(t, s, "acquire", "a b c d", "--take=3", "-n", "--json"), 0)
+	stdout, _ = wantCode(t, ticket(t, s, "acquire", "--lease=30s", "a b c d", "--take=3", "-n", "--json"), 0)
 	if !regexp.MustCompile(`^{"key":"b c d","keys":\["b","c","d"\],"token":"\d+","lease_s":30}\n$`).MatchString(stdout) {
 		t.Errorf("it printed %q", stdout)
 	}
@@ -71,7 +71,7 @@ func TestAPoolMayHaveLineEndsAndSurplusSpaces(t *testing.T) {
 				t.Errorf("%q printed %q and %q, want %q", step.args, stdout, stderr, step.want)
 			}
 		}
-		wantCode(t, ticket(t, s, "acquire", list, "--all"), exit.Usage)
+		wantCode(t, ticket(t, s, "acquire", "--lease=30s", list, "--all"), exit.Usage)
 	}
 }
 

@@ -69,7 +69,7 @@ func startUntidyJobs(t *testing.T, addrs []string, count int) *deviceQueue {
 // markOut returns a token that is lower than that of any later grant.
 func (q *deviceQueue) markOut() (token uint64) {
 	q.savePool(outDevice)
-	stdout, _ := wantCode(q.T, q.command("ticket acquire mark"), 0)
+	stdout, _ := wantCode(q.T, q.command("ticket acquire --lease=30s mark"), 0)
 	return require.Value(strconv.ParseUint(strings.TrimSpace(stdout), 10, 64))
 }
 

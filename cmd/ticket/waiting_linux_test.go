@@ -15,8 +15,8 @@ func TestATerminalShowsWhatIsAwaited(t *testing.T) {
 	take(t, s, "k", time.Second, time.Hour)
 	silent := silentAddr(t)
 	for args, want := range map[string]string{
-		"run k -w forever -- true":           "waiting for the lock k",
-		"acquire k -w 100h --addr " + silent: "waiting up to 100h0m0s for a server at " + silent,
+		"run k -w forever -- true":                       "waiting for the lock k",
+		"acquire --lease=30s k -w 100h --addr " + silent: "waiting up to 100h0m0s for a server at " + silent,
 	} {
 		master, slave := terminal.Open(t)
 		cmd := ticket(t, s, strings.Fields(args)...)

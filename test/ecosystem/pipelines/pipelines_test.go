@@ -169,7 +169,7 @@ ticket acquire staging --lease 1h --secrets-dir ticketd-secrets/clients
 cp -a ticketd-secrets/clients colleague
 grep -A1 colleagues rights.toml | cut -s -d '"' -f 2 >colleague/client-secret
 ticket locks --secrets-dir colleague | grep staging
-ticket acquire other --secrets-dir colleague 2>&1 | grep denied`)
+ticket acquire --lease=30s other --secrets-dir colleague 2>&1 | grep denied`)
 }
 
 func wantJobs(t *testing.T, journal, note string) {

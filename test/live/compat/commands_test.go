@@ -53,8 +53,8 @@ func observeTicket(t *testing.T, v version, f *facts, s *cluster.Server) {
 	for _, line := range []string{
 		"--version", "man", "completion bash", "completion zsh", "completion fish", "no-such-command",
 		"release first 1", "release first --json " + strings.TrimSpace(token), "release first no-number",
-		"acquire held --lease 1h --json", "acquire held --wait 0s --json", "acquire --json",
-		"acquire free --lease 0s", "acquire free --wait 1500ms", "acquire free --auth-token-file no-such-file",
+		"acquire held --lease 1h --json", "acquire held --lease 1h --wait 0s --json", "acquire --json",
+		"acquire free --lease 0s", "acquire free --lease 30s --wait 1500ms", "acquire free --lease 30s --auth-token-file no-such-file",
 		"run held --wait 0s -- true", "run free --", "run free --no-keep --lease 1h -- true",
 		"status", "status --ready", "status --json",
 		"locks --prefix h --held-for 1s --limit 1", "locks --json",
@@ -79,7 +79,7 @@ func observeTicketRun(t *testing.T, v version, f *facts, s *cluster.Server) {
 }
 
 func observeInterruptedWait(t *testing.T, v version, f *facts) {
-	for _, line := range []string{"acquire held --wait 1h", "run held --wait 1h -- true"} {
+	for _, line := range []string{"acquire held --lease 1h --wait 1h", "run held --wait 1h -- true"} {
 		for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 			s := v.serveInMemory(t)
 			connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, "held"), 1)
@@ -101,7 +101,7 @@ func observeAuthentication(t *testing.T, v version, f *facts) {
 	command := v.server(t, "--memory")
 	command.Env = []string{"TICKETD_AUTH_TOKEN_FILE=" + file, "TICKETD_ADMIN_TOKEN_FILE=" + file}
 	s := cluster.StartServer(t, command.Standalone())
-	for _, line := range []string{"acquire key", "release key 1", "status"} {
+	for _, line := range []string{"acquire key --lease 1h", "release key 1", "status"} {
 		f.add("ticket "+line+", without the secret", run(t, v.ticket(t, s, strings.Fields(line)...)).end)
 		cmd := v.ticket(t, s, strings.Fields(line)...)
 		cmd.Env = append(cmd.Env, "TICKET_AUTH_TOKEN_FILE="+file, "TICKET_ADMIN_TOKEN_FILE="+file)
@@ -151,9 +151,9 @@ func observeSharingCommands(t *testing.T, v version, f *facts) {
 	}
 	r := run(t, v.ticket(t, s, "run", "pool", "--limit", "3", "--", "sh", "-c", "echo $TICKET_PLACE"))
 	f.add("ticket run --limit: $TICKET_PLACE", strconv.Quote(string(r.stdout)))
-	f.add("ticket acquire 'c d'", run(t, v.ticket(t, s, "acquire", "c d")).end)
-	f.addResult("ticket acquire 'a b' --take 2 --json", run(t, v.ticket(t, s, "acquire", "a b", "--take", "2", "--json")))
-	f.add("ticket acquire b -n, while 'a b' is held", run(t, v.ticket(t, s, "acquire", "b", "-n")).end)
+	f.add("ticket acquire 'c d'", run(t, v.ticket(t, s, "acquire", "c d", "--lease", "1h")).end)
+	f.addResult("ticket acquire 'a b' --take 2 --json", run(t, v.ticket(t, s, "acquire", "a b", "--take", "2", "--json", "--lease", "1h")))
+	f.add("ticket acquire b -n, while 'a b' is held", run(t, v.ticket(t, s, "acquire", "b", "-n", "--lease", "1h")).end)
 }
 
 // The commands on an operator's machine are upgraded before the servers, or after them.

@@ -63,7 +63,7 @@ func observeMaxLease(t *testing.T, v version, f *facts) {
 // observeWaitingPeriod notes that a scheduled job is not skipped as if another host had its lock.
 func observeWaitingPeriod(t *testing.T, v version, f *facts) {
 	s := v.serveInMemory(t, "--max-lease", "1h")
-	for _, line := range []string{"run job -n -E 0 --quiet -- true", "acquire job -n --json"} {
+	for _, line := range []string{"run job -n -E 0 --quiet -- true", "acquire job --lease 30s -n --json"} {
 		f.addResult("in a waiting period: ticket "+line, run(t, v.ticket(t, s, strings.Fields(line)...)))
 	}
 }

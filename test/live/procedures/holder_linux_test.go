@@ -52,7 +52,7 @@ func (h *holder) rises(printed string) {
 func (h *holder) check() {
 	h.t.Helper()
 	h.rises(h.network.run(operator, asClient+`ticket run passing -- printenv TICKET_TOKEN 2>/dev/null`))
-	if out, _ := h.network.try(operator, asClient+"ticket acquire kept --nonblock --json"); !strings.Contains(out, `"reason":"held"`) {
+	if out, _ := h.network.try(operator, asClient+"ticket acquire --lease=30s kept --nonblock --json"); !strings.Contains(out, `"reason":"held"`) {
 		h.t.Fatalf("the holder's key is not held: %s", out)
 	}
 }

@@ -293,7 +293,7 @@ func TestTheOldLeasesEndBeforeTheClusterGrantsAgain(t *testing.T) {
 	}{
 		"two are wiped": {func(r *reader) {
 			r.follow(loss)
-			if out, _ := r.network.try(operator, asClient+"ticket acquire free --wait 1s --json"); !strings.Contains(out, `"reason":"unreachable"`) {
+			if out, _ := r.network.try(operator, asClient+"ticket acquire --lease=30s free --wait 1s --json"); !strings.Contains(out, `"reason":"unreachable"`) {
 				r.t.Errorf("an acquire without a quorum: %s", out)
 			}
 			r.follow(repair)

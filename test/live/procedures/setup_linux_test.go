@@ -189,7 +189,7 @@ func TestTheCaptureFindsClearText(t *testing.T) {
 	r.follow(rewritten(withShortWait(r.blocks[startHeading][0]), "--secrets-dir secrets",
 		"--cluster-secret-file secrets/cluster-secret --auth-token-file secrets/client-secret --admin-token-file secrets/admin-secret"))
 	r.follow([]string{
-		"$ ticket acquire report --wait 2m --addr locks.example:5225 --auth-token-file ticketd-secrets/clients/client-secret",
+		"$ ticket acquire report --lease 30s --wait 2m --addr locks.example:5225 --auth-token-file ticketd-secrets/clients/client-secret",
 		"$ curl -fsS a.example:5280/healthz",
 	})
 	if _, inClear := c.finish(); !slices.Equal(slices.Sorted(maps.Keys(inClear)), usualPorts) {

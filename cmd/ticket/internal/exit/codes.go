@@ -33,7 +33,7 @@ var Codes = []struct {
 }{
 	{0, "Success; for run, the command exited with 0"},
 	{No, "renew, release: the lock is not held with that token (renew: or holder ID), or the secret has no right to it. Other commands: the server refused the request or could not be reached"},
-	{Usage, "Invalid usage. renew, release: also a time above the server's --max-lease. renew: also no --lease for a lock that has more than the default left"},
+	{Usage, "Invalid usage. run, acquire: also a key that the secret may not take. renew, release: also a time above the server's --max-lease. renew: also no --lease for a lock that has more than the default left"},
 	{Found, "doctor: it has found a problem"},
 	{NotAcquired, "run, acquire: the lock was not acquired, for any reason without a code of its own (but see run -E). renew, release: no server answered"},
 	{Lost, "run: the lock was lost or about to expire while the command ran"},

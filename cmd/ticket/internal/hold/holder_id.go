@@ -38,7 +38,7 @@ func (id *holderID) check() error {
 	return nil
 }
 
-// checkWithLease is check for a command that has --lease. Nothing renews such a lock, so no default would suit it.
+// checkWithLease is check for renew. Nothing renews such a lock, so no default would suit it.
 func (id *holderID) checkWithLease(parsed *kong.Context) error {
 	if id != nil && !hasChosenLease(parsed) {
 		return cmp.Or(id.check(), errors.New("--holder-id needs --lease: say how long the lock is to last if nobody renews or releases it"))

@@ -139,8 +139,9 @@ func (o oracle) workBy(called time.Duration, once bool) time.Duration {
 // keptUntil returns until when a lock must stay valid. The oracle does not know when its renewals fall
 // due, so it takes the worst time. usable is the lease, less the time by which the client stops its work early.
 func (o oracle) keptUntil(called, lease, usable time.Duration) time.Duration {
+	renewedAfter := max(lease/3-(lease-usable), lease/6)
 	for due := called; due < o.length()+silenceMax; due += renewalStep {
-		deadline := due + usable - lease/3
+		deadline := due + usable - renewedAfter
 		if o.servedBy(due, func(at time.Duration) pace { return holderPace(max(0, deadline-at)) }) > deadline {
 			return deadline - o.slack
 		}

@@ -78,13 +78,14 @@ func TestALockMustBeKeptUntilARenewalCouldHaveComeTooLate(t *testing.T) {
 		usable    time.Duration
 		low, high time.Duration
 	}{
-		"calm":                             {oracleOf(calm(60)), lease, never, never},
-		"answers of 3.2 s":                 {oracleOf(slow(60, 3.2)), lease, never, never},
-		"an outage that leaves 5 s":        {oracleOf(calm(10), outage(12, down)), lease, never, never},
-		"the same, if work is stopped":     {oracleOf(calm(10), outage(12, down)), lease * 3 / 4, seconds(18), seconds(22)},
-		"an outage of two thirds of it":    {oracleOf(calm(10), outage(20, down)), lease, seconds(26), seconds(30)},
-		"two outages with a long calm":     {oracleOf(calm(5), outage(12, down), calm(5), outage(12, down)), lease, never, never},
-		"two with too little time between": {oracleOf(calm(5), outage(12, down), calm(1), outage(12, down)), lease, seconds(21), seconds(25)},
+		"calm":                              {oracleOf(calm(60)), lease, never, never},
+		"answers of 3.2 s":                  {oracleOf(slow(60, 3.2)), lease, never, never},
+		"an outage that leaves 5 s":         {oracleOf(calm(10), outage(12, down)), lease, never, never},
+		"the same, if work has 5 s to stop": {oracleOf(calm(10), outage(12, down)), lease * 5 / 6, never, never},
+		"the same, if it has 10 s":          {oracleOf(calm(10), outage(12, down)), lease * 2 / 3, seconds(18), seconds(22)},
+		"an outage of two thirds of it":     {oracleOf(calm(10), outage(20, down)), lease, seconds(26), seconds(30)},
+		"two outages with a long calm":      {oracleOf(calm(5), outage(12, down), calm(5), outage(12, down)), lease, never, never},
+		"two with too little time between":  {oracleOf(calm(5), outage(12, down), calm(1), outage(12, down)), lease, seconds(21), seconds(25)},
 	} {
 		if got := c.oracle.keptUntil(0, lease, c.usable); got < c.low || got > c.high {
 			t.Errorf("%s: got %v, want %v to %v", name, got, c.low, c.high)

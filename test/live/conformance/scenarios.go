@@ -8,6 +8,7 @@ var rules = []group{
 	{"Valid by the clock", validByTheClock},
 	{"No late start", noLateStart},
 	{"Renewed to the end", renewedToTheEnd},
+	{"Held until let go", heldUntilLetGo},
 	{"Loss is an error", lossIsAnError},
 	{"Done is done", doneIsDone},
 	{"One deadline", oneDeadline},

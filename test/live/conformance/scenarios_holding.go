@@ -285,6 +285,7 @@ var lossIsAnError = []scenario{
 		c.await("interrupted")
 		s.expectAmong(c.finish(), "lost")
 	}},
+	{name: "the work is told, although it has noticed first", needs: needs(canInterrupt, canCheckAfterPause, canWindDown), play: tellWorkThatNoticesFirst},
 }
 
 var doneIsDone = []scenario{

@@ -96,6 +96,15 @@ var timeToStop = []scenario{
 	{name: "the lock stays valid, and is renewed", needs: needs(canInterrupt, canWindDown), play: func(s *scene) {
 		holdUntilToldToStop(s.start(), func(*call) {}).windDownSlowly()
 	}},
+	{name: "by default, it is made up for by earlier renewals", needs: needs(lockProtocol), play: func(s *scene) {
+		c := s.start().hold(ask{lease: 6 * s.lease})
+		renewals := func() []frame { return s.framesFor(s.key, proxy.Renew) }
+		c.awaitAlive("four renewals", func() bool { return len(renewals()) >= 4 })
+		sent := renewals()[1:]                                             // the first may have confirmed a slow grant
+		gap := min(sent[1].At.Sub(sent[0].At), sent[2].At.Sub(sent[1].At)) // a busy machine may delay one
+		s.require(c.lease/12 < gap && gap < c.lease/4, "the client renews a lease of %v after %v, want a sixth", c.lease, gap)
+		c.succeed()
+	}},
 	{name: "with 0, work is told only at the loss", needs: needs(canInterrupt, canWindDown), play: func(s *scene) {
 		c := s.start().hold(ask{lease: 4 * s.lease, stopAtLoss: true})
 		c.expectToldToStop(c.failRenewals(), 0)
@@ -121,8 +130,7 @@ var timeToStop = []scenario{
 		a, keys := s.start(), numberedKeys(s, 3)
 		hold := func(key string) *call { return a.holdHandle(ask{keys: []string{key}, lease: 8 * s.lease}) }
 		listens, asks, deaf := hold(keys[0]), hold(keys[1]), hold(keys[2])
-		listens.tell(command{Do: "listen"})
-		listens.await("listening")
+		listens.listen()
 		s.require(deaf.valid(), "the client says that the lock is not valid") // asking in good times counts for nothing
 
 		listens.expectToldToStop(listens.failRenewals(asks, deaf), listens.lease/6)

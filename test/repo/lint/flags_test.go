@@ -17,7 +17,7 @@ var (
 	flagInHelp  = regexp.MustCompile(`--(?:\[no-\])?([a-z][a-z0-9-]*)`)
 	envName     = regexp.MustCompile(`\b(TICKETD?_[A-Z0-9_]+)\b`)
 	subcommand  = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*(?: [a-z]+)?)`)
-	otherTools  = regexp.MustCompile(`\b(git|cargo|pip|npm|esbuild|go (test|run|build)|redis-[a-z]+|etcd --help|curl|apt-get|prometheus|docker|kubectl|systemctl|useradd|setpriv|gunicorn|psql|pytest|valgrind|nvidia-smi|tail --pid)\b`)
+	otherTools  = regexp.MustCompile(`\b(git|cargo|pip|npm|esbuild|go (test|run|build)|redis-[a-z]+|etcd --help|curl|apt-get|prometheus|docker|kubectl|systemctl|useradd|setpriv|gunicorn|psql|pytest|valgrind|nvidia-smi|allow-worker|tail --pid)\b`)
 	ourPrograms = []string{"cmd/ticketd", "cmd/ticket", "cmd/ticketbench", "cmd/ticketsim", "cmd/ticketjepsen"}
 )
 

@@ -9,7 +9,6 @@ import inspect
 import math
 import os
 import pickle
-import re
 import subprocess
 import sys
 import time
@@ -420,7 +419,7 @@ def long_outage(new_lock):
         for hold in holds:  # only the client's clock runs meanwhile, so there is no need to wait for the 30 s
             hold._valid_until = 0
             hold.router.keeper.post(hold.renew)
-            until(lambda hold=hold: hold in (each._hold for each in hold.router.calls.copy()))
+            until(lambda hold=hold: hold._loss_announced)
         yield
         server.start()
         ticketlock.set_default_client(client)
@@ -431,23 +430,28 @@ def long_outage(new_lock):
         yield outage
 
 
-def test_a_lock_without_a_timeout_survives_an_outage_but_its_handle_stays_lost(new_lock, long_outage, caplog):
+def is_renewed_again(hold):
+    return hold._valid_until > 0
+
+
+def test_a_lock_without_a_timeout_survives_an_outage_but_its_handle_stays_lost(new_lock, long_outage):
     with new_lock() as lock:
         with long_outage(lock.held._hold):
             assert lock.held.remaining == 0
-        until(lambda: "is renewed again" in caplog.text)
+        until(lambda: is_renewed_again(lock.held._hold))
         assert (lock.owned(), new_lock().acquire(blocking=False)) == (True, False)
         with pytest.raises(ticketlock.LockLost):
             lock.held.check()
     assert not lock.locked()
 
 
-def test_only_an_application_that_has_seen_the_loss_gives_up_its_lock_without_a_release(new_lock, long_outage, caplog):
+def test_only_an_application_that_has_seen_the_loss_gives_up_its_lock_without_a_release(new_lock, long_outage):
     names = "told/dropped", "told/acquired-again", "listening/dropped", "dropped", "acquired-again"
     locks = {name: new_lock(name) for name in names}
     assert all(lock.acquire() for lock in locks.values())
     locks["listening/dropped"].held.on_lost(int)
-    with long_outage(*(lock.held._hold for lock in locks.values())):
+    holds = {name: lock.held._hold for name, lock in locks.items()}
+    with long_outage(*holds.values()):
         for name in names:
             if name.startswith("told"):
                 with pytest.raises(ticketlock.LockLost):
@@ -458,8 +462,8 @@ def test_only_an_application_that_has_seen_the_loss_gives_up_its_lock_without_a_
                 with pytest.raises(redis.ConnectionError):
                     locks[name].acquire(blocking=False)
         gc.collect()
-    until(lambda: caplog.text.count("is renewed again") >= 2)
-    assert sorted(re.findall(r"lock '(.*)' is renewed again", caplog.text)) == ["acquired-again", "dropped"]
+    until(lambda: is_renewed_again(holds["dropped"]) and is_renewed_again(holds["acquired-again"]))
+    assert [name for name in names if is_renewed_again(holds[name])] == ["dropped", "acquired-again"]
 
 
 @pytest.fixture

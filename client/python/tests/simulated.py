@@ -11,6 +11,7 @@ import socket
 import sys
 import types
 import unittest
+from unittest import mock
 
 import ticketlock
 from ticketlock._system import READABLE, WRITABLE, look_up
@@ -293,7 +294,6 @@ def load_copy(name):
     system.look_up = lambda *args: package.world.look_up(*args)
     system.start_thread = lambda *args: package.world.start_thread(*args)
     importlib.import_module(f"{name}._client")
-    importlib.import_module(f"{name}._retainer")
     package._keeper.Keeper.own = lambda _, sock: sock
     return package
 
@@ -355,6 +355,22 @@ class SimulatedCase(unittest.TestCase):
         self.wait(0.2)
         self.assertHeld(hold)
         return hold
+
+    def handle(self, key="k", **options):
+        held = copy._lock.Lock(copy._claim.make_claim((key,), None, note="", **options), lambda: self.router)
+        self.let_callers_wait()
+        self.addCleanup(held._entered.clear)
+        return held._acquire_handle()
+
+    def let_callers_wait(self):
+        def wait(flag, timeout=math.inf):
+            end = self.world.time + timeout
+            flag.then(wake := lambda: None)
+            while not flag.is_set and self.world.time < end:
+                self.wait(min(end - self.world.time, 0.05))
+            flag._callbacks.pop(wake, None)
+
+        self.enterContext(mock.patch.object(copy._flag.Flag, "wait", wait))
 
     def begin(self, call):
         """Start a call of _calls.py without waiting for it."""

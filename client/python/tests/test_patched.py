@@ -45,6 +45,19 @@ class Green(ServerCase):
     def test_renewal_goes_on_while_a_greenlet_computes(self):
         self.expect(f"with lock(key, lease={SHORT_LEASE}) as held: await_renewal(held)", "")
 
+    def test_a_lost_block_keeps_its_key(self):
+        code = f"""
+            logging.getLogger("ticketlock").addFilter(lambda record: print("keeps its key" in record.getMessage()))
+            try:
+                with lock(key, lease={SHORT_LEASE}) as held:
+                    held._hold._valid_until = 0  # as an outage does, in which only the client's clock runs
+                    while not held.remaining and not held._hold._valid_until: sleep(0.01)
+                    print(held.remaining, Client().inspect(key).holders)
+            except LockLost:
+                print(Client().acquire(key, wait=60).release())
+        """
+        self.expect(code, "True\n0 1\nNone\n")
+
     def test_greenlets_wait_in_order_and_without_blocking_each_other(self):
         code = """
             tokens = []

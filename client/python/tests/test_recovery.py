@@ -288,6 +288,7 @@ class NoStampede(SimulatedCase):
 
     def test_a_holder_tries_at_once_and_harder_as_its_lease_runs_out(self):
         hold, began = self.hold(), self.world.time
+        hold.let_go()  # so that the search ends at the deadline
         ends = began + hold.remaining()
         self.world.kill(A, B, C)
         self.wait(40)

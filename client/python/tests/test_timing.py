@@ -118,82 +118,6 @@ class FixedLeases(SimulatedCase):
                 self.assertHeld(hold)
 
 
-class Retaining(SimulatedCase):
-    def retain(self):
-        hold = self.hold()
-        return hold, copy._retainer.Retainer(hold)
-
-    def outage(self, seconds):
-        """Return how long after the servers' return the next renewal arrives."""
-        self.world.kill(A, B, C)
-        self.wait(seconds)
-        back, self.world.frames = self.world.time, []
-        for member in self.world.members.values():
-            member.down = False
-        self.wait(5)
-        return next((frame.time - back for frame in self.world.sent("P") if frame.link.ip == A), math.inf)
-
-    def test_renewal_goes_on_after_each_outage_until_it_is_stopped(self):
-        hold, retainer = self.retain()
-        for seconds in 32, 3600, 15:
-            self.assertLess(self.outage(seconds), 2.1)
-            self.world.frames = []
-            self.wait(100)
-            self.assertEqual([int.from_bytes(frame.header[8:]) for frame in self.world.sent("P")], [30_000] * 10)
-        self.assertEqual((hold.remaining(), str(self.world.warnings).count("is renewed again")), (0, 1))
-        retainer.stop()
-        self.assertEqual(self.outage(1), math.inf)
-        self.assertEqual(self.keeper.ticking, {self.router})
-        self.wait(30)
-        self.assertEqual(self.keeper.ticking, set())
-
-    def test_the_search_is_paced_by_a_limit_that_came_after_the_grant(self):
-        for seconds in 4, 4.3, 4.6, 4.9, 5.2:
-            with self.subTest(outage=seconds):
-                self.setUp()
-                self.retain()
-                self.world.members[A].max_lease_ms = 1000
-                self.world.cut()
-                self.wait(33)
-                self.assertLess(self.outage(seconds), 0.5)
-
-    def test_it_ends_when_the_lost_handle_is_released_during_the_outage(self):
-        hold, _ = self.retain()
-        self.world.kill(A, B, C)
-        self.wait(40)
-        hold.stop()
-        self.assertEqual(self.outage(100), math.inf)
-
-    def test_a_long_outage_is_no_stampede(self):
-        self.retain()
-        self.world.kill(A, B, C)
-        self.wait(40)
-        began = self.world.time
-        self.wait(100)
-        self.assertLess(len(self.dials_since(began)), 3 * 100)
-
-    def test_a_stall_piles_up_no_connections(self):
-        self.retain()
-        self.world.stalled_until = self.world.time + 600
-        self.wait(590)
-        self.assertLess(len(self.world.open_links()), 20)
-        self.wait(15)
-        self.assertIn("is renewed again", self.world.warnings[-1])
-
-    def test_it_ends_when_the_lock_is_not_held(self):
-        for outages in 0, 1:
-            with self.subTest(outages=outages):
-                self.setUp()
-                self.retain()
-                for _ in range(outages):
-                    self.outage(40)
-                self.world.holders.clear()
-                self.world.frames = []
-                self.wait(100)
-                self.assertEqual((len(self.world.sent("P")), self.keeper.ticking), (1, set()))
-                self.assertIn("no longer knows", self.world.warnings[-1])
-
-
 class ByToken(SimulatedCase):
     def test_a_detached_grant_keeps_its_connection_until_a_server_says_that_it_is_over(self):
         for by_release in True, False:
@@ -377,22 +301,6 @@ class TimeToStop(SimulatedCase):
 
 
 class DefaultTimeToStop(SimulatedCase):
-    def handle(self, **options):
-        held = copy._lock.Lock(copy._claim.make_claim(("k",), None, note="", **options), lambda: self.router)
-        self.let_callers_wait()
-        self.addCleanup(held._entered.clear)
-        return held._acquire_handle()
-
-    def let_callers_wait(self):
-        def wait(flag, timeout=math.inf):
-            end = self.world.time + timeout
-            flag.then(wake := lambda: None)
-            while not flag.is_set and self.world.time < end:
-                self.wait(min(end - self.world.time, 0.05))
-            flag._callbacks.pop(wake, None)
-
-        self.enterContext(mock.patch.object(copy._flag.Flag, "wait", wait))
-
     def fail_until(self, held, left):
         self.world.kill(A, B, C)
         self.wait(held.remaining - left)

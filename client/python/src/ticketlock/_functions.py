@@ -28,7 +28,8 @@ def lock(
 
     The lease is renewed meanwhile. If that fails, an `async with` block is cancelled while the lock is still valid.
     A plain block runs on until it ends or calls Lock.check or Lock.sleep. If the lock is lost, the statement raises
-    LockLost. A call that would wait for ever behind a block that it is in raises RuntimeError.
+    LockLost. Even then, the key is kept until the block ends, if the servers still have it.
+    A call that would wait for ever behind a block that it is in raises RuntimeError.
 
     Do not yield inside `async with lock(...)` in an asynchronous generator: a loss would give the consuming task
     CancelledError instead of LockLost. A generator under @contextlib.asynccontextmanager is fine.

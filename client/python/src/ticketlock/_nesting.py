@@ -73,7 +73,7 @@ class Blocks:
                 break
         else:
             return
-        around = [hold for hold in self._around_caller(task) if hold.claim.renews and hold.remaining()]
+        around = [hold for hold in self._around_caller(task) if hold.claim.renews and _has_key(hold)]
         barred = [key for key in claim.keys if _leave_no_room(claim, [h for h in around if key in h.claim.keys])]
         if len(claim.keys) - len(barred) < claim.keys_to_take:
             raise RuntimeError(
@@ -146,7 +146,7 @@ def _describe(waiter: ActiveHold, key: bytes) -> str:
 def _index(holds: Iterable[ActiveHold]) -> Holders:
     holders: Holders = collections.defaultdict(lambda: collections.defaultdict(list))
     for hold in holds:
-        if hold.remaining():
+        if _has_key(hold):
             for key in hold.claim.keys:
                 holders[key, hold.thread][_task_of(hold)].append(hold)
     return holders
@@ -159,6 +159,10 @@ def _in_the_way(waiter: ActiveHold, by_task: dict[object, list[ActiveHold]]) -> 
     else:  # it blocks its thread, and with that every task there
         own = [grant for grants in by_task.values() for grant in grants]
     return own if _leave_no_room(waiter.claim, own) else []
+
+
+def _has_key(hold: ActiveHold) -> bool:
+    return bool(hold.remaining() or (hold.token and hold.keeps_key))
 
 
 def _leave_no_room(claim: Claim, holds: list[ActiveHold]) -> bool:

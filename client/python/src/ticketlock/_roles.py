@@ -20,7 +20,7 @@ class Ticking(Protocol):
 
 
 class Resumable(Protocol):
-    """A Hold, Call or Retainer, which can send its requests again when the router has forgotten them."""
+    """A Hold or Call, which can send its requests again when the router has forgotten them."""
 
     @property
     def is_for_held_lock(self) -> bool: ...
@@ -28,7 +28,7 @@ class Resumable(Protocol):
 
 
 class Renewing(Timed, Protocol):
-    """A Hold or Retainer, which has an alarm for its next renewal."""
+    """A Hold, which has an alarm for its next renewal."""
 
     def on_due(self) -> None: ...
 
@@ -37,6 +37,7 @@ class ActiveHold(Resumable, Protocol):
     """A Hold, as the router and the warning about nested calls see it."""
 
     claim: Claim
+    token: bytes
     thread: int
     task: Callable[[], object] | None
     began_at: float
@@ -45,5 +46,8 @@ class ActiveHold(Resumable, Protocol):
 
     @property
     def is_waiting(self) -> bool: ...
+    @property
+    def keeps_key(self) -> bool: ...
     def remaining(self) -> float: ...
+    def on_release_by_token(self, key: bytes) -> None: ...
     def renew(self) -> None: ...

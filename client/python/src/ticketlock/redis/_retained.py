@@ -4,14 +4,13 @@ from collections.abc import Callable
 
 import ticketlock
 
-from .._retainer import Retainer
-
 
 class RetainedLock(ticketlock.Lock):
     """A second view of a handle, whose lock is kept through outages. It notes whether the application learns of a loss.
 
-    An application that has learnt of one need not release the lock. So the lock is given up once such an application
-    drops it or asks for it anew, which would otherwise wait for ever.
+    Code for Redis works on after it has looked at the handle, so the key is kept as that of a block is. But an
+    application that has learnt of a loss need not release the lock. So the key is given up once such an application
+    drops the lock or asks for it anew, which would otherwise wait for ever.
     """
 
     _is_told = False  # the application has seen the loss, or has a callback for it
@@ -19,11 +18,11 @@ class RetainedLock(ticketlock.Lock):
     def __init__(self, held: ticketlock.Lock) -> None:
         super().__init__(held._claim, held._find_router)
         self._entered = held._entered
-        self._retainer = Retainer(held._hold)
+        self._hold.enter_block()
 
     def __del__(self) -> None:
         if self._is_told:
-            self._retainer.stop()
+            self._hold.let_go()
 
     @property
     def remaining(self) -> float:
@@ -37,7 +36,7 @@ class RetainedLock(ticketlock.Lock):
 
     def _before_acquire(self) -> None:
         if self._is_told and not self.remaining:
-            self._retainer.stop()
+            self._hold.let_go()
 
     def _before_release(self) -> None:
-        self._retainer.stop()
+        self._hold.let_go()

@@ -17,7 +17,7 @@ class DefaultLease(SimulatedCase):
     def test_the_programs_own_short_renewal_asks_for_the_limit(self):
         self.set_limit(LIMIT)
         hold = self.hold()
-        self.wait(1)
+        self.wait(0.5)
         self.begin(hold.renewal(0.05))._outcome()
         self.assertEqual(self.leases_of_renewals(), [LIMIT])
         self.assertAlmostEqual(hold.remaining(), LIMIT, delta=0.1)
@@ -26,7 +26,7 @@ class DefaultLease(SimulatedCase):
         hold = self.hold()
         self.set_limit(LIMIT)
         self.world.cut()
-        self.wait(5)
+        self.wait(2.5)
         self.assertEqual(self.leases_of_renewals(), [LIMIT] * 3)
         self.assertGreater(hold.remaining(), 24)
 

@@ -246,7 +246,7 @@ class SignsOfLife(DoubtCase):
                 self.assertEqual((len(self.world.links), len(self.world.sent("X"))), (1, 2000))
 
     def test_a_server_that_answers_in_turn_gets_no_renewal_twice(self) -> None:
-        holds = [self.ask(key) for key in "abcdef"]
+        holds = [self.ask(key, stop_before=0) for key in "abcdef"]  # renewed every 10 s
         first, delays = self.world.links[0], itertools.count(1)
         self.wait(9.5)
         first.say = lambda data, _=0, say=first.say: say(data, next(delays))

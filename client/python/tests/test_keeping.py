@@ -32,7 +32,7 @@ class KeepingCase(SimulatedCase):
         self.assertLess(self.recover(), 2.1)
         self.world.frames = []
         self.wait(100)
-        self.assertEqual([int.from_bytes(frame.header[8:]) for frame in self.world.sent("P")], [30_000] * 10)
+        self.assertEqual([int.from_bytes(frame.header[8:]) for frame in self.world.sent("P")], [30_000] * 20)
 
     def assert_left(self):
         self.assertEqual(self.recover(), math.inf)

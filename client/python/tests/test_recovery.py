@@ -21,7 +21,7 @@ class KeptIfItCanBe(SimulatedCase):
                 self.assertHeld(hold)
 
     def test_a_late_answer_counts_from_its_own_renewal_and_revives_nothing(self):
-        hold = self.hold()
+        hold = self.hold(stop_before=0)  # renewed every 10 s
         self.world.members[A].answer_time = 5
         self.wait(15.5)
         first, second = self.world.sent("P")[:2]

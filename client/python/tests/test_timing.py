@@ -1,6 +1,7 @@
 """Fixed leases, the time to stop, the leader timeout and the warning of nesting, on a simulated cluster."""
 
 import gc
+import itertools
 import math
 import weakref
 from unittest import mock
@@ -250,12 +251,46 @@ class ManyLocks(SimulatedCase):
         holds = [copy._hold.Hold(copy._claim.make_claim((f"k{n}",), None, note=""), self.router) for n in range(200)]
         for hold in holds:
             hold.start(False)
-        self.wait(9)
+        self.wait(4)
         gc.collect()
         before = requests()
         self.wait(1.5)
         self.assertEqual(len(self.world.sent("P")), len(holds))
         self.assertLess(requests() - before, 10)
+
+
+class RenewalTimes(SimulatedCase):
+    def test_a_renewal_comes_earlier_by_the_time_to_stop_but_not_before_a_sixth_of_the_lease(self):
+        for options, limit_ms, interval in (
+            ({}, None, 5),
+            ({}, 12_000, 2),
+            ({"lease": 600}, None, 190),
+            ({"stop_before": 0}, None, 10),
+            ({"stop_before": 2}, None, 8),
+            ({"stop_before": 15}, None, 5),
+        ):
+            with self.subTest(options, limit_ms=limit_ms):
+                self.setUp()
+                self.world.members[A].max_lease_ms = limit_ms
+                self.hold(**options)
+                self.wait(5.5 * interval)
+                times = [frame.time for frame in self.world.sent("X") + self.world.sent("P")]
+                self.assertEqual(len(times), 6)
+                for earlier, later in itertools.pairwise(times):
+                    self.assertAlmostEqual(later - earlier, interval, delta=0.11)
+
+    def test_work_outlasts_an_outage_of_almost_20_seconds_whenever_that_begins(self):
+        for begins in range(21):
+            with self.subTest(begins=begins / 2):
+                self.setUp()
+                hold = self.hold()
+                hold.lost.then(int)
+                self.wait(begins / 2)
+                self.world.kill(A, B, C)
+                self.wait(19.8)
+                self.world.members[A].down = False
+                self.wait(30)
+                self.assertFalse(hold.lost.is_set)
 
 
 class TimeToStop(SimulatedCase):

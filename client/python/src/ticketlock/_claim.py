@@ -170,7 +170,7 @@ def _checked_take(take: int, keys: int, is_exclusive: bool) -> int:
 
 def _time_to_stop(stop_before: Duration, lease: float, renews: bool) -> float:
     seconds = bounded_seconds("stop_before", stop_before, 0)
-    if renews and seconds > lease / 2:  # a renewal is sent after a third, and its answer needs time too
+    if renews and seconds > lease / 2:  # the rest is for the wait until a renewal, and for its answer
         raise ValueError(f"stop_before must be at most half of the lease of {lease:g} s, not {stop_before!r}")
     if seconds >= lease:
         raise ValueError(f"stop_before must be shorter than the lease of {lease:g} s, not {stop_before!r}")

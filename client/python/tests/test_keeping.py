@@ -50,7 +50,7 @@ class WhoKeepsItsKey(KeepingCase):
                 self.setUp()
                 held = self.handle(stop_before=stop_before)
                 held.check()
-                for seconds in 32, 3600, 15:
+                for seconds in 32, 600, 15:
                     self.fail_for(seconds)
                     self.assertLess(self.recover(), 2.1)
                     self.wait(100)

@@ -572,7 +572,7 @@ def test_a_lock_that_ends_before_djangos_commit_is_refused(r, redis_url):
             with lock:
                 pass
             with pytest.raises(RuntimeError, match="atomic block"), lock:
-                django.db.connection.cursor().execute("SELECT 1")
+                django.db.connection.cursor().execute("CREATE TABLE written (n)")
         assert not lock.locked()
     """
     run_python(application)

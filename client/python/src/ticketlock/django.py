@@ -10,8 +10,8 @@ The calls also take the Receipt of a holder ID. That of renew_as does not say wh
 as a writer's. So fence a read lock with the receipt of acquire_as. A batch job gives them a ticketlock.Covering.
 
 A lock that ends inside an atomic block is released before the commit. So that raises RuntimeError and rolls the
-transaction back, whether or not you use the fence, unless the database was not used under the lock. The atomic blocks
-of a TestCase do not count. Inside any other, fenced raises Django's "A durable atomic block cannot be nested".
+transaction back, whether or not you use the fence, if it may have written under the lock. The atomic blocks of a
+TestCase do not count. Inside any other, fenced raises Django's "A durable atomic block cannot be nested".
 """
 
 from collections.abc import Callable

@@ -12,7 +12,7 @@ import pytest
 import ticketlock
 import ticketlock.django
 import ticketlock.psycopg
-from django.db import IntegrityError, connection, connections, transaction
+from django.db import DataError, IntegrityError, connection, connections, transaction
 from ticketlock import FencedOff, acquire, lock
 
 pytestmark = pytest.mark.usefixtures("lock_server")
@@ -98,7 +98,95 @@ def test_so_does_a_lock_that_is_older_than_the_transaction(rows):
 @with_commits
 def test_every_database_counts():
     with pytest.raises(RuntimeError, match="database 'other',"), transaction.atomic(using="other"), lock("k"):
-        connections["other"].cursor().execute("SELECT 1")
+        connections["other"].cursor().execute("CREATE TABLE written (n)")
+
+
+def read():
+    execute("SELECT count(*) FROM written")
+
+
+def call_procedure():
+    connection.cursor().callproc("write_row")
+
+
+def copy_row():
+    with connection.cursor().copy("COPY written FROM STDIN") as copy:
+        copy.write_row([1])
+
+
+def lock_row():
+    execute("SELECT * FROM written FOR UPDATE")
+
+
+@with_commits
+@pytest.mark.parametrize("work", [call_procedure, copy_row, lock_row])
+def test_so_does_a_write_that_django_does_not_see(work, rows):
+    execute("CREATE OR REPLACE FUNCTION write_row() RETURNS void LANGUAGE sql AS 'INSERT INTO written VALUES (1)'")
+    write()
+    with transaction.atomic(), refused(), lock("k"):
+        work()
+    assert rows() == 1
+
+
+@with_commits
+def test_a_later_lock_does_not_hide_the_writes_under_an_older_one(rows):
+    connection.execute_wrappers.clear()
+    held = acquire("older")
+    with refused(), transaction.atomic():
+        write()
+        acquire("later").release()
+        held.release()
+    assert rows() == 0
+
+
+@with_commits
+def test_a_reader_commits_and_django_counts_no_query_of_ours(rows, django_assert_num_queries):
+    older, token = acquire("older"), acquire("detached").detach()
+    with transaction.atomic():
+        with django_assert_num_queries(1), lock("k"):
+            read()
+        older.release()
+        ticketlock.release("detached", token)
+        write()
+    assert rows() == 1
+
+
+@with_commits
+def test_a_busy_connection_is_not_asked(rows):
+    with transaction.atomic():
+        write()
+        for _ in connection.cursor().stream("SELECT generate_series(1, 3)"):
+            acquire("k").release()
+    with transaction.atomic():
+        held = acquire("k")
+        with connection.cursor().copy("COPY written TO STDOUT") as copy:
+            assert list(copy.rows()) == [("1",)]
+            held.release()
+
+
+@with_commits
+def test_a_grant_takes_no_snapshot(rows):
+    with transaction.atomic():
+        execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+        transaction.on_commit(acquire("first").release)
+        with psycopg.connect(os.environ["DATABASE_URL"], dbname=connection.settings_dict["NAME"]) as other:
+            other.execute("INSERT INTO written VALUES (1)")
+        transaction.on_commit(acquire("second").release)
+        assert rows() == 1
+
+
+@with_commits
+def test_a_failed_transaction_is_not_asked():
+    with refused() as caught, transaction.atomic(), lock("k"):
+        execute("SELECT 1 / 0")
+    assert isinstance(caught.value.__context__, DataError)
+
+
+@with_commits
+def test_a_question_that_fails_is_no_silent_rollback(rows, monkeypatch):
+    monkeypatch.setattr("ticketlock._atomic._HAS_WRITTEN", "SELECT 1 / 0")
+    with refused(), transaction.atomic(), lock("k"):
+        connection.cursor().callproc("version")
 
 
 @with_commits
@@ -137,7 +225,7 @@ def test_so_does_one_whose_key_stays_held_as_a_throttle(rows):
 @with_commits
 def test_an_exit_stays_one():
     with pytest.raises(SystemExit), transaction.atomic(), lock("k"):
-        execute("SELECT 1")
+        execute("CREATE TABLE never (n int)")
         sys.exit()
 
 

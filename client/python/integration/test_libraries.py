@@ -1,15 +1,22 @@
 """The client beside libraries that cancel its callers, pickle them, or replace the file system."""
 
+import io
 import pathlib
 import subprocess
 import sys
 import time
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
 from unittest import mock
 
 import anyio
+import asgiref.sync
 import celery
+import django.conf
+import django.http
 import dramatiq
 import dramatiq.brokers.stub
+import fastapi.responses
 import joblib
 import pytest
 from helpers import PATIENCE
@@ -144,3 +151,30 @@ def test_a_task_that_would_be_run_without_the_lock_is_refused(lock_server: LockS
             ticketlock.lock("job")(register(holders))
         assert register(ticketlock.lock("job")(holders))() == 1
     assert ticketlock.lock("job")(mock.Mock(side_effect=holders))() == 1
+
+
+def test_a_response_is_refused_only_if_it_streams_a_generator(lock_server: LockServer) -> None:
+    def rows() -> Iterator[bytes]:
+        yield b"row"
+
+    async def async_rows() -> AsyncIterator[bytes]:
+        yield b"row"
+
+    def view(response: Callable[[Any], object], body: object) -> object:
+        return ticketlock.lock("view")(lambda: response(body))()
+
+    if not django.conf.settings.configured:
+        django.conf.settings.configure()
+    for response in django.http.StreamingHttpResponse, django.http.FileResponse, fastapi.responses.StreamingResponse:
+        for body in rows(), async_rows():
+            with pytest.raises(TypeError, match="would not cover the generator"):
+                view(response, body)
+        for finished in [b"row"], io.BytesIO(b"row"):
+            assert isinstance(view(response, finished), response)
+    assert view(django.http.HttpResponse, rows())
+    assert view(fastapi.responses.FileResponse, __file__)
+
+
+def test_sync_to_async_runs_under_the_lock(lock_server: LockServer) -> None:
+    job = ticketlock.lock("job")(asgiref.sync.sync_to_async(lambda: ticketlock.inspect("job").holders))
+    assert anyio.run(job) == 1

@@ -6,8 +6,10 @@ import copy
 import datetime
 import functools
 import importlib.metadata
+import io
 import os
 import pickle
+import types
 from unittest import mock
 
 from support import PATIENCE, Case, ServerCase, take, until
@@ -128,7 +130,6 @@ class Decorator(ServerCase):
         for function in *managers, wrap(generator), wrap(async_generator):
             self.assertRaisesRegex(TypeError, "generator", self.lock()(function))
         self.assertEqual(self.lock()(wrap(generator, list))(), [1])
-        self.assertEqual(list(self.lock()(lambda: generator())()), [1])
 
         def run_in_coroutine(function):
             @self.lock()
@@ -141,6 +142,42 @@ class Decorator(ServerCase):
         for function in *managers, generator, async_generator:
             self.assertRaisesRegex(TypeError, "generator", run_in_coroutine, function)
         self.assertEqual(run_in_coroutine(wrap(generator, list)), [1])
+
+    def test_so_is_work_that_a_call_returns(self):
+        async def async_generator():
+            yield
+
+        def both(make):
+            async def coroutine_function():
+                return make()
+
+            return self.lock()(lambda: make()), lambda: asyncio.run(self.lock()(coroutine_function)())
+
+        def rows():
+            return (row for row in "ab")
+
+        # Flask is not among the tests' packages.
+        response = type("Response", (types.SimpleNamespace,), {"__module__": "werkzeug.wrappers.response"})
+        lazy = rows, async_generator, lambda: asyncio.sleep(0), lambda: (rows(), 200), lambda: response(response=rows())
+        for make in lazy:
+            for call in both(make):
+                self.assertRaisesRegex(TypeError, "would not cover the (generator|coroutine)", call)
+        finished = (), ("a", 200), iter([1]), io.StringIO(), response(response=[b""]), mock.MagicMock(), int
+        for result in *finished, contextlib.chdir("."):
+            for call in both(lambda result=result: result):
+                self.assertIs(call(), result)
+        self.assertEqual(self.holders(), [])
+
+    def test_so_are_a_class_and_a_task_of_huey_but_no_other_callable(self):
+        class Job:
+            def __call__(_):
+                return len(self.holders())
+
+        task = type("TaskWrapper", (Job,), {"__module__": "huey.api"})()
+        self.assertRaisesRegex(TypeError, "a class", self.lock(), Job)
+        self.assertRaisesRegex(TypeError, "put @lock below", self.lock(), task)
+        for function in Job(), Job().__call__, functools.partial(Job()), functools.cache(Job()):
+            self.assertEqual(self.lock()(function)(), 1)
 
     def test_the_environment_is_read_by_the_first_call_after_a_reset(self):
         self.addCleanup(reset_default_client)

@@ -215,7 +215,7 @@ class Green(ServerCase):
         code = """
             import threading
             for _ in range(100):
-                (thread := threading.Thread(target=lock(key)(int))).start()
+                (thread := threading.Thread(target=lock(key)(lambda: None))).start()
                 thread.join()
             print(len(os.listdir("/proc/self/fd")) < 100)
         """

@@ -135,6 +135,30 @@ def test_each_test_gets_an_empty_server_and_so_do_its_children(lock_server, atte
     assert child.exitcode == 0
 
 
+def test_so_do_the_workers_of_a_fork_server_that_is_older_than_the_first_such_test(project, lock_server):
+    source = """
+import concurrent.futures, ticketlock
+
+def holders():
+    return ticketlock.inspect("report").holders
+
+def in_worker():
+    with concurrent.futures.ProcessPoolExecutor(1) as pool:
+        return pool.submit(holders).result()
+
+def test_before():
+    assert in_worker() == 1
+
+def test_it(lock_server):
+    assert in_worker() == 0
+
+def test_after():
+    assert in_worker() == 1
+"""
+    with lock("report"):
+        assert "3 passed" in project.run(source)
+
+
 def test_the_settings_of_a_real_server_are_put_aside_and_restored(project, lock_server):
     source = f"""
 import os, pytest

@@ -6,9 +6,9 @@
             held.sleep(10)
 
 During the test, TICKET_ADDR and TICKET_HTTP name this server, the variables for secrets and TLS are unset, and the
-default client is reset. An earlier Client keeps its own servers, and so does a process that was started before the
-first such test. A run without the fixture starts no server. Each worker of pytest-xdist starts its own, so do not
-combine xdist with TICKETLOCK_TEST_ADDR.
+default client is reset. An earlier Client keeps its own servers, and so does a process or a pool's worker that was
+started before the first such test. A run without the fixture starts no server. Each worker of pytest-xdist starts its
+own, so do not combine xdist with TICKETLOCK_TEST_ADDR.
 
 pytest imports this module in every run, before any conftest.py. That is why it is not part of the package ticketlock,
 and imports that only when the fixture is used: asyncio and ssl must not be loaded before gevent has patched them,

@@ -1,6 +1,7 @@
 """Threads for the application's code: its log handlers, and its callbacks for a lost lock."""
 
 import collections
+import contextlib
 import math
 import threading
 from collections.abc import Callable
@@ -29,7 +30,10 @@ class Threads:
             self._post(self._start_later, thread)
 
     def start_daemon(self, function: Callable[[], object], name: str) -> None:
-        self.start(threading.Thread(target=function, name=name, daemon=True))
+        thread = threading.Thread(target=function, name=name)
+        with contextlib.suppress(RuntimeError):  # a subinterpreter forbids daemon threads
+            thread.daemon = True
+        self.start(thread)
 
     def tick(self, time: float) -> None:
         self.next_tick = time + RETRY_INTERVAL

@@ -121,11 +121,18 @@ func (l *grant) hold(parent context.Context, work func(context.Context) error) (
 func (l *grant) addHolder(h *holder) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.holders, l.watched = append(l.holders, h), true
-	if l.advance() == 0 {
+	now := l.pool.client.now()
+	if l.leftAt(now) == 0 { // before h counts, or the key would be kept for work that never starts
+		l.noteAware()
 		return l.whyEndedLocked()
 	}
-	return l.stopCause()
+	l.holders, l.watched = append(l.holders, h), true
+	l.advanceAt(now)
+	tooLate := l.stopCause()
+	if tooLate != nil {
+		l.noteAware()
+	}
+	return tooLate
 }
 
 // removeHolder stops the renewals, unless another call of hold or AutoRenew still wants them.
@@ -133,6 +140,7 @@ func (l *grant) removeHolder(h *holder) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holders = slices.DeleteFunc(l.holders, func(other *holder) bool { return other == h })
+	l.reviewKeeping()
 }
 
 // joinLoss leaves an error as it is if there is only one.

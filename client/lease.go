@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"time"
 	"weak"
@@ -36,9 +35,13 @@ type leaseState struct {
 	autoRenew bool // it is renewed outside Hold too; see isRenewed
 	// These two never change.
 	stopsByDefault bool // its caller has chosen no time to stop
-	isDroppable    bool // nothing is sent for it once the application has dropped its Lock
+	isDroppable    bool // it matters whether the application has dropped its Lock; see advanceDrop
 
-	isDropped     bool // see advanceDrop
+	isDropped     bool
+	isDisowned    bool // the application has released it by its token, which ends its renewals
+	isUnaware     bool // its handle renews itself, and the user of that cannot know of a loss
+	isKept        bool // it has expired, and is still renewed; see kept.go
+	wasKept       bool // the log has said so
 	renewalQueued bool // it is with the renewer. In backgroundRenewal, this flag would take eight bytes
 
 	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
@@ -58,7 +61,6 @@ type leaseState struct {
 	observation *observation       // never changes
 	newHandle   *Lock              // see advanceDrop
 	handedOut   weak.Pointer[Lock] // see handOut
-	cleanup     *runtime.Cleanup   // likewise
 }
 
 // wholeLease is the acquire or renewal that was sent last, of those that a server has confirmed, other than checks and
@@ -126,10 +128,13 @@ func (l *grant) ring() {
 
 // advance does whatever is due, sets the alarm for what is due next, and returns what is left of
 // the lease. The caller holds mu.
-func (l *grant) advance() (left time.Duration) {
+func (l *grant) advance() (left time.Duration) { return l.advanceAt(l.pool.client.now()) }
+
+// advanceAt is advance for a caller that has just read the clock.
+func (l *grant) advanceAt(now time.Duration) (left time.Duration) {
 	c := l.pool.client
-	now := c.now()
 	if left = l.leftAt(now); left == 0 || !l.watched {
+		l.advanceKept(now)
 		return left
 	}
 	next := min(l.advanceDrop(now), l.advanceStop(now)) // first, so that the stop's cause names no renewal that begins only now
@@ -146,19 +151,21 @@ func (l *grant) advance() (left time.Duration) {
 func (l *grant) interruptHolders(cause error) {
 	for _, h := range l.holders {
 		h.cancel(cause)
+		l.isUnaware = false
 	}
 }
 
 // extend records a renewal for lease at since or later. It reports false if the lock has ended anyway:
 // the machine may have been suspended meanwhile. The caller holds mu.
 func (l *grant) extend(since, lease time.Duration) bool {
-	l.until = max(l.until, since+guaranteedPart(lease))
+	if l.ending == notEnded {
+		l.until, l.failure = max(l.until, since+guaranteedPart(lease)), nil
+	}
 	isWhole := lease == l.lease || l.lowestLimit != 0
 	if isWhole && since >= l.latest.since {
 		l.latest = wholeLease{since, lease}
 		l.pool.client.warnIfShortened(l.lease, lease)
 	}
-	l.failure = nil
 	if l.advance() == 0 {
 		return false
 	}
@@ -176,23 +183,30 @@ func (l *grant) end(how ending, now time.Duration) (wasValid bool) {
 	if wasValid {
 		l.endLocked(how)
 	}
+	l.stopKeeping()
 	return wasValid
 }
 
 func (l *grant) endLocked(how ending) {
-	l.ending = how
+	l.ending, l.isKept = how, how == expired && l.watched && l.mustKeep()
+	if !l.isKept {
+		l.stopSending()
+	}
 	if l.watched {
-		l.pool.client.alarms.cancel(&l.alarm)
 		l.endStop()
 		l.recordEnd()
-		if l.cleanup != nil {
-			l.cleanup.Stop() // it would keep the Client from being collected
-		}
 	}
 	if l.lost != nil && !l.passesForLost() {
 		close(l.lost)
 	}
 	l.interruptHolders(ErrLost)
+}
+
+// stopSending is called with mu held, once nothing more is due for the lock.
+func (l *grant) stopSending() {
+	if l.watched {
+		l.pool.client.alarms.cancel(&l.alarm)
+	}
 	l.renewal.dropSent()
 	l.renewal.dropLate()
 }
@@ -204,6 +218,7 @@ func (l *grant) notHeld(tooLong error) {
 		l.failure = cmp.Or(tooLong, l.failure)
 		l.endLocked(forgotten)
 	}
+	l.stopKeeping()
 }
 
 // releaseRefused records that the lock was already gone when its holder released it. An answer
@@ -220,6 +235,7 @@ func (l *grant) releaseRefused() {
 // is not the one of the caller who will get the error. The caller holds mu.
 func (l *grant) renewalFailed(err error) {
 	switch {
+	case l.isKept: // the cause of its loss stands
 	case !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded):
 		l.failure = err
 	case l.failure == nil: // an earlier error says more

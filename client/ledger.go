@@ -57,7 +57,14 @@ func (b *ledger) pruneLocked() {
 func (l *grant) hasAlarm() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.watched && l.ending == notEnded
+	return l.watched && l.ending == notEnded || l.isKept
+}
+
+// hasKey reports whether the lock is valid or kept.
+func (l *grant) hasKey() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.letGo.Load() && (l.leftAt(l.pool.client.now()) > 0 || l.isKept)
 }
 
 // withKey returns the locks that have key among their keys. Some may have ended.
@@ -95,7 +102,7 @@ func (c *Client) checkSelfWait(r *request, now time.Duration) (next time.Duratio
 		limit := holdersAllowed(r.limit)
 		for _, l := range c.ledger.withKey(key) {
 			switch oldAt := l.arrivedAt + selfWaitTime; {
-			case l.letGo.Load() || l.left() == 0:
+			case !l.hasKey():
 			case now < oldAt:
 				next = min(next, oldAt)
 			default:

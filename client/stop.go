@@ -38,6 +38,9 @@ func (l *Lock) Stopping() <-chan struct{} {
 	if l.stopsByDefault || l.stop == nil {
 		return l.Lost()
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.noteAware()
 	return l.stop.stopping
 }
 
@@ -86,7 +89,11 @@ func (l *grant) askWhetherToStop() bool {
 	if left > 0 && l.stopsByDefault && left <= l.stopBefore() {
 		l.tellToStop()
 	}
-	return left == 0 || l.passesForLost()
+	mustStop := left == 0 || l.passesForLost()
+	if mustStop {
+		l.noteAware()
+	}
+	return mustStop
 }
 
 // tellToStop is called with mu held, at most once.

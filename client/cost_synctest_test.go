@@ -83,7 +83,7 @@ func withManyLocks(t *testing.T, test func(t *testing.T, env *testEnv, server *t
 		server := new(thriftyServer)
 		env.serve("a:1", server.serve)
 		wantAllHeld := env.holdMany()
-		pass(DefaultLease/3 + time.Second)
+		pass(defaultPeriod + time.Second)
 		server.renewals.Store(0)
 		test(t, env, server)
 		wantAllHeld()
@@ -138,7 +138,7 @@ func TestAHeldLockTakesLittleMemory(t *testing.T) {
 // The bounds of this test and the next leave room for the race detector, under which a sync.Pool drops a quarter of what it gets.
 func TestARenewalAllocatesNextToNothing(t *testing.T) {
 	withManyLocks(t, func(t *testing.T, _ *testEnv, server *thriftyServer) {
-		objects, bytes := allocatedDuring(func() { pass(DefaultLease / 3) })
+		objects, bytes := allocatedDuring(func() { pass(defaultPeriod) })
 		server.wantOneRenewalForEachLock(t)
 		wantAtMost(t, "allocations for each renewal", objects, 0.6)
 		wantAtMost(t, "bytes for each renewal", bytes, 500)

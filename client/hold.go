@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Hold calls work, and renews the lease three times per lease duration until work
+// Hold calls work, and renews the lease in the background until work
 // returns, panics or exits its goroutine. The context passed to work is cancelled when
 // ctx is done, the lock ends or its time to stop has come (with the cause ErrLost), or the Client is closed (ErrClosed).
 // Renewal goes on after ctx is done, so work may take its time to wind down.

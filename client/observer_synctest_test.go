@@ -105,7 +105,7 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 		"release unanswered":   {nil, handle(release), "released 1s 2s", ErrUnavailable},
 		"gone at the release":  {notHeld, handle(release), "lost 1s 2s", ErrNotHeld},
 		"gone at Do's release": {notHeld, do(workFor(2 * time.Second)), "lost 1s 2s", ErrNotHeld},
-		"gone at a renewal":    {notHeld, handle(func(l *Lock) { <-l.Lost() }, AutoRenew()), "lost 1s 9s", ErrNotHeld},
+		"gone at a renewal":    {notHeld, handle(func(l *Lock) { <-l.Lost() }, AutoRenew()), "lost 1s 4s", ErrNotHeld},
 		"renewals unanswered":  {nil, do(workFor(time.Minute)), fmt.Sprint("lost 1s ", lease30-time.Second), ErrUnavailable},
 		"stopped in time":      {nil, do(untilCancelled), fmt.Sprint("released 1s ", stopAt30-time.Second), ErrUnavailable},
 		"told and left":        {nil, handle(func(l *Lock) { <-l.Lost() }, AutoRenew()), fmt.Sprint("lost 1s ", lease30-time.Second), ErrUnavailable},

@@ -176,6 +176,6 @@ func TestHoldOfASetEndsWithIt(t *testing.T) {
 			return context.Cause(ctx)
 		})
 		wantErrors(t, err, ErrLost, ErrNotHeld)
-		wantAt(t, "lost", env.elapsed(), time.Second)
+		wantAt(t, "lost", env.elapsed(), time.Second/2)
 	})
 }

@@ -113,7 +113,7 @@ func TestAClientThatReadsLateLooksAtItsSocketOnceForAllLocks(t *testing.T) {
 		const lateBy = time.Second
 		lag.Store(int64(answerTime + lateBy))
 		looks.Store(0)
-		pass(DefaultLease/3 + answerTime + lateBy - time.Millisecond)
+		pass(defaultPeriod + answerTime + lateBy - time.Millisecond)
 		if got, want := looks.Load(), int64(lateBy/answerTimeMin); got != want {
 			t.Errorf("%d looks for %d late renewals, want %d", got, manyLocks, want)
 		}

@@ -17,8 +17,8 @@ type earlyStop struct {
 	cause    error         // nil until the work is told to stop
 }
 
-// checkStopBefore applies the limits of `ticket run --stop-before`. A renewal is due after a third of
-// the lease, so with half of it, there is a sixth for the answer.
+// checkStopBefore applies the limits of `ticket run --stop-before`. A renewal is due after a sixth of
+// the lease at the earliest, so with half of it, there is a third for the answer.
 func checkStopBefore(before, lease time.Duration, renewed bool) error {
 	switch {
 	case before < 0:
@@ -44,17 +44,23 @@ func (l *Lock) Stopping() <-chan struct{} {
 	return l.stop.stopping
 }
 
-// stopBefore is how long before its deadline the work has yet to be told to stop. The caller holds mu.
-func (l *grant) stopBefore() time.Duration {
+// timeToStop is how long before its deadline the work is told to stop. The caller holds mu.
+func (l *grant) timeToStop() time.Duration {
 	switch {
-	case l.stopCause() != nil:
-		return 0
-	case l.stop != nil:
-		return l.stop.before
 	case l.stopsByDefault && (l.autoRenew || len(l.holders) > 0):
 		return min(l.latest.lease/6, defaultStopBeforeMax)
+	case l.stop != nil:
+		return l.stop.before
 	}
 	return 0
+}
+
+// stopBefore is timeToStop until the work has been told, and then 0. The caller holds mu.
+func (l *grant) stopBefore() time.Duration {
+	if l.stopCause() != nil {
+		return 0
+	}
+	return l.timeToStop()
 }
 
 // stopCause is nil until the work has been told to stop. The caller holds mu.

@@ -14,6 +14,9 @@ import (
 
 const stopBefore = 8 * time.Second
 
+// defaultPeriod is the time between two renewals, with the default lease and time to stop.
+const defaultPeriod = DefaultLease / 6
+
 // stopAt30 is the default time to stop of a default lease that is never renewed.
 var stopAt30 = lease30 - 5*time.Second
 
@@ -193,6 +196,66 @@ func TestTheDefaultIsASixthOfARenewedLease(t *testing.T) {
 			wantAt(t, name+": told to stop", env.elapsed(), guaranteedPart(tc.lease)-tc.want)
 			wantAt(t, name+": the end comes", lock.Remaining(), tc.want)
 			wantErrors(t, lock.Err(), ErrLost)
+		})
+	}
+}
+
+func TestALockIsRenewedEarlierByItsTimeToStop(t *testing.T) {
+	notice := func(d time.Duration) AcquireOption {
+		return caller.Option[AcquireOption](caller.Options{Notice: func(time.Duration) time.Duration { return d }})
+	}
+	for name, tc := range map[string]struct {
+		option      AcquireOption
+		lease, want time.Duration
+	}{
+		"the default":               {AutoRenew(), DefaultLease, 5 * time.Second},
+		"a long lease":              {AutoRenew(), 5 * time.Minute, 90 * time.Second},
+		"no time to stop":           {WithStopBefore(0), DefaultLease, 10 * time.Second},
+		"a short time to stop":      {WithStopBefore(2 * time.Second), DefaultLease, 8 * time.Second},
+		"the longest time to stop":  {WithStopBefore(DefaultLease / 2), DefaultLease, 5 * time.Second},
+		"ticket run":                {notice(DefaultLease / 4), DefaultLease, 5 * time.Second},
+		"ticket run, a short grace": {notice(time.Second), DefaultLease, 9 * time.Second},
+	} {
+		withServer(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", answerAfter(0))
+			wantErrors(t, env.client.Do(t.Context(), "k", func(_ context.Context, lock *Lock) error {
+				for i := range 3 {
+					<-lock.Renewed()
+					wantAt(t, name+": renewed", env.elapsed(), time.Duration(i+1)*tc.want)
+				}
+				return nil
+			}, tc.option, WithLease(tc.lease)))
+		})
+	}
+}
+
+// A server gives an earlier one a write of its own; see node/renewals.go.
+func TestNoRenewalComesBeforeAnEighthOfTheLease(t *testing.T) {
+	withServer(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(0))
+		for lease := 3 * time.Second; lease < 2*time.Minute; lease += 1237 * time.Millisecond {
+			lock := env.mustAcquireWith(WithLease(lease), AutoRenew(), WithStopBefore(lease/2))
+			for range 2 {
+				last := env.elapsed()
+				if <-lock.Renewed(); env.elapsed()-last <= lease/8 {
+					t.Errorf("a lease of %v is renewed after %v", lease, env.elapsed()-last)
+				}
+			}
+			wantErrors(t, lock.Release(t.Context()))
+		}
+	})
+}
+
+func TestWorkSurvivesAnOutageOfTwoThirdsOfItsLease(t *testing.T) {
+	const outage = 2*DefaultLease/3 - 100*time.Millisecond // less the allowance for drift, and a pause of the search
+	for begins := time.Duration(0); begins < DefaultLease/2; begins += 249 * time.Millisecond {
+		withReturningServer(t, func(t *testing.T, env *testEnv, server *returningServer, _ *logBook) {
+			wantErrors(t, env.client.Do(t.Context(), "k", func(ctx context.Context, _ *Lock) error {
+				pass(begins)
+				server.failFor(outage)
+				pass(DefaultLease)
+				return ctx.Err()
+			}))
 		})
 	}
 }

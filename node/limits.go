@@ -33,8 +33,8 @@ const (
 	windowEntriesMax = 16
 
 	// A renewal is routine once one of routineLeaseParts of its lease has passed, and while routineLeftMin
-	// is left. Clients renew after about a third.
-	routineLeaseParts = 4
+	// is left. Clients renew after a sixth to a third, and up to a thirtieth sooner.
+	routineLeaseParts = 8
 	routineLeftMin    = lock.Time(2 * second)
 
 	// deferredWaitMin is the shortest wait of an acquire that may be deferred. A wait counts from its entry, so

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"ticketing/consensus"
@@ -70,6 +71,45 @@ func TestAThousandRoutineRenewalsInASecondTakeTwentyEntries(t *testing.T) {
 	}
 }
 
+// The leases are unequal, and each client has a beat of its own. Otherwise the renewals would come together anyway.
+func TestAFleetTakesTwentyEntriesASecondHoweverEarlyItRenews(t *testing.T) {
+	const clients, beatsPerLease, seconds, step = 1000, 30, 20, second / 500
+	for _, parts := range []consensus.MonotonicTime{3, 6} {
+		r := newReplica(t, withRenewalGap)
+		random := rand.New(rand.NewPCG(1, 2))
+		due := map[consensus.MonotonicTime][]func(){} // by step
+		for range clients {
+			lease := uint16(20 + random.IntN(41))
+			h := newIdleHolder(r, lease, r.settle)
+			period, beat := consensus.MonotonicTime(lease)*second/parts, consensus.MonotonicTime(lease)*second/beatsPerLease
+			phase := consensus.MonotonicTime(random.Int64N(int64(beat)))
+			var plan func()
+			plan = func() {
+				at := r.now + period
+				at -= (at + phase) % beat
+				due[at/step+1] = append(due[at/step+1], func() { h.renew(lease); plan() })
+			}
+			plan()
+		}
+		var entries uint64
+		for range 2 { // only the second time counts, when all clients have begun to renew
+			before := r.node.stats.Entries
+			for range seconds * second / step {
+				r.pass(step)
+				for _, renew := range due[r.now/step] {
+					renew()
+				}
+				r.settle()
+			}
+			entries = r.node.stats.Entries - before
+		}
+		t.Logf("renewed after 1/%d of the lease: %d entries in %d s", parts, entries, seconds)
+		if most := uint64(seconds * second / testGap); entries < most/2 || entries > most {
+			t.Errorf("renewed after 1/%d of the lease: %d entries, want at most %d", parts, entries, most)
+		}
+	}
+}
+
 func TestARoutineRenewalWaitsExactlyUntilTheEndOfTheGap(t *testing.T) {
 	r, holders := inRenewalGap(t, 1)
 	h, end := holders[0], r.now+testGap
@@ -91,15 +131,15 @@ func TestWhichRenewalsAreRoutine(t *testing.T) {
 		waits          bool
 	}{
 		"after a third":                 {30, 30, 10 * second, true},
-		"after a quarter":               {40, 40, 10 * second, true},
-		"before a quarter":              {40, 40, 10*second - 1, false},
+		"after an eighth":               {80, 80, 10 * second, true},
+		"before an eighth":              {80, 80, 10*second - 1, false},
 		"at once after the grant":       {30, 30, 0, false},
 		"with two seconds left":         {10, 10, 8 * second, true},
 		"with less left":                {10, 10, 8*second + 1, false},
 		"of a short lease":              {2, 2, 2 * second / 3, false},
 		"after the end":                 {5, 5, 6 * second, false},
 		"for a much longer lease":       {30, 600, 10 * second, false},
-		"that adds less than a quarter": {40, 39, 10 * second, false},
+		"that adds less than an eighth": {80, 79, 10 * second, false},
 		"a check that extends nothing":  {30, 1, 10 * second, false},
 	} {
 		r := newReplica(t, withRenewalGap)

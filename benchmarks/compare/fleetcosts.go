@@ -13,7 +13,7 @@ import (
 
 const (
 	// renewalPeriod is the time between two renewals of a lock with the default lease.
-	renewalPeriod = client.DefaultLease / 3
+	renewalPeriod = client.DefaultLease / 6
 	// The sizes of the idle fleets.
 	fewHolders, manyHolders = 1000, 10_000
 )

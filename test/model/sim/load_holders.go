@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// holder is a service that keeps its locks as our clients do: it sends one renewal at a time for each, a third of a
-// lease after it sent the last, and renews all at once after a break. Its lease is as short as the manual allows.
+// holder is a service that keeps its locks as our clients do by default: it sends one renewal at a time for each, a sixth of
+// a lease after it sent the last, and renews all at once after a break. Its work is told to stop a sixth before the lease
+// ends, which counts as a loss. Its lease is as short as the manual allows.
 type holder struct {
 	*caller
 	prefix   string
@@ -130,7 +131,7 @@ func (h *holder) answered(l *renewedLock, q *loadRequest) {
 	}
 	l.since = q.sent
 	l.renewing = false
-	h.run.at(q.sent+h.lease/3, func() {
+	h.run.at(q.sent+h.lease/6, func() {
 		if renewedMeanwhile := l.since != q.sent; !renewedMeanwhile {
 			h.renewLock(l)
 		}
@@ -138,7 +139,7 @@ func (h *holder) answered(l *renewedLock, q *loadRequest) {
 }
 
 func (h *holder) checkLease(l *renewedLock) {
-	if end := l.since + h.lease; h.run.now >= end && !l.released {
+	if end := l.since + h.lease - h.lease/6; h.run.now >= end && !l.released {
 		checkLoss.failf("%v has lost one of %d locks at %.3f s, although its lease of %.3f s is long enough for commits of %.3f s",
 			h.caller, h.count, end.Seconds(), h.lease.Seconds(), h.run.commitTime().Seconds())
 	}

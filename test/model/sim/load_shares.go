@@ -18,7 +18,7 @@ const (
 	// waitCommits is how many commits a request may take, beside the time for the window and the queued requests ahead of it.
 	waitCommits = 15
 	// backlogMargin is how many times longer than expected a backlog may take. A lease has the same margin, since it is
-	// renewed when two thirds are left.
+	// renewed two thirds before its time to stop.
 	backlogMargin = 2
 	// inFlightBytesMax is how much can have left the queues without being answered: the largest window, and a little more.
 	inFlightBytesMax = (windowEntriesMax + 4) * loadEntryBytes
@@ -117,7 +117,7 @@ func (r *loadRun) baseRenewalTime() Time {
 	t := leaseCommits * r.commitTime()
 	if r.Members > 1 {
 		// A leader may try its largest window even if applying is so slow that this takes more than ten commits. The two
-		// thirds of a lease that are left when it is renewed must cover that.
+		// thirds of a lease between its renewal and its time to stop must cover that.
 		t = max(t, (t+r.windowTime())/2+r.commitTime())
 	}
 	if r.changesLeader {

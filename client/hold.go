@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"slices"
+	"sync/atomic"
 )
 
 // Hold calls work, and renews the lease in the background until work
@@ -40,8 +41,10 @@ func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error
 type holder struct {
 	context.Context
 	cancel context.CancelCauseFunc
-	parent context.Context
+	parent plainParent
 	lock   *grant
+	// safeUntil is a time before which the clock alone cannot stop the work. It spares most checks the lock's mu.
+	safeUntil atomic.Int64
 }
 
 type innermostHolder struct{}
@@ -56,7 +59,7 @@ func (h *holder) Value(key any) any {
 // holderOf returns the call of hold with whose work ctx ends, or nil. Values alone do not show that: a
 // goroutine may keep them through context.WithoutCancel, and rightly wait for the work to end.
 func holderOf(ctx context.Context) *holder {
-	if h, ok := ctx.Value(innermostHolder{}).(*holder); ok && h.Done() == ctx.Done() {
+	if h := innermostHolderOf(ctx); h != nil && h.Done() == ctx.Done() {
 		return h
 	}
 	return nil
@@ -66,7 +69,7 @@ func holderOf(ctx context.Context) *holder {
 // context of the work whose locks are in the way.
 func (p *pool) checkNesting(ctx context.Context, r *request) error {
 	var own []*grant
-	for h := holderOf(ctx); h != nil && ctx.Err() == nil; h = holderOf(h.parent) {
+	for h := holderOf(ctx); h != nil && ctx.Err() == nil; h = holderOf(&h.parent) {
 		if l := h.lock; l.pool == p && !l.letGo.Load() && !slices.Contains(own, l) {
 			own = append(own, l)
 		}
@@ -95,9 +98,10 @@ func (p *pool) checkNesting(ctx context.Context, r *request) error {
 // hold keeps the loss of this lock apart from work's result, which may be the loss of
 // another one.
 func (l *grant) hold(parent context.Context, work func(context.Context) error) (loss, result error) {
-	ctx, cancel := context.WithCancelCause(parent)
+	h := &holder{parent: plainParent{parent, parent.Done()}, lock: l}
+	ctx, cancel := context.WithCancelCause(&h.parent)
 	defer cancel(nil)
-	h := &holder{ctx, cancel, parent, l}
+	h.Context, h.cancel = ctx, cancel
 	defer l.removeHolder(h)
 	if tooLate := l.addHolder(h); tooLate != nil {
 		return tooLate, nil

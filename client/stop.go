@@ -139,8 +139,8 @@ func (l *grant) outageAfterStop() error {
 
 // hasStopped reports whether it was this lock's early stop that ended ctx, the context of its work.
 func (l *grant) hasStopped(ctx context.Context) bool {
+	cause := context.Cause(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	cause := l.stopCause()
-	return cause != nil && cause == context.Cause(ctx)
+	return cause != nil && cause == l.stopCause()
 }

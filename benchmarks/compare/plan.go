@@ -30,7 +30,7 @@ var (
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000,
 		manyRounds: 11, briefLength: 250 * time.Millisecond,
 		steady: 65 * time.Second, calm: 5 * time.Second,
-		fleet: manyHolders, fleetCalm: 6 * time.Second, spreadOver: 2 * renewalPeriod,
+		fleet: manyHolders, fleetCalm: 6 * time.Second, spreadOver: 4 * renewalPeriod,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500,

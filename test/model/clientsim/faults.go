@@ -225,6 +225,28 @@ func vanishMember(w *world, f *strike) func() {
 	return f.target.start
 }
 
+// killAllMembers is an outage, in which no lease runs. It is not in allFaults, because it needs a length of its own.
+func killAllMembers(w *world, _ *strike) func() {
+	vanishes := w.random.IntN(2) == 0
+	if vanishes {
+		w.noteFault("the machines of all members vanish")
+	} else {
+		w.noteFault("all members are killed")
+	}
+	var killed []*member
+	for _, m := range w.members {
+		if m.runs() && !m.server.isDraining { // the others are in another fault's hands
+			m.kill(vanishes)
+			killed = append(killed, m)
+		}
+	}
+	return func() {
+		for _, m := range killed {
+			m.start()
+		}
+	}
+}
+
 func restartMember(w *world, f *strike) func() {
 	if !f.hitsServer() {
 		return nil

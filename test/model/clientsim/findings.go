@@ -12,6 +12,7 @@ const (
 	oneHolder     Property = "one-holder"       // two users never hold a key at once, and tokens only rise
 	stopsInTime   Property = "stops-in-time"    // work that needs the default time to stop is over before its grant is
 	lockIsKept    Property = "lock-is-kept"     // no lock is lost, and no work told to stop, while a way is open
+	keyIsKept     Property = "key-is-kept"      // work that never listens keeps its key while a way is open, even after its deadline
 	nothingStays  Property = "nothing-stays"    // no key is taken for nobody
 	goneGetsNoKey Property = "gone-gets-no-key" // no key is granted to a call whose disconnect has been applied
 	inOrder       Property = "in-order"         // no waiter is passed by one that reached the leader later

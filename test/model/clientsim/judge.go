@@ -66,8 +66,6 @@ type judge struct {
 	replay      replay
 	table       view
 	findings    []Finding
-
-	lastAbandonedEnds time.Duration // a lease after the last lock was abandoned
 }
 
 func newJudge(w *world) *judge {
@@ -166,7 +164,6 @@ func (j *judge) letsGo(c *call) {
 	j.end(c)
 	if c.isAbandoned {
 		j.note(c, "has stopped, and leaves its lock alone")
-		j.lastAbandonedEnds = max(j.lastAbandonedEnds, j.w.now()+c.lease)
 	} else {
 		j.note(c, "releases its lock")
 	}

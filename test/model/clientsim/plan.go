@@ -13,6 +13,7 @@ const (
 	planStream = iota + 1
 	userStream
 	worldStream
+	outageStream
 )
 
 // Plan is all that a seed decides before its run begins.
@@ -38,6 +39,7 @@ func Draw(seed uint64) *Plan {
 	// Only after a minute has every client a connection to every member.
 	calm := pick(r, 4*second, 12*second, 70*second)
 	p.drawFaults(r, calm)
+	p.drawOutage(rand.New(rand.NewPCG(seed, outageStream)), calm)
 	p.drawUsers(r, calm)
 	return p
 }
@@ -55,6 +57,16 @@ func (p *Plan) drawFaults(r *rand.Rand, calm time.Duration) {
 		p.faults = append(p.faults, f)
 		p.usersStop = max(p.usersStop, f.at+max(f.lasts, restartTime)+3*second)
 	}
+}
+
+// drawOutage gives some runs an outage of all members, which may outlast any lease.
+func (p *Plan) drawOutage(r *rand.Rand, calm time.Duration) {
+	if r.IntN(8) > 0 {
+		return
+	}
+	f := fault{kind: killAllMembers, at: calm + between(r, 0, 15*second), lasts: between(r, 5*second, 2*longestLease)}
+	p.faults = append(p.faults, f)
+	p.usersStop = max(p.usersStop, f.at+f.lasts+longestLease+5*second) // work must outlast a lease that nobody renews
 }
 
 // drawUsers gives some clients users of only one role. Otherwise a busy neighbour would nearly always notice a fault for them.

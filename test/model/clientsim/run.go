@@ -34,9 +34,11 @@ func Play(t *testing.T, p *Plan) *Run {
 		for _, h := range w.hosts {
 			h.running.Wait()
 		}
-		var leaseLeft time.Duration
-		w.locked(func() { leaseLeft = max(w.judge.lastAbandonedEnds-w.now(), 0) })
-		time.Sleep(leaseLeft + p.releaseBound() + second)
+		time.Sleep(p.releaseBound() + second)
+		var isAnyKeyTaken bool
+		if w.locked(func() { isAnyKeyTaken = len(w.judge.table.grants) > 0 }); isAnyKeyTaken {
+			time.Sleep(longestLease)
+		}
 		w.locked(func() {
 			run.Findings = slices.Clone(w.judge.findings)
 			run.Simulated = w.now()

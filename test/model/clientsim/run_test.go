@@ -32,7 +32,7 @@ func kindsOf(r *Run) []string {
 }
 
 func TestWithoutFaultsEveryRoleIsServedAndNothingIsFound(t *testing.T) {
-	p := planOf(nil, holder, visitor, waiter, laggard, job)
+	p := planOf(nil, holder, visitor, waiter, laggard, job, framework)
 	run := Play(t, p)
 	if kinds := kindsOf(run); len(kinds) > 0 {
 		t.Errorf("found %v:\n%s", kinds, run.Story(run.Findings[0]))
@@ -79,6 +79,29 @@ func TestAKeyBecomesFreeIfAnOutageEndsJustAfterTheTimeToStop(t *testing.T) {
 	}
 }
 
+func TestWorkThatNeverListensLosesItsKeyOnlyIfTheMembersGoOnWithoutIt(t *testing.T) {
+	longLeasesLost := func(kind faultKind) (lost int) {
+		p := planOf([]fault{{kind: kind, at: 10 * second, lasts: 40 * second, client: clientMachine(0)}}, slices.Repeat([]role{framework}, 12)...)
+		p.usersStop = 100 * second
+		for i := range p.users {
+			p.users[i].client = clientMachine(0)
+		}
+		run := Play(t, p)
+		for _, f := range run.Findings {
+			if f.Excuse != noWay {
+				t.Errorf("found %s:\n%s", f.Kind(), run.Story(f))
+			}
+			if f.Property == keyIsKept && f.victim.lease == longestLease {
+				lost++
+			}
+		}
+		return lost
+	}
+	if inOutage, inCut := longLeasesLost(killAllMembers), longLeasesLost(blackOut); inOutage > 0 || inCut == 0 {
+		t.Errorf("%d keys are lost in an outage, and %d in a cut", inOutage, inCut)
+	}
+}
+
 func TestThePlansHaveEveryRoleAndEveryFault(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(300) {
@@ -90,7 +113,7 @@ func TestThePlansHaveEveryRoleAndEveryFault(t *testing.T) {
 			seen[string(u.role)] = true
 		}
 	}
-	for i, kind := range allFaults {
+	for i, kind := range append(slices.Clone(allFaults), killAllMembers) {
 		if !seen[fmt.Sprintf("%p", kind)] {
 			t.Errorf("no plan has fault %d", i)
 		}

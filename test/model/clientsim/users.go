@@ -14,14 +14,15 @@ import (
 type role string
 
 const (
-	holder  role = "holder"  // keeps a key of its own until the end of the run
-	visitor role = "visitor" // briefly takes keys that nobody else ever uses
-	waiter  role = "waiter"  // shares keys with others, and takes one or a set
-	laggard role = "laggard" // a waiter whose work may outlast its fixed lease
-	job     role = "job"     // a waiter with a holder ID
+	holder    role = "holder"    // keeps a key of its own until the end of the run
+	framework role = "framework" // a holder whose work never listens, and may end sooner
+	visitor   role = "visitor"   // briefly takes keys that nobody else ever uses
+	waiter    role = "waiter"    // shares keys with others, and takes one or a set
+	laggard   role = "laggard"   // a waiter whose work may outlast its fixed lease
+	job       role = "job"       // a waiter with a holder ID
 )
 
-var allRoles = []role{holder, holder, visitor, visitor, waiter, waiter, waiter, waiter, laggard, job}
+var allRoles = []role{holder, holder, framework, visitor, visitor, waiter, waiter, waiter, waiter, laggard, job}
 
 // sharedKeys are the only ones that can have a queue.
 var sharedKeys = []string{"a", "b"}
@@ -38,7 +39,10 @@ const (
 
 var allManners = []manner{withoutLimit, withoutLimit, withLimit, cancelled, once}
 
-const forever = 1000 * time.Hour
+const (
+	forever      = 1000 * time.Hour
+	longestLease = 30 * second
+)
 
 // user is a goroutine of an application.
 type user struct {
@@ -74,6 +78,10 @@ func (u user) work(p *process) {
 		case holder:
 			c.keys, c.manner = []string{c.name}, withoutLimit
 			c.lease, work = pick(r, 5*second, 10*second, 30*second), w.plan.usersStop-w.now()
+		case framework:
+			c.keys, c.manner = []string{c.name}, withoutLimit
+			rest := w.plan.usersStop - w.now()
+			c.lease, work = pick(r, 5*second, 10*second, 30*second), pick(r, rest, between(r, 0, rest))
 		case visitor:
 			c.keys, work = []string{c.name}, work/10
 		case laggard:
@@ -86,9 +94,12 @@ func (u user) work(p *process) {
 		case withLimit, cancelled:
 			c.wait = between(r, 100*millisecond, 8*second)
 		}
-		if u.role == job {
+		switch u.role {
+		case job:
 			c.runJob(work)
-		} else {
+		case framework:
+			pick(r, c.runBlock, c.runHandle, c.runHandle)(work)
+		default:
 			c.run(work)
 		}
 	}
@@ -157,6 +168,45 @@ func (c *call) stop(why error) {
 	p.sleep(c.lease/6, nil)
 }
 
+// runBlock is run for work that ignores its context.
+func (c *call) runBlock(work time.Duration) {
+	p := c.process
+	ctx, cancel, options := c.begin()
+	defer cancel()
+	err := p.client.Do(ctx, c.name, func(_ context.Context, lock *client.Lock) error {
+		c.hold(lock.Token(), nil)
+		p.sleep(work, nil)
+		p.report(func(j *judge) { j.letsGo(c) })
+		return nil
+	}, append(options, client.WithLease(c.lease))...)
+	p.report(func(j *judge) {
+		if c.token == 0 {
+			j.fails(c, err)
+		}
+	})
+}
+
+// runHandle is run for work that does not look at its handle. A user that abandons locks looks once, after its work.
+func (c *call) runHandle(work time.Duration) {
+	p := c.process
+	ctx, cancel, options := c.begin()
+	lock, err := p.client.Acquire(ctx, c.name, append(options, client.WithLease(c.lease), client.AutoRenew())...)
+	if cancel(); err != nil {
+		p.report(func(j *judge) { j.fails(c, err) })
+		return
+	}
+	c.hold(lock.Token(), nil)
+	p.sleep(work, nil)
+	isTold := c.user.abandons() && lock.Err() != nil
+	p.report(func(j *judge) {
+		c.isAbandoned = isTold
+		j.letsGo(c)
+	})
+	if !isTold {
+		_ = lock.Release(context.Background())
+	}
+}
+
 // runJob is run with a holder ID, whose lock the client neither renews nor releases by itself.
 func (c *call) runJob(work time.Duration) {
 	p, w := c.process, c.process.host.w
@@ -190,6 +240,7 @@ func (c *call) releaseJob() {
 }
 
 // hold tells the judge of a lock that c has got. isValid asks the client, so the world must not be locked meanwhile.
+// It may be nil for a key that nobody else uses.
 func (c *call) hold(token uint64, isValid func() bool) {
 	var rivals []*call
 	c.process.report(func(j *judge) { rivals = j.holds(c, token, isValid) })

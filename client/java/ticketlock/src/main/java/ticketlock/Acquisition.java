@@ -28,7 +28,7 @@ final class Acquisition {
     private static void refuseEndlessWait(Options options, Holds entered) {
         List<String> barred = options.keys.names().stream().filter(key -> {
             Held own = entered.currentGrant(key);
-            return own != null && !own.isFixed() && !own.remaining().isZero() && (own.limit() == 1 || options.limit == 1);
+            return own != null && own.isRenewed() && (own.limit() == 1 || options.limit == 1);
         }).toList();
         int needed = options.take > 0 ? options.take : options.keys.count();
         if (options.keys.count() - barred.size() < needed) {

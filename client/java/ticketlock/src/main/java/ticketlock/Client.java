@@ -144,7 +144,8 @@ public final class Client implements AutoCloseable {
 
     /**
      * Releases a lock, whichever process has acquired it, and waits for the answer even if the thread is interrupted. This is for a lock
-     * that has been {@linkplain Held#detach detached}: a {@link Held} would notice only at its next renewal.
+     * that has been {@linkplain Held#detach detached}. A {@link Held} of this client is lost at once and no longer renewed, even if this
+     * call fails. One of another client notices only at its next renewal.
      *
      * @throws LockLostException if the token does not hold the lock, or the secret has no right to it. After a broken connection that
      *     counts as success, because this call's own first try may have released it
@@ -158,6 +159,7 @@ public final class Client implements AutoCloseable {
     public void release(Collection<String> names, long token) {
         Keys keys = new Keys(names.toArray(new String[0]));
         Request release = new Request(Request.Kind.RELEASE, keys, checked(token), deadline());
+        router.loop.runLocked(() -> router.endLockOf(release));
         if (router.askUninterruptibly(release).op() == Reply.NOT_HELD && !release.repeated) {
             throw new LockLostException(keys, LockLostException.Reason.NOT_HELD, null);
         }

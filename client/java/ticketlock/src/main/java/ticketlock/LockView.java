@@ -19,6 +19,10 @@ import java.util.concurrent.locks.Lock;
  * what {@link LockRequest#acquire} does, for example if no server answers. A call that throws has not entered the lock. If a thread ends
  * without unlocking, the lock stays held, and the client logs a warning.
  *
+ * <p>After an outage, the servers may still have a lost lock. The client then renews it until the last unlock, so that no second holder
+ * starts beside work that cannot be stopped. So always unlock, also after a {@link LockLostException}. Once the thread has ended, the rule
+ * of a {@link Held} applies.
+ *
  * <p>A {@linkplain LockRequest#renewOnlyOnRequest fixed lease} may be left to expire without an unlock. Once it has ended, entering asks
  * the server for a new grant, and the unlock that matches the old entry still throws {@link LockLostException}. A thread remembers such
  * entries for its latest 64 names. Older ones no longer count in {@link #holdCount}, and while there are any, an unlock that matches no

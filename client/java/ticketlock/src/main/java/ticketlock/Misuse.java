@@ -51,7 +51,7 @@ final class Misuse {
             Lease lease = ((Handle) handle).lease;
             if (!lease.options.automatic) {
                 lease.forgetIfLeftToExpire();
-            } else if (lease.ending() == null && !lease.isGivenUp()) {
+            } else if (lease.isRenewed()) {
                 router.log.write("the lock on " + lease.keys + " has become unreachable without being closed; it goes on being renewed,"
                         + " because its work may still be running");
             }

@@ -83,7 +83,7 @@ final class Options {
         if (take > 0 && limit != 1) {
             throw new IllegalArgumentException("a pool cannot be combined with shared() or limit(): each of its keys has one holder");
         }
-        // A renewal is due after a third of the lease, and needs time for its answer.
+        // A renewal is due within a third of the lease, and needs time for its answer.
         if (automatic ? stopBefore > lease / 2 : stopBefore >= lease) {
             throw new IllegalArgumentException("stopBefore must be " + (automatic ? "at most half of" : "shorter than") + " the lease of "
                     + Clock.describe(lease / Limits.MILLISECOND) + ", but is " + Clock.describe(stopBefore / Limits.MILLISECOND));

@@ -73,7 +73,7 @@ class DefaultLeaseTest extends Scene {
     void aRenewalOnRequestFollowsTheLimitUnlessItNamesALength() throws Exception {
         a.nonceSuffix = LIMITED;
         Held held = hold(client.lock("k"), a);
-        pass(SECOND);
+        pass(SECOND / 2);
         Caller<Void> own = Caller.running(held::renew);
         answerRenewal(LIMIT, 'K');
         own.get();

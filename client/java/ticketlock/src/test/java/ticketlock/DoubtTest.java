@@ -180,7 +180,7 @@ class DoubtTest extends Scene {
     void aServerThatStallsCollectsOnlyAFewConnections() throws Exception {
         Held held = hold(request().lease(Duration.ofSeconds(90)), a);
         List<FakeServer> open = new ArrayList<>(List.of(a));
-        passAlive(30 * SECOND, a);
+        passAlive(20 * SECOND, a);
         Frame first = a.expect('P');
         for (int i = 0; i < 10; i++) {
             passAlive(3 * SECOND, open.toArray(new FakeServer[0]));

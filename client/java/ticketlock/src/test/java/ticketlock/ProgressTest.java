@@ -24,7 +24,7 @@ class ProgressTest extends Scene {
     }
 
     private LockRequest shortLease() {
-        return request().lease(Duration.ofNanos(3 * RENEWAL_EVERY));
+        return request().lease(Duration.ofNanos(3 * RENEWAL_EVERY)).stopBefore(Duration.ZERO);
     }
 
     /** Returns a new connection that has done better than the one in doubt. */
@@ -124,7 +124,7 @@ class ProgressTest extends Scene {
     /** The renewal is late first, although the single try has waited for longer. */
     @Test
     void aShortLeaseDoesNotProlongTheGrace() throws Exception {
-        hold(request().lease(Duration.ofMillis(4200)), a);
+        hold(request().lease(Duration.ofMillis(4200)).stopBefore(Duration.ZERO), a);
         send(request().tryOnce());
         pass(1400 * MILLISECOND);
         a.expect('P');

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -71,14 +72,14 @@ class StopTest extends Scene {
 
     @ParameterizedTest
     @ValueSource(longs = {3, 5, 12, 18})
-    void aShortLeaseLeavesTheSearchAThirdBeforeTheDefaultStop(long seconds) throws Exception {
+    void aShortLeaseLeavesTheSearchHalfOfItBeforeTheDefaultStop(long seconds) throws Exception {
         long lease = seconds * SECOND;
         Held held = hold(request().lease(Duration.ofNanos(lease)), a);
-        pass(lease / 3);
+        pass(lease / 6);
         a.expect('P');
         expectDialAfter(lease / 6);
         a.another().expect('P');
-        pass(lease * 32 / 100);
+        pass(lease * 49 / 100);
         held.check();
     }
 
@@ -86,10 +87,11 @@ class StopTest extends Scene {
     @ValueSource(longs = {6, 9})
     void aShortLeasePaysLittleForAStallOfUnderAThird(long seconds) throws Exception {
         long lease = seconds * SECOND;
-        Held held = hold(request().lease(Duration.ofNanos(lease)), a);
         Caller<Held> waiting = new Caller<>(request()::acquire);
         Frame waiter = a.expect('X');
-        passWaiting(lease / 3);
+        passWaiting(Timers.ASK_AFTER);
+        Held held = hold(request().lease(Duration.ofNanos(lease)), a);
+        pass(lease / 6);
         Frame late = a.expect('P');
         pass(lease / 6);
         FakeServer second = a.another();
@@ -111,6 +113,61 @@ class StopTest extends Scene {
             a.answer(a.expect('P'), 'K');
         }
         held.check();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"30, , 5", "300, , 90", "30, 0, 10", "30, 2, 8", "30, 15, 5"})
+    void aRenewalIsEarlierByTheTimeToStopButWaitsForASixthOfTheLease(long lease, Long stopBefore, long interval) throws Exception {
+        LockRequest request = request().lease(Duration.ofSeconds(lease));
+        clock.now = lease * SECOND; // this is on the beat
+        hold(stopBefore == null ? request : request.stopBefore(Duration.ofSeconds(stopBefore)), a);
+        for (int i = 0; i < 2; i++) {
+            passAlive(interval * SECOND - 1, a);
+            a.expectNothing();
+            pass(1);
+            a.answer(a.expect('P'), 'K');
+        }
+    }
+
+    /** The outage begins at the worst moment. The allowance for drift takes 60 ms of the 20 s. */
+    @Test
+    void byDefaultWorkOutlastsAnOutageOfTwentySeconds() throws Exception {
+        Held held = hold(client.lock("k"), a);
+        held.onLost(() -> { });
+        pass(5 * SECOND);
+        Frame renewal = a.expect('P');
+        passAlive(19_900 * MILLISECOND, a);
+        a.answer(renewal, 'K');
+        pass(SECOND);
+        held.check();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"check, false", "isValid, false", "onLost, false", "nobody, false", "check, true", "isValid, true", "remaining, true",
+        "renew, true", "detach, true", "close, true", "onLost, true", "nobody, true"})
+    void everyActionRunsOnceWhoeverNotices(String who, boolean pastDeadline) throws Exception {
+        Held held = hold(request().lease(LEASE), a);
+        List<String> runs = new CopyOnWriteArrayList<>();
+        held.onLost(() -> runs.add("first"));
+        held.onLost(() -> runs.add("second"));
+        router().loop.runLocked(() -> { // no alarm can ring meanwhile
+            clock.now += pastDeadline ? LEASE.toNanos() : DEFAULT_STOP_AT;
+            switch (who) {
+                case "check" -> assertThrows(LockLostException.class, held::check);
+                case "isValid" -> assertFalse(held.isValid());
+                case "remaining" -> assertEquals(Duration.ZERO, held.remaining());
+                case "renew" -> assertThrows(LockLostException.class, held::renew);
+                case "detach" -> assertThrows(LockLostException.class, held::detach);
+                case "close" -> assertThrows(LockLostException.class, held::close);
+                case "onLost" -> held.onLost(() -> { });
+                default -> assertEquals("nobody", who);
+            }
+        });
+        settle();
+        await(() -> runs.size() >= 2);
+        pass(LEASE.toNanos());
+        clock.close(client);
+        assertEquals(List.of("first", "second"), runs);
     }
 
     @Test

@@ -15,7 +15,7 @@ import ticketlock.LockRequest;
  *
  * <p>A lock's {@linkplain ticketlock.LockRequest#stopBefore time to stop} comes when a third of an unconfirmed lease is left, and entering
  * it again then throws. So an elected leader that is cut off steps down before another can be elected, if its heartbeat is shorter.
- * After a forced release, it steps down within a third of the lease and one heartbeat.
+ * After a forced release, it steps down within a sixth of the lease and one heartbeat.
  */
 public final class TicketLockRegistry implements RenewableLockRegistry {
     private final Client client;

@@ -4,6 +4,7 @@ import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.apache.commons.logging.LogFactory;
 import org.hibernate.Session;
 import org.hibernate.SessionEventListener;
 import org.springframework.jdbc.datasource.ConnectionHolder;
@@ -42,7 +43,7 @@ final class DatabaseUse {
      * gives it back, as JdbcTemplate and jOOQ do after each statement. MyBatis borrows it once, and keeps it.
      */
     private static final class JdbcSensor implements BooleanSupplier {
-        private static final Field REMEMBERED = ReflectionUtils.findField(ConnectionHolder.class, "currentConnection");
+        private static final Field REMEMBERED = findRemembered();
 
         private final ConnectionHolder holder;
         private boolean wasBorrowed;
@@ -51,9 +52,21 @@ final class DatabaseUse {
             this.holder = holder;
         }
 
+        /** Returns null if Spring has renamed this private field, or denies access to it. */
+        private static Field findRemembered() {
+            Field field = ReflectionUtils.findField(ConnectionHolder.class, "currentConnection");
+            if (field != null && field.trySetAccessible()) {
+                return field;
+            }
+            LogFactory.getLog(DatabaseUse.class).warn("the check for a lock that is released before its transaction commits is off for"
+                    + " JDBC, because the starter cannot read ConnectionHolder.currentConnection in this version of Spring; take the"
+                    + " client's own locks only around a transaction");
+            return null;
+        }
+
         @Override
         public boolean getAsBoolean() {
-            if (REMEMBERED == null || !REMEMBERED.trySetAccessible() || holder.getConnectionHandle() == null) {
+            if (REMEMBERED == null || holder.getConnectionHandle() == null) {
                 return false;
             }
             boolean used = ReflectionUtils.getField(REMEMBERED, holder) == null || holder.isOpen() && !wasBorrowed;

@@ -20,6 +20,7 @@ import org.springframework.expression.spel.SpelNode;
 import org.springframework.expression.spel.ast.CompoundExpression;
 import org.springframework.expression.spel.ast.PropertyOrFieldReference;
 import org.springframework.expression.spel.ast.VariableReference;
+import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 import ticketlock.Client;
@@ -85,7 +86,7 @@ final class LockedMethod {
         if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) != 0) {
             throw new IllegalArgumentException("Spring cannot intercept a private, static or final method, so it would run unlocked");
         }
-        if (KotlinDetector.isSuspendingFunction(method) || isDeferred(ResolvableType.forMethodReturnType(method, beanType))) {
+        if (KotlinDetector.isSuspendingFunction(method) || isDeferred(declaredResult(method, beanType))) {
             throw new IllegalArgumentException(UNFINISHED);
         }
         checkNames(key.tree(), true, variables());
@@ -102,6 +103,14 @@ final class LockedMethod {
             request = request.lease(lease);
         }
         return wait == null ? request : request.waitAtMost(wait);
+    }
+
+    /** An {@code @Async} method must wrap its result in a future, which is usually finished. Only a call shows whether it is. */
+    private static ResolvableType declaredResult(Method method, Class<?> beanType) {
+        ResolvableType result = ResolvableType.forMethodReturnType(method, beanType);
+        boolean isAsync = AnnotatedElementUtils.hasAnnotation(method, Async.class)
+                || AnnotatedElementUtils.hasAnnotation(beanType, Async.class);
+        return isAsync && Future.class.isAssignableFrom(result.toClass()) ? result.as(Future.class).getGeneric() : result;
     }
 
     private static boolean isDeferred(ResolvableType result) {

@@ -157,7 +157,8 @@ final class OpenTransaction implements TransactionSynchronization {
         if (!releasedEarly.isEmpty()) {
             throw new IllegalStateException("the " + releasedEarly.iterator().next() + " was released before the commit of a"
                     + " transaction that has used the database under it, so the next holder may have read outdated data; take the lock"
-                    + " around the transaction, or with @TicketLock, which keeps it until the commit");
+                    + " around the transaction, or with @TicketLock, which keeps it until the commit; if the transaction only reads,"
+                    + " mark it readOnly");
         }
     }
 

@@ -29,9 +29,11 @@ import java.lang.annotation.Target;
  * is interrupted while it waits gets {@link InterruptedException} if the method declares that. Otherwise it stays interrupted, and gets
  * {@link org.springframework.dao.CannotAcquireLockException}.
  *
- * <p>The application does not start if the method is private, static or final, if Spring calls it to create or destroy the bean, or if its
- * work would outlive the call: if it is declared to return a future, a reactive type, a stream or one of Spring MVC's asynchronous results,
- * or is a suspending function of Kotlin. If only the result shows that, the call throws {@link IllegalStateException}.
+ * <p>The application does not start if the method is private, static or final, if Spring calls it to create or destroy the bean, or if the
+ * bean gets no proxy, like an aspect or a bean that a post-processor depends on. Nor does it if the work would outlive the call: if the
+ * method is declared to return a future, a reactive type, a stream or one of Spring MVC's asynchronous results, or is a suspending function
+ * of Kotlin. If only the result shows that, the call throws {@link IllegalStateException}. An {@code @Async} method may return a future
+ * that is finished.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -44,7 +44,13 @@ public class TicketLockAutoConfiguration {
 
     @Bean
     static ClientCloser ticketlockClientCloser() {
+        BootVersion.requireSupported(); // this bean is created early, and never lazily
         return new ClientCloser();
+    }
+
+    @Bean
+    static UnproxiedBeans ticketlockUnproxiedBeans() {
+        return new UnproxiedBeans();
     }
 
     @Bean(destroyMethod = "")

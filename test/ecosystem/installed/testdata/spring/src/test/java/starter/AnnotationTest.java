@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -61,6 +62,20 @@ class AnnotationTest extends WithServer {
         @TicketLock(key = "'later'")
         public void later(CompletableFuture<Boolean> wasValid) {
             wasValid.complete(CurrentLock.held().isValid());
+        }
+
+        @Async
+        @TicketLock(key = "'later'")
+        public <T> CompletableFuture<T> laterWithResult(Supplier<CompletableFuture<T>> work) {
+            return work.get();
+        }
+    }
+
+    @Async
+    static class AsynchronousJobs {
+        @TicketLock(key = "'later'")
+        public Future<Boolean> isLocked() {
+            return CompletableFuture.completedFuture(isHeld("later"));
         }
     }
 
@@ -180,6 +195,19 @@ class AnnotationTest extends WithServer {
         });
     }
 
+    @Test
+    void anAsynchronousMethodMayReturnOnlyAFinishedFuture() {
+        starter().withBean(Jobs.class).withBean(AsynchronousJobs.class).run(context -> {
+            Jobs jobs = context.getBean(Jobs.class);
+            assertThat(jobs.laterWithResult(() -> CompletableFuture.completedFuture(isHeld("later"))).get()).isTrue();
+            assertThat(context.getBean(AsynchronousJobs.class).isLocked().get()).isTrue();
+            assertThatThrownBy(jobs.laterWithResult(() -> CompletableFuture.failedFuture(new ArithmeticException()))::get)
+                    .hasCauseInstanceOf(ArithmeticException.class);
+            assertThatThrownBy(jobs.laterWithResult(CompletableFuture::new)::get).hasMessageContaining("after the call");
+            assertThat(isHeld("later")).isFalse();
+        });
+    }
+
     interface Named {
         @TicketLock(key = "#p0")
         List<String> keys(String name);
@@ -200,6 +228,14 @@ class AnnotationTest extends WithServer {
     static class ReturnsFuture {
         @TicketLock(key = "'k'")
         public CompletableFuture<String> work() {
+            return null;
+        }
+    }
+
+    static class ReturnsStreamLater {
+        @Async
+        @TicketLock(key = "'k'")
+        public CompletableFuture<Stream<String>> work() {
             return null;
         }
     }
@@ -283,7 +319,7 @@ class AnnotationTest extends WithServer {
                 Arguments.of(ReturnsStream.class, "after the call"), Arguments.of(IsPrivate.class, "would run unlocked"),
                 Arguments.of(ReturnsDeferredResult.class, "after the call"), Arguments.of(ReturnsStreamInResponse.class, "after the call"),
                 Arguments.of(IsFinal.class, "would run unlocked"), Arguments.of(MisspellsParameter.class, "no parameter #nmae"),
-                Arguments.of(InheritsFuture.class, "after the call"),
+                Arguments.of(InheritsFuture.class, "after the call"), Arguments.of(ReturnsStreamLater.class, "after the call"),
                 Arguments.of(LacksQuotesAroundPlaceholder.class, "placeholder in quotes"),
                 Arguments.of(LacksQuotes.class, "write 'nightly'"), Arguments.of(HasTooShortLease.class, "the lease must be"));
     }

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import ticketlock.Client;
 import ticketlock.Held;
@@ -20,6 +21,8 @@ import ticketlock.LockRequest;
 class EarlyReleaseTest extends WithDatabase {
     @Autowired
     Client client;
+    @Autowired
+    PlatformTransactionManager manager;
 
     private static void under(LockRequest request, Consumer<Held> work) {
         try (Held held = request.acquire()) {
@@ -39,7 +42,7 @@ class EarlyReleaseTest extends WithDatabase {
 
     private void assertRolledBack(Runnable transaction) {
         assertThatThrownBy(transaction::run).isInstanceOf(IllegalStateException.class)
-                .hasMessageContainingAll(KEY, "released before the commit");
+                .hasMessageContainingAll(KEY, "released before the commit", "mark it readOnly");
         assertThat(total()).isZero();
     }
 
@@ -62,6 +65,15 @@ class EarlyReleaseTest extends WithDatabase {
             in.lock(KEY, this::increment);
             view.unlock();
         }));
+    }
+
+    @Test
+    void aReaderIsRefusedUntilItIsMarkedReadOnly() {
+        var transaction = new TransactionTemplate(manager);
+        Runnable reader = () -> transaction.executeWithoutResult(status -> locked(() -> assertThat(total()).isEqualTo(counter().total())));
+        assertRolledBack(reader);
+        transaction.setReadOnly(true);
+        reader.run();
     }
 
     @Test

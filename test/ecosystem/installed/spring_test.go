@@ -49,15 +49,19 @@ func TestSpring(t *testing.T) {
 	for _, with := range []struct {
 		boot, shedLock, myBatisSpring string
 		moreServers                   []database.SpringServer
+		outage                        bool // it takes two minutes, and tests nothing that depends on Boot
 	}{
-		{"3.5.16", "6.10.0", "3.0.5", nil},
-		{"4.2.1", "7.12.0", "4.1.0", need.Size(nil, []database.SpringServer{database.MySQLForSpring})},
+		{"3.5.16", "6.10.0", "3.0.5", nil, false},
+		{"4.2.1", "7.12.0", "4.1.0", need.Size(nil, []database.SpringServer{database.MySQLForSpring}), true},
 	} {
 		t.Run("Boot "+with.boot, func(t *testing.T) {
 			app := &springApplication{dir: t.TempDir()}
 			app.build(maven{t, repository}, strings.NewReplacer("BOOT_VERSION", with.boot, "SHEDLOCK_VERSION", with.shedLock,
 				"MYBATIS_SPRING_VERSION", with.myBatisSpring, "TICKETLOCK_VERSION", version))
 			t.Run("a lease above the limit", app.testLeaseAboveTheLimit)
+			if with.outage {
+				t.Run("a job through an outage", func(t *testing.T) { app.testJobThroughOutage(maven{t, repository}) })
+			}
 			for _, server := range slices.Concat(database.SpringServers, with.moreServers) {
 				t.Run(server.Name, func(t *testing.T) {
 					app.useDatabase(t, server)

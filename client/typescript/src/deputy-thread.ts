@@ -4,7 +4,7 @@
 import { performance } from "node:perf_hooks";
 import { type MessagePort, workerData } from "node:worker_threads";
 import type { CredentialsCopy } from "./credentials.js";
-import { guaranteedPart, renewalAnswerTime } from "./limits.js";
+import { guaranteedPart } from "./limits.js";
 import type { Pool } from "./pool.js";
 import type { Renewals } from "./renewals.js";
 import { type Entry, NOT_HELD, Pulse, type Slot, slotsOf } from "./slots.js";
@@ -39,6 +39,8 @@ interface Job {
   state: bigint;
   dueAt: number;
   until: number;
+  /** Set once the deadline has passed. No answer moves it then. */
+  isLost?: true;
   underWay?: { readonly renewals: Renewals; readonly pool: Pool } | undefined;
 }
 
@@ -63,6 +65,7 @@ let offset = performance.timeOrigin === start.timeOrigin ? 0 : lastBeat - perfor
 /* eslint-disable @typescript-eslint/no-require-imports */
 const load = () => ({
   ...(require("./credentials.js") as typeof import("./credentials.js")),
+  ...(require("./errors.js") as typeof import("./errors.js")),
   ...(require("./log.js") as typeof import("./log.js")),
   ...(require("./maxlease.js") as typeof import("./maxlease.js")),
   ...(require("./pool.js") as typeof import("./pool.js")),
@@ -83,9 +86,12 @@ function look(): void {
   // A renewal goes on when the loop runs again, since that may be only for a moment.
   for (const slot of isBlocked ? slots : jobs.keys()) {
     const job = jobFor(slot);
-    if (job && time >= job.until) {
+    if (job && !job.isLost && time >= job.until) {
       stopRenewing(job);
-    } else if (job?.underWay) {
+      job.isLost = true;
+      job.dueAt = job.entry.keepsKey ? job.dueAt : Infinity;
+    }
+    if (job?.underWay) {
       unanswered.set(job.entry.client, job.underWay.pool);
     } else if (job && isBlocked && time >= job.dueAt) {
       renew(slot, job);
@@ -120,7 +126,7 @@ function renew(slot: Slot, job: Job): void {
   if (!client) {
     return; // its settings are under way
   }
-  const { Credentials, exceededLimit, Log, parseServers, Pool, Renewals } = (parts ??= load());
+  const { AuthenticationError, Credentials, exceededLimit, Log, parseServers, Pool, Renewals } = (parts ??= load());
   if (!client.pool) {
     const log = new Log({ warn: () => undefined });
     client.pool = new Pool(parseServers(client.settings.addresses), Credentials.from(client.settings.credentials, log), log, RETRY_TIME);
@@ -135,10 +141,18 @@ function renew(slot: Slot, job: Job): void {
         tell(number, tooLong, false); // the answer hides whether the lock still exists, so it keeps its deadline
         return;
       }
-      job.until = Math.max(job.until, sentAt + guaranteedPart(request.lease));
-      const news = reply === Reply.NotHeld ? NOT_HELD : BigInt(Math.floor(sentAt + guaranteedPart(request.lease)));
-      if (slot.report(job.state, news) && news !== NOT_HELD) {
-        job.state = news;
+      if (reply === Reply.NotHeld) {
+        slot.report(job.state, NOT_HELD);
+      } else if (!job.isLost) {
+        job.until = Math.max(job.until, sentAt + guaranteedPart(request.lease));
+        const news = BigInt(Math.floor(sentAt + guaranteedPart(request.lease)));
+        job.state = slot.report(job.state, news) ? news : job.state;
+      }
+    },
+    turnedDown: (error) => {
+      if (job.isLost && error instanceof AuthenticationError) {
+        stopRenewing(job);
+        job.dueAt = Infinity;
       }
     },
     failed: () => {
@@ -147,8 +161,11 @@ function renew(slot: Slot, job: Job): void {
   });
   job.underWay = { renewals, pool: client.pool };
   client.pool.alarms.keepAlive();
-  renewals.answerTime = renewalAnswerTime(terms.lease);
-  renewals.sendInBackground(job.until - offset, job.until - offset - stopBefore);
+  if (job.isLost) {
+    renewals.sendBeyondDeadline(terms.lease);
+  } else {
+    renewals.sendInBackground(job.until - offset, job.until - offset - stopBefore);
+  }
 }
 
 function stopRenewing(job: Job): void {

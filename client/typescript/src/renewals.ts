@@ -18,7 +18,7 @@ export class Renewals implements Requester {
   /** The one that is repeated until a server decides it, or until it is late. */
   private latest: Request | undefined;
   private deadline = Infinity;
-  private leaseEnd: number | undefined;
+  private leaseEnd: Request["leaseEnd"];
   private rank = 0;
 
   constructor(
@@ -45,8 +45,16 @@ export class Renewals implements Requester {
   }
 
   sendInBackground(leaseEnd: number, rank: number): void {
-    this.leaseEnd = leaseEnd;
+    this.leaseEnd = () => leaseEnd;
     this.rank = rank;
+    this.send();
+  }
+
+  /** A lost lock is in no hurry, or the search would dial without a pause. It goes after those that can still be saved. */
+  sendBeyondDeadline(lease: number): void {
+    this.answerTime = renewalAnswerTime(lease);
+    this.leaseEnd = (time) => time + lease;
+    this.rank = Number.MAX_VALUE;
     this.send();
   }
 
@@ -55,7 +63,7 @@ export class Renewals implements Requester {
     request.answerTime = this.answerTime;
     request.leaseAt = this.leaseAt;
     request.background = this.leaseEnd !== undefined;
-    request.leaseEnd = this.leaseEnd ?? Infinity;
+    request.leaseEnd = this.leaseEnd;
     request.rank = this.rank;
     this.unanswered = this.unanswered.filter(({ ended }) => !ended);
     this.unanswered.push(request);
@@ -82,6 +90,10 @@ export class Renewals implements Requester {
       }
     }
     this.requester.answered(request, frame);
+  }
+
+  turnedDown(error: Error): void {
+    this.requester.turnedDown?.(error);
   }
 
   failed(request: Request, error: Error): void {

@@ -96,9 +96,9 @@ export class Search {
     this.callerRounds = callerWaits ? this.callerRounds : 0;
     let neededBy = Infinity;
     for (const { rank, leaseEnd } of this.waiting) {
-      neededBy = Math.min(neededBy, leaseEnd, rank > time ? rank : Infinity);
+      neededBy = Math.min(neededBy, leaseEnd?.(time) ?? Infinity, rank > time ? rank : Infinity);
     }
-    const onlyRenewals = [...this.waiting].every((request) => request.leaseEnd < Infinity);
+    const onlyRenewals = [...this.waiting].every((request) => request.leaseEnd !== undefined);
     let wakeAt = time;
     while (wakeAt <= time) {
       wakeAt = this.step(time, pace(neededBy - time, callerWaits ? this.callerRounds : undefined, onlyRenewals));

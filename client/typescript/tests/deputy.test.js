@@ -73,6 +73,29 @@ describe("While the event loop is blocked", { concurrency: true }, () => {
     assert.match(error.message, /told to stop.*no server answered .127/);
     await hurried.close();`));
 
+  test("a lost lock's key is kept for a block and for a handle that was not told, and for no other", () => run(`
+    const { Worker } = require("node:worker_threads");
+    const state = new Int32Array(new SharedArrayBuffer(16)), [isUp, ...keys] = [0, 1, 2, 3];
+    state[isUp] = 1;
+    const gate = new Worker("./gate.js", { workerData: { state, address: server.address } });
+    const [address] = await require("node:events").once(gate, "message");
+    const direct = new (require("ticketlock").Client)(address, { logger, leaderTimeoutMs: 100 });
+    const [untold, told] = await Promise.all(["key1", "key2"].map((key) => direct.acquire(key, { leaseMs, stopBeforeMs: 0 })));
+    const work = async (held) => {
+      // The server outlasts the outage with its locks, as it would on its store.
+      await Promise.all([untold, told, held].map(({ key, token }) => client.renew(key, token, 60_000)));
+      Atomics.store(state, isUp, 0);
+      while (held.remainingMs > 0) block(10);
+      assert.equal(told.valid, false);
+      block(leaseMs / 3);
+      Atomics.store(state, isUp, 1);
+      while (Atomics.load(state, keys[0]) < 2 || Atomics.load(state, keys[2]) < 2) block(10);
+      assert.deepEqual([Atomics.load(state, keys[1]), held.remainingMs, untold.remainingMs], [0, 0, 0]);
+    };
+    const error = await direct.withLock("key3", { leaseMs }, work).catch((thrown) => thrown);
+    assert.deepEqual([error.reason, error.cause], ["no-answer", undefined]);
+    await Promise.all([direct.close(), gate.terminate()]);`));
+
   test("a short lease keeps the thread's pace, even if only the thread renews it", () => run(`
     require("../dist/timers.js").IDLE_TIME = 100;
     const ticks = [], { postMessage } = MessagePort.prototype;
@@ -161,7 +184,9 @@ test("the deputy's credentials follow the secret's file, and outlast it", (t) =>
 test("a slot that has been used again gives no fields and takes no answer for its earlier lock", () => {
   const page = newPage();
   const [owners, deputys] = [slotsOf(page).at(-1), slotsOf(page).at(-1)];
-  const entry = (key, token) => ({ terms: { keys: [key], lease: 3, lowestLimit: 2, limit: 1, note: "" }, token, dueAt: 4, until: 5, stopBefore: 1 });
+  const entry = (key, token) => ({
+    terms: { keys: [key], lease: 3, lowestLimit: 2, limit: 1, note: "" }, token, dueAt: 4, until: 5, stopBefore: 1, keepsKey: true,
+  });
   owners.fill(7, entry("é".repeat(64), 2n ** 64n - 1n));
   const { state } = deputys;
   assert.deepEqual(deputys.read(state), { client: 7, ...entry("é".repeat(64), 2n ** 64n - 1n) });

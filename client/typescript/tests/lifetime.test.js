@@ -45,6 +45,17 @@ test("a process that waits and then holds stays alive, and exits after the loss"
   assert.equal(await exitCode, 0);
 });
 
+test("a process exits although it keeps the key of a lost lock", limit, async (t) => {
+  const { server } = await start(t);
+  const { nextLine, exitCode } = runNode(t, server.env, "-e", `
+    const logger = { warn: (message) => message.includes("keeps its key") && console.log("kept") };
+    require("ticketlock").Client.fromEnvironment({ logger }).acquire("k", { leaseMs: 3000 }).then(() => console.log("holding"));`);
+  assert.equal(await nextLine(), "holding");
+  await server.stop();
+  assert.equal(await nextLine(), "kept");
+  assert.equal(await exitCode, 0);
+});
+
 test("a release that nobody awaits is finished before the process exits", async (t) => {
   const { server } = await start(t);
   const { nextLine, exitCode } = run(t, server, `(await client.acquire("k")).release().then(() => console.log("released"));`);

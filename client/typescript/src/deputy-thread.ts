@@ -4,7 +4,7 @@
 import { performance } from "node:perf_hooks";
 import { type MessagePort, workerData } from "node:worker_threads";
 import type { CredentialsCopy } from "./credentials.js";
-import { guaranteedPart } from "./limits.js";
+import { guaranteedPart, renewalInterval } from "./limits.js";
 import type { Pool } from "./pool.js";
 import type { Renewals } from "./renewals.js";
 import { type Entry, NOT_HELD, Pulse, type Slot, slotsOf } from "./slots.js";
@@ -135,7 +135,7 @@ function renew(slot: Slot, job: Job): void {
     answered: (request, { reply }) => {
       stopRenewing(job);
       const sentAt = request.sentAt + offset;
-      job.dueAt = sentAt + request.lease / 3;
+      job.dueAt = sentAt + renewalInterval(request.lease, stopBefore);
       const tooLong = reply === Reply.NotHeld && exceededLimit(request);
       if (tooLong) {
         tell(number, tooLong, false); // the answer hides whether the lock still exists, so it keeps its deadline

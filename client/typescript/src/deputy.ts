@@ -12,10 +12,7 @@ import type { Pool } from "./pool.js";
 import { type Entry, newPage, NOT_HELD, Pulse, type Slot, slotsOf } from "./slots.js";
 import { IDLE_TIME } from "./timers.js";
 
-/**
- * The deputy notices a block within three ticks. So it renews before 45 % of a lease have passed, which is ahead of the earliest
- * time to stop.
- */
+/** The deputy notices a block within three ticks, so its renewal is at most a tenth of a lease late. */
 const TICKS_PER_LEASE = 30;
 const SHORTEST_TICK = 10;
 const LONGEST_TICK = 1000;

@@ -28,7 +28,7 @@ export class Log {
   warnOnceIfShortened(wanted: number, granted: number): void {
     if (granted < wanted && !this.warnedOfShortLease) {
       this.warnedOfShortLease = true;
-      const survivable = Math.round(granted / 2 / 10) / 100;
+      const survivable = Math.round((granted * 2) / 3 / 10) / 100;
       this.warn(
         `the server's --max-lease shortens the default lease from ${wanted / 1000} s to ${granted / 1000} s, ` +
           `so work is told to stop if no server is reached for ${survivable} s`,

@@ -3,6 +3,7 @@ import { Reminder } from "./alarms.js";
 import { now } from "./clock.js";
 import { type Charge, entrust } from "./deputy.js";
 import { AuthenticationError } from "./errors.js";
+import { renewalInterval } from "./limits.js";
 import type { Block } from "./nesting.js";
 import type { Pool } from "./pool.js";
 import { quote } from "./quoting.js";
@@ -36,6 +37,7 @@ export class Retainer implements Grant, Requester {
     private readonly pool: Pool,
     private readonly lock: LostLock,
     private lease: number,
+    private readonly stopBefore: number,
     private loss: Error | undefined,
   ) {
     ({ terms: this.terms, token: this.token, since: this.since } = lock);
@@ -50,7 +52,8 @@ export class Retainer implements Grant, Requester {
 
   private renewAt(dueAt: number): void {
     this.charge?.end();
-    this.charge = entrust(this.pool, { terms: this.terms, token: this.token, dueAt, until: 0, stopBefore: 0, keepsKey: true }, this.lease);
+    const { terms, token, stopBefore } = this;
+    this.charge = entrust(this.pool, { terms, token, dueAt, until: 0, stopBefore, keepsKey: true }, this.lease);
     this.pool.alarms.set(this.alarm, dueAt);
   }
 
@@ -71,7 +74,7 @@ export class Retainer implements Grant, Requester {
       this.end();
     } else {
       this.lease = request.lease;
-      this.renewAt(request.sentAt + request.lease / 3);
+      this.renewAt(request.sentAt + renewalInterval(request.lease, this.stopBefore));
     }
   }
 

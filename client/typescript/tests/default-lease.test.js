@@ -22,16 +22,16 @@ test("a lower limit moves no deadline back, but sets the pace", async (t) => {
   const held = await world.within(10, world.client().acquire("k"));
   world.leader.greeting = LIMITED;
   world.cut(world.leader);
-  await world.pass(5000);
+  await world.pass(2500);
   assert.deepEqual(leasesOfRenewals(world), [LIMIT, LIMIT, LIMIT]);
-  assert.ok(held.remainingMs > 24_000, `${held.remainingMs} ms are left`);
+  assert.ok(held.remainingMs > 27_000, `${held.remainingMs} ms are left`);
 });
 
 test("the warning of a shortened lease is written before the work can block the event loop", async (t) => {
   const world = new World(t, 1);
   world.leader.greeting = LIMITED;
   const logged = await world.within(10, world.client().withLock("k", () => world.logged.join()));
-  assert.match(logged, /--max-lease .* from 30 s to 6 s, .* for 3 s/);
+  assert.match(logged, /--max-lease .* from 30 s to 6 s, .* for 4 s/);
 });
 
 test("a limit that comes after the grant is warned of once", async (t) => {

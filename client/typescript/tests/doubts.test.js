@@ -366,7 +366,7 @@ describe("After a late answer", () => {
   });
 
   test("a connection that has shown progress since the late request gets the requests at once", async (t) => {
-    const { world, client, first, leader } = await holder(t, 1, { leaseMs: 9000 });
+    const { world, client, first, leader } = await holder(t, 1, { leaseMs: 9000, stopBeforeMs: 0 }); // so no renewal is late after the acquire
     leader.answerMs = 2500;
     await world.pass(9000, () => world.sent("renew").length > 0);
     leader.answerMs = 1;

@@ -154,6 +154,64 @@ describe("The default time to stop", () => {
   });
 });
 
+describe("Renewals come earlier by the time to stop", () => {
+  for (const [options, interval] of [
+    [{}, 5000], [{ stopBeforeMs: 0 }, 10_000], [{ stopBeforeMs: 2000 }, 8000], [{ stopBeforeMs: 15_000 }, 5000], [{ leaseMs: 150_000 }, 40_000],
+  ]) {
+    test(`every ${interval} ms with ${JSON.stringify(options)}`, async (t) => {
+      const { world } = await holder(t, 1, options);
+      await world.pass(4.5 * interval);
+      const times = world.sent("renew").map(({ at }) => at);
+      assert.deepEqual(times.slice(1).map((at, i) => at - times[i]), [interval, interval, interval]);
+    });
+  }
+
+  test("so work survives a stall of almost 20 s, whenever that begins", async (t) => {
+    const { world, held } = await holder(t, 1);
+    const { signal } = held;
+    for (let phase = 0; phase < 10_000; phase += 490) {
+      const before = world.sent("renew").length;
+      await world.pass(10_000, () => world.sent("renew").length > before);
+      await world.pass(phase);
+      world.stalledUntil = world.time + 19_500;
+      await world.pass(30_000);
+      assert.equal(signal.aborted, false, `${phase} ms after a renewal`);
+    }
+  });
+});
+
+describe("Whoever notices, each listener is told once", () => {
+  const ways = {
+    "the client's timer": () => {},
+    check: (held) => assert.throws(() => held.check(), { name: "LockLostError" }),
+    valid: (held) => held.valid,
+    remainingMs: (held) => held.remainingMs,
+    signal: (held) => held.signal,
+    release: (held) => held.release().catch(() => {}),
+  };
+  for (const [way, notice] of Object.entries(ways)) {
+    for (const [what, pause] of [["a stop", 27_000], ["a loss", 31_000]]) {
+      for (const form of ["block", "handle"]) {
+        test(`${what} of a ${form}, through ${way}`, async (t) => {
+          const world = new World(t, 1);
+          const heard = [];
+          const client = world.client(undefined, { observer: ({ kind }) => heard.push(kind) });
+          const work = async (held) => {
+            ["first", "second"].forEach((name) => held.signal.addEventListener("abort", () => heard.push(name)));
+            world.cut(world.leader, "down");
+            world.time += pause;
+            notice(held);
+            await new Promise((resolve) => world.after(40_000, resolve));
+          };
+          const call = form === "block" ? client.withLock("k", work) : client.acquire("k").then(work);
+          await world.within(100_000, Promise.allSettled([call]));
+          assert.deepEqual(heard.sort(), ["acquire", "end", "first", "second"]);
+        });
+      }
+    }
+  }
+});
+
 test("an outage does not log a line for each lock", async (t) => {
   const world = new World(t, 1);
   const client = world.client();

@@ -1,5 +1,6 @@
 import { renewalAnswerTime } from "./limits.js";
 import { type Dispatcher, Request, type Requester } from "./request.js";
+import { ANSWER_TIME } from "./timers.js";
 import type { ReplyFrame, Terms } from "./wire.js";
 
 /**
@@ -50,9 +51,12 @@ export class Renewals implements Requester {
     this.send();
   }
 
-  /** A lost lock is in no hurry, or the search would dial without a pause. It goes after those that can still be saved. */
+  /**
+   * A lost lock is in no hurry, or the search would dial without a pause, and a short lease would open five connections a second for as
+   * long as a server stalls. It goes after the locks that can still be saved.
+   */
   sendBeyondDeadline(lease: number): void {
-    this.answerTime = renewalAnswerTime(lease);
+    this.answerTime = ANSWER_TIME;
     this.leaseEnd = (time) => time + lease;
     this.rank = Number.MAX_VALUE;
     this.send();

@@ -451,7 +451,7 @@ describe("Idle is free", () => {
     test(`a connection that is no longer the current one stays until its grant is ${end}`, async (t) => {
       const { world, client, held, first, leader } = await holder(t, 1);
       leader.answerMs = HOUR;
-      await world.pass(12_000);
+      await world.pass(7000);
       leader.answerMs = 1;
       await world.pass(2000);
       await world.within(10, client.acquire("other"));

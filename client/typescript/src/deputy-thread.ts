@@ -23,7 +23,7 @@ interface Settings {
 }
 
 /** From the owner. `tick` is the time between two beats of the pulse. A client without settings has been collected. */
-export type Order = { page: SharedArrayBuffer } | { tick: number } | { client: number; settings?: Settings };
+export type Order = { page: SharedArrayBuffer } | { tick: number } | { authorities: string[] } | { client: number; settings?: Settings };
 
 /** To the owner: why a client's renewals were unanswered at a certain time. */
 export interface Trouble {
@@ -178,12 +178,22 @@ function tell(client: number, { message }: Error, isRefusal: boolean): void {
   port.postMessage({ client, at: performance.now() + offset, message, isRefusal } satisfies Trouble);
 }
 
+/** Under --use-openssl-ca, a list lacks OpenSSL's store, which setting it would drop. Both threads then have the same list. */
+function trust(authorities: string[]): void {
+  const tls = process.getBuiltinModule("node:tls");
+  if (tls.getCACertificates().join() !== authorities.join()) {
+    tls.setDefaultCACertificates(authorities);
+  }
+}
+
 port.on("message", (order: Order) => {
   if ("page" in order) {
     slots.push(...slotsOf(order.page));
   } else if ("tick" in order) {
     clearInterval(timer);
     timer = setInterval(look, order.tick);
+  } else if ("authorities" in order) {
+    trust(order.authorities);
   } else if (order.settings) {
     clients.set(order.client, { settings: order.settings });
   } else {

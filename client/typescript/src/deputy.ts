@@ -3,6 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
+import { getCACertificates } from "node:tls";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { clearTimeout, now, setTimeout } from "./clock.js";
 import { SOURCE } from "./deputy-source.js";
@@ -104,6 +105,8 @@ class Deputy {
   private readonly port: MessagePort;
   private readonly clients = new WeakMap<Pool, Client>();
   private clientCount = 0;
+  /** The default CAs that the thread has been given. */
+  private authorities: string[] | undefined;
   private readonly troubles = new Map<number, Trouble>();
   private readonly collected = new FinalizationRegistry<number>((client) => {
     this.troubles.delete(client);
@@ -150,6 +153,10 @@ class Deputy {
     if (client.failure) {
       throw client.failure;
     }
+    const { tls } = pool.credentials;
+    if (tls && !tls.ca) {
+      this.shareAuthorities();
+    }
     const slot = this.takeSlot();
     this.inUse.set(slot, tick);
     slot.fill(client.number, entry);
@@ -166,6 +173,15 @@ class Deputy {
       client.failure = new Error("the option tls has a function or a secure context, which a thread cannot get");
     }
     return client;
+  }
+
+  /** Each thread has its own default CAs. Node returns the same array until the program changes them. */
+  private shareAuthorities(): void {
+    const authorities = getCACertificates();
+    if (authorities !== this.authorities) {
+      this.authorities = authorities;
+      this.order({ authorities });
+    }
   }
 
   private takeSlot(): Slot {

@@ -30,6 +30,14 @@ function block(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
+/** Stops the event loop until the deputy has renewed a lock of some seconds. It throws if the work is told to stop first. */
+function renewedWhileBlocked(held) {
+  const deadline = () => performance.now() + held.remainingMs;
+  for (const before = deadline(); held.check(), deadline() < before + 300; ) {
+    block(10);
+  }
+}
+
 /** Sets the client's wall clock forward or back. Replacing Date.now would not do, since the client ignores fake timers. */
 function moveWallClock(by) {
   const before = clock.wallClock;
@@ -50,4 +58,4 @@ function runNode(t, env, ...args) {
   return { child, nextLine: async () => (await lines.next()).value, exitCode: once(child, "exit").then(([code]) => code) };
 }
 
-module.exports = { aborted, block, isFree, moveWallClock, runNode, start, until };
+module.exports = { aborted, block, isFree, moveWallClock, renewedWhileBlocked, runNode, start, until };

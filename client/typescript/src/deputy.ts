@@ -1,14 +1,15 @@
 // Synchronous work blocks the event loop, and with it the renewals. So a second thread, the deputy, renews meanwhile. This is the
 // side of the thread that owns the locks. deputy-thread.ts is the other, and slots.ts has the rules of the memory that they share.
 
-import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { getCACertificates } from "node:tls";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { clearTimeout, now, setTimeout } from "./clock.js";
+import type { Credentials } from "./credentials.js";
 import { SOURCE } from "./deputy-source.js";
 import type { Order, Start, Trouble } from "./deputy-thread.js";
 import { asError, AuthenticationError, UnavailableError } from "./errors.js";
+import { obstacleInTls, obstacleToThread } from "./obstacles.js";
 import type { Pool } from "./pool.js";
 import { type Entry, newPage, NOT_HELD, Pulse, type Slot, slotsOf } from "./slots.js";
 import { IDLE_TIME } from "./timers.js";
@@ -17,25 +18,53 @@ import { IDLE_TIME } from "./timers.js";
 const TICKS_PER_LEASE = 30;
 const SHORTEST_TICK = 10;
 const LONGEST_TICK = 1000;
-/** How long after a failure the next thread is started. */
-const RESTART_AFTER = 60_000;
 /** By default, V8 would reserve hundreds of megabytes for the thread's code. */
 const CODE_MEGABYTES = 16;
-/** The address space that a thread may take. Most of it is reserved by malloc, and never used. */
-const ADDRESS_SPACE = 384 * 2 ** 20;
-
-/** The locks of one client. */
-interface Client {
-  readonly number: number;
-  /** Set if its settings cannot be copied to another thread. */
-  failure?: Error;
-}
 
 let current: Deputy | undefined;
-let failure: { readonly error: Error; readonly at: number } | undefined;
+/** Why the last thread has crashed, until a client has been told. */
+let crash: Error | undefined;
+let hasAdmittedClient = false;
 
-/** Has the deputy look after a lock, or warns that it cannot. This must precede the work, which may block at once. */
+/**
+ * Throws if it is known that no deputy could serve a new client. Only the first client answers for the state of the process,
+ * since a service that makes a client for each job must not begin to fail hours after its start.
+ */
+export function requireDeputy({ tls }: Credentials): void {
+  const obstacle = (tls && obstacleInTls(tls)) ?? (hasAdmittedClient ? undefined : (obstacleToThread() ?? missingPermission()));
+  if (obstacle) {
+    throw new Error(
+      `no thread could renew locks while the event loop is blocked: ${obstacle}. ` +
+        "Change that, or give the client the option neverBlocks: true if no work blocks the event loop under a lock that renews itself",
+    );
+  }
+  hasAdmittedClient = true;
+}
+
+/** Only a try shows whether the permission is enforced, since --permission-audit reports it as missing too. */
+function missingPermission(): string | undefined {
+  try {
+    if ((process as Partial<NodeJS.Process>).permission?.has("worker") === false) {
+      current = new Deputy();
+    }
+    return undefined;
+  } catch {
+    return "Node runs with --permission, but without --allow-worker";
+  }
+}
+
+/**
+ * Has the deputy look after a lock, or warns that it cannot. This must precede the work, which may block at once.
+ * After a failure, each grant and each renewal tries a new thread.
+ */
 export function entrust(pool: Pool, entry: Entry, lease: number): Charge | undefined {
+  if (pool.neverBlocks) {
+    return undefined;
+  }
+  if (crash) {
+    pool.log.warnOnceOfNoDeputy(crash);
+    crash = undefined;
+  }
   try {
     return (current ??= start()).entrust(pool, entry, lease);
   } catch (error) {
@@ -45,31 +74,11 @@ export function entrust(pool: Pool, entry: Entry, lease: number): Charge | undef
 }
 
 function start(): Deputy {
-  if (failure && now() < failure.at + RESTART_AFTER) {
-    throw failure.error;
+  const obstacle = obstacleToThread();
+  if (obstacle) {
+    throw new Error(obstacle);
   }
-  try {
-    checkAddressSpace();
-    return new Deputy();
-  } catch (error) {
-    failure = { error: asError(error), at: now() };
-    throw error;
-  }
-}
-
-/** V8 ends the whole process if it cannot reserve a thread's memory. */
-function checkAddressSpace(): void {
-  const figure = (file: string, pattern: RegExp): number => {
-    try {
-      return Number(pattern.exec(readFileSync(`/proc/self/${file}`, "latin1"))?.[1]);
-    } catch {
-      return NaN; // this is not Linux, or a sandbox hides the file
-    }
-  };
-  const limit = figure("limits", /^Max address space +(\d+)/m);
-  if (limit > 0 && limit - 1024 * figure("status", /^VmSize:\s+(\d+)/m) < ADDRESS_SPACE) {
-    throw new Error("the limit on the address space (ulimit -v) leaves no room for a thread");
-  }
+  return new Deputy();
 }
 
 /** One lock in the deputy's care. */
@@ -103,7 +112,7 @@ class Deputy {
   private readonly pulse = new Pulse();
   private readonly worker: Worker;
   private readonly port: MessagePort;
-  private readonly clients = new WeakMap<Pool, Client>();
+  private readonly clients = new WeakMap<Pool, number>();
   private clientCount = 0;
   /** The default CAs that the thread has been given. */
   private authorities: string[] | undefined;
@@ -116,7 +125,7 @@ class Deputy {
   /** The slots that are in use, each with the tick that its lock needs. */
   private readonly inUse = new Map<Slot, number>();
   private timer: NodeJS.Timeout | undefined;
-  private tick = Infinity;
+  private tick = LONGEST_TICK;
   /** The shortest tick that any lock has needed since `reviewedAt`. */
   private wantedTick = Infinity;
   private reviewedAt = now();
@@ -125,22 +134,28 @@ class Deputy {
     const { port1, port2 } = new MessageChannel();
     this.port = port1;
     this.pulse.time = now();
-    // The code is a text, because a bundler would leave a file behind. The thread gets none of the application's preloads.
-    this.worker = new Worker(SOURCE, {
-      eval: true,
-      workerData: { port: port2, pulse: this.pulse.memory, timeOrigin: performance.timeOrigin } satisfies Start,
-      transferList: [port2],
-      resourceLimits: { codeRangeSizeMb: CODE_MEGABYTES },
-      execArgv: [],
-      env: { ...process.env, NODE_OPTIONS: "" },
-      stdout: true,
-      stderr: true,
-    });
+    try {
+      // The code is a text, because a bundler would leave a file behind. The thread gets none of the application's preloads.
+      this.worker = new Worker(SOURCE, {
+        eval: true,
+        workerData: { port: port2, pulse: this.pulse.memory, timeOrigin: performance.timeOrigin } satisfies Start,
+        transferList: [port2],
+        resourceLimits: { codeRangeSizeMb: CODE_MEGABYTES },
+        execArgv: [],
+        env: { ...process.env, NODE_OPTIONS: "" },
+        stdout: true,
+        stderr: true,
+      });
+    } catch (error) {
+      port1.close(); // or each further try would leak a channel
+      throw error;
+    }
     this.worker.on("error", (error) => {
-      failure = { error: asError(error), at: now() };
+      crash = asError(error);
       this.retire();
     });
     this.worker.unref();
+    this.setTick(LONGEST_TICK);
   }
 
   entrust(pool: Pool, entry: Entry, lease: number): Charge {
@@ -150,28 +165,22 @@ class Deputy {
       this.setTick(tick);
     }
     const client = this.clients.get(pool) ?? this.introduce(pool);
-    if (client.failure) {
-      throw client.failure;
-    }
     const { tls } = pool.credentials;
     if (tls && !tls.ca) {
       this.shareAuthorities();
     }
     const slot = this.takeSlot();
     this.inUse.set(slot, tick);
-    slot.fill(client.number, entry);
-    return new Charge(this, slot, client.number);
+    slot.fill(client, entry);
+    return new Charge(this, slot, client);
   }
 
-  private introduce(pool: Pool): Client {
-    const client: Client = { number: ++this.clientCount };
+  /** Returns the client's number. */
+  private introduce(pool: Pool): number {
+    const client = ++this.clientCount;
+    this.order({ client, settings: { addresses: pool.addresses, credentials: pool.credentials.copy() } });
     this.clients.set(pool, client);
-    try {
-      this.order({ client: client.number, settings: { addresses: pool.addresses, credentials: pool.credentials.copy() } });
-      this.collected.register(pool, client.number);
-    } catch {
-      client.failure = new Error("the option tls has a function or a secure context, which a thread cannot get");
-    }
+    this.collected.register(pool, client);
     return client;
   }
 
@@ -232,12 +241,15 @@ class Deputy {
     }
   };
 
-  /** Slows down after short leases, and ends an idle thread: Jest and hot reloading load the package again and again. */
+  /**
+   * Slows down after short leases, and ends an idle thread: Jest and hot reloading load the package again and again. It stays if
+   * no other could start.
+   */
   private review(): void {
-    if (this.wantedTick === Infinity) {
+    if (this.wantedTick === Infinity && !obstacleToThread()) {
       this.retire();
     } else if (this.wantedTick > this.tick) {
-      this.setTick(this.wantedTick);
+      this.setTick(Math.min(this.wantedTick, LONGEST_TICK));
     }
     this.wantedTick = [...this.inUse.values()].reduce((a, b) => Math.min(a, b), Infinity);
   }

@@ -29,6 +29,12 @@ export interface ClientOptions {
    * the call returns. The client logs the observer's errors, and does not await its result.
    */
   observer?: Observer | undefined;
+  /**
+   * Promises that no work blocks the event loop under a lock that renews itself. The client then starts no second thread, and can be
+   * made where there can be none: under `--permission` without `--allow-worker`, in a deleted working directory, under a tight
+   * `ulimit -v`, or with a function or a secure context in `tls`. Work that blocks for half a lease all the same may lose its lock.
+   */
+  neverBlocks?: boolean | undefined;
 }
 
 /** What to ask for with a key. */

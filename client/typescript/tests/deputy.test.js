@@ -6,15 +6,19 @@ const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { describe, test } = require("node:test");
+const { createSecureContext } = require("node:tls");
 const { promisify } = require("node:util");
+const { runInNewContext } = require("node:vm");
+const { Client } = require("ticketlock");
 const { Credentials } = require("../dist/credentials.js");
 const { newPage, NOT_HELD, slotsOf } = require("../dist/slots.js");
+const { start } = require("./helpers.js");
 
 /** Runs the body of an async function, which must succeed and let its process end. */
 function run(body) {
   const program = `
     const assert = require("node:assert/strict");
-    const { block, isFree, until } = require("./helpers.js");
+    const { block, isFree, renewedWhileBlocked, until } = require("./helpers.js");
     const logged = [], logger = { warn: (message) => logged.push(message) }, leaseMs = 3000;
     let threads = 0;
     process.exitCode = 1;
@@ -133,38 +137,123 @@ describe("While the event loop is blocked", { concurrency: true }, () => {
     assert.deepEqual([connections, threads], [1, 2]);`));
 });
 
-describe("Without a thread, locks work, and one warning says why", { concurrency: true }, () => {
-  const use = (why, client = "client") => `
-    const user = ${client};
-    for (let i = 0; i < 3; i++) await user.withLock("k", () => {});
+const deleteDirectory = `
+  process.chdir(require("node:fs").mkdtempSync(require("node:os").tmpdir() + "/ticketlock-"));
+  require("node:fs").rmdirSync(process.cwd());`;
+const limitAddressSpace = `
+  const size = /VmSize:\\s+(\\d+)/.exec(require("node:fs").readFileSync("/proc/self/status", "utf8"))[1];
+  require("node:child_process").execFileSync("prlimit", ["--pid", process.pid, "--as=" + (size * 1024 + 12 * 2 ** 20)]);`;
+
+describe("When a client is made", { concurrency: 3 }, () => {
+  /** Runs a program that has no client yet. It can call `make`, and `renews`, which blocks until the thread has renewed a lock. */
+  async function program(t, flags, body) {
+    const { server } = await start(t);
+    const code = `
+      const assert = require("node:assert/strict");
+      const { Client } = require(${JSON.stringify(require.resolve("ticketlock"))});
+      const { renewedWhileBlocked } = require(${JSON.stringify(require.resolve("./helpers.js"))});
+      const make = (options) => new Client("${server.address}", { logger: { warn: () => (process.exitCode = 1) }, ...options });
+      const renews = (client) => client.withLock("k", { leaseMs: 6000 }, renewedWhileBlocked);
+      ${body}`;
+    await promisify(execFile)(process.execPath, [...flags, "-e", code], { cwd: tmpdir(), timeout: 60_000 });
+  }
+  const permission = ["--permission", "--allow-fs-read=" + join(__dirname, ".."), "--allow-net"];
+
+  for (const [why, flags, prepare] of [
+    ["without --allow-worker", permission, ""],
+    ["directory has been deleted", [], deleteDirectory],
+    ["ulimit -v", [], limitAddressSpace],
+  ]) {
+    test(`it is refused unless it never blocks: ${why}`, (t) => program(t, flags, `
+      ${prepare}
+      [1, 2].forEach(() => assert.throws(make, /no thread could renew.*${why}.*neverBlocks/));
+      make({ neverBlocks: true }).withLock("k", () => {});`));
+  }
+
+  test("it is refused unless it never blocks: settings of TLS that cannot be copied", () => {
+    for (const [name, value] of Object.entries({ checkServerIdentity() {}, secureContext: createSecureContext() })) {
+      const tls = { servername: "locks.example", [name]: value };
+      assert.throws(() => new Client("127.0.0.1:1", { tls }), new RegExp(`tls.${name} cannot be copied.*neverBlocks`));
+      assert.ok(new Client("127.0.0.1:1", { tls, neverBlocks: true }));
+    }
+  });
+
+  test("plain settings of TLS pass, also from another realm", () => {
+    const tls = runInNewContext(`({ ca: ["text"], checkServerIdentity: undefined, pfx: [{ buf: new Uint8Array(1), passphrase: "" }] })`);
+    assert.ok(new Client("127.0.0.1:1", { tls: { ...tls, cert: Buffer.from("text") } }));
+  });
+
+  for (const [name, flags, body] of [
+    ["with --allow-worker, and no right to read the working directory", [...permission, "--allow-worker"], "renews(make());"],
+    ["with --permission-audit", ["--permission-audit", ...permission.slice(1)], "renews(make());"],
+    ["with frozen intrinsics and no eval", ["--frozen-intrinsics", "--disallow-code-generation-from-strings"], "renews(make());"],
+    ["with a file system in memory", [], `
+      const fs = require("node:fs"), missing = () => { throw Object.assign(new Error(), { code: "ENOENT" }); };
+      fs.readFileSync = fs.realpathSync = Object.assign(missing, { native: missing });
+      renews(make());`],
+    ["in a worker thread", [], `
+      if (require("node:worker_threads").isMainThread) new (require("node:worker_threads").Worker)(process._eval, { eval: true });
+      else renews(make());`],
+  ]) {
+    test(`it gets its thread ${name}`, (t) => program(t, flags, body));
+  }
+
+  test("no thread starts for a client that never blocks, or takes no lock that renews itself", (t) => program(t, [], `
+    process.on("worker", assert.fail);
+    make({ neverBlocks: true }).withLock("k", () => {});
+    make().withLock("fixed", { renew: false }, () => make().inspect("fixed"));`));
+});
+
+describe("If a thread fails later, locks and new clients work, and one warning says why", { concurrency: true }, () => {
+  const use = (why) => `
+    for (let i = 0; i < 3; i++) await client.withLock("k", () => {});
+    server.client();
     assert.equal(logged.length, 1);
     assert.match(logged[0], /no thread can renew locks.*${why}/);`;
 
-  test("if none can start, which is tried once", () => run(`
+  test("if none can start, which each lock and each renewal tries again", () => run(`
+    const workers = require("node:worker_threads"), { Worker } = workers;
     let tries = 0;
-    require("node:worker_threads").Worker = function () { throw new Error("failure " + ++tries); };
+    workers.Worker = function () { throw new Error("failure " + ++tries); };
     ${use("failure 1")}
-    assert.equal(tries, 1);
+    assert.equal(tries, 3);
     const work = (held) => block(held.remainingMs + 5);
-    await assert.rejects(client.withLock("k", { leaseMs: 1000 }, work), { reason: "not-renewed", message: /event loop was blocked/ });`));
+    await assert.rejects(client.withLock("k", { leaseMs: 1000 }, work), { reason: "not-renewed", message: /event loop was blocked/ });
+    await client.withLock("k", { leaseMs }, async (held) => {
+      workers.Worker = Worker;
+      await until(() => threads === 1);
+      renewedWhileBlocked(held);
+    });`));
 
-  test("if it crashes", () => run(`
-    require("../dist/deputy-source.js").SOURCE = "throw new Error('broken')";
-    let ended = false;
-    process.once("worker", (worker) => worker.once("exit", () => (ended = true)));
-    await client.withLock("k", () => until(() => ended));
-    ${use("broken")}
-    assert.equal(threads, 1);`));
+  test("if it crashes, and the next takes over its locks", () => run(`
+    const source = require("../dist/deputy-source.js"), { SOURCE } = source;
+    source.SOURCE = "throw new Error('broken')";
+    await client.withLock("held", { leaseMs }, async (held) => {
+      source.SOURCE = SOURCE;
+      await until(() => threads === 2);
+      renewedWhileBlocked(held);
+    });
+    ${use("broken")}`));
 
-  test("if the address space is short", () => run(`
-    const size = /VmSize:\\s+(\\d+)/.exec(require("node:fs").readFileSync("/proc/self/status", "utf8"))[1];
-    require("node:child_process").execFileSync("prlimit", ["--pid", process.pid, "--as=" + (size * 1024 + 12 * 2 ** 20)]);
-    ${use("ulimit -v")}`));
+  test("if the address space is short", () => run(limitAddressSpace + use("ulimit -v")));
 
-  test("if the settings of TLS cannot be copied", () => run(`
-    require("../dist/credentials.js").Credentials.prototype.copy = () => ({ tls: { checkServerIdentity() {} } });
-    ${use("option tls")}`));
+  test("if the working directory has been deleted", () => run(deleteDirectory + use("directory has been deleted")));
 });
+
+test("an idle thread stays if no other could start", () => run(`
+  require("../dist/timers.js").IDLE_TIME = 0;
+  const ticks = [], { postMessage } = MessagePort.prototype;
+  MessagePort.prototype.postMessage = function (order, ...rest) {
+    ticks.push(order?.tick);
+    postMessage.call(this, order, ...rest);
+  };
+  await client.withLock("k", { leaseMs }, (held) => {
+    renewedWhileBlocked(held);
+    ${deleteDirectory}
+  });
+  await until(() => ticks.at(-1) === 1000);
+  await client.withLock("k", { leaseMs }, renewedWhileBlocked);
+  assert.deepEqual([threads, logged], [1, []]);`));
 
 test("the deputy's credentials follow the secret's file, and outlast it", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "ticketlock-"));

@@ -35,6 +35,7 @@ export interface Trouble {
 
 /** What the deputy knows of the lock in a slot. It is void once the slot has another state. */
 interface Job {
+  readonly slot: Slot;
   readonly entry: Entry & { readonly client: number };
   state: bigint;
   dueAt: number;
@@ -51,6 +52,8 @@ const { port, ...start } = workerData as Start;
 const pulse = new Pulse(start.pulse);
 const slots: Slot[] = [];
 const jobs = new Map<Slot, Job>();
+/** The slots whose jobs have a renewal under way. */
+const renewing = new Set<Slot>();
 const clients = new Map<number, { readonly settings: Settings; pool?: Pool }>();
 let timer: NodeJS.Timeout | undefined;
 let lastBeat = pulse.time;
@@ -81,46 +84,51 @@ function look(): void {
   silentLooks = beat === lastBeat ? silentLooks + 1 : 0;
   lastBeat = beat;
   const time = performance.now() + offset;
-  const isBlocked = silentLooks >= SILENT_LOOKS;
-  const unanswered = new Map<number, Pool>();
   // A renewal goes on when the loop runs again, since that may be only for a moment.
-  for (const slot of isBlocked ? slots : jobs.keys()) {
-    const job = jobFor(slot);
-    if (job && !job.isLost && time >= job.until) {
-      stopRenewing(job);
-      job.isLost = true;
-      job.dueAt = job.entry.keepsKey ? job.dueAt : Infinity;
-    }
+  const unanswered = new Map<number, Pool>();
+  for (const slot of renewing) {
+    const job = jobFor(slot, time);
     if (job?.underWay) {
       unanswered.set(job.entry.client, job.underWay.pool);
-    } else if (job && isBlocked && time >= job.dueAt) {
-      renew(slot, job);
     }
   }
   for (const [client, pool] of unanswered) {
     tell(client, pool.refusal ?? pool.unavailable(), pool.refusal !== undefined);
   }
+  if (silentLooks >= SILENT_LOOKS) {
+    for (const slot of slots) {
+      const job = time >= slot.dueAt ? jobFor(slot, time) : undefined;
+      if (job && !job.underWay && time >= job.dueAt) {
+        renew(job);
+      }
+    }
+  }
 }
 
-function jobFor(slot: Slot): Job | undefined {
+/** Brings what the deputy knows of a slot up to date. */
+function jobFor(slot: Slot, time: number): Job | undefined {
   const { state } = slot;
-  const known = jobs.get(slot);
-  if (known?.state === state) {
-    return known;
-  }
-  if (known) {
-    stopRenewing(known);
+  let job = jobs.get(slot);
+  if (job && job.state !== state) {
+    stopRenewing(job);
     jobs.delete(slot);
+    job = undefined;
   }
-  const entry = slot.read(state);
-  const job = entry && { entry, state, dueAt: entry.dueAt, until: entry.until };
-  if (job) {
+  const entry = job ? undefined : slot.read(state);
+  if (entry) {
+    job = { slot, entry, state, dueAt: entry.dueAt, until: entry.until };
     jobs.set(slot, job);
+  }
+  if (job && !job.isLost && time >= job.until) {
+    stopRenewing(job);
+    job.isLost = true;
+    job.dueAt = job.entry.keepsKey ? job.dueAt : Infinity;
   }
   return job;
 }
 
-function renew(slot: Slot, job: Job): void {
+function renew(job: Job): void {
+  const { slot } = job;
   const { client: number, terms, token, stopBefore } = job.entry;
   const client = clients.get(number);
   if (!client) {
@@ -160,6 +168,7 @@ function renew(slot: Slot, job: Job): void {
     },
   });
   job.underWay = { renewals, pool: client.pool };
+  renewing.add(slot);
   client.pool.alarms.keepAlive();
   if (job.isLost) {
     renewals.sendBeyondDeadline(terms.lease);
@@ -172,6 +181,7 @@ function stopRenewing(job: Job): void {
   job.underWay?.renewals.cancel();
   job.underWay?.pool.alarms.letExit();
   job.underWay = undefined;
+  renewing.delete(job.slot);
 }
 
 function tell(client: number, { message }: Error, isRefusal: boolean): void {

@@ -91,6 +91,11 @@ export class Slot {
     return Atomics.load(this.integers, this.at + Word.State);
   }
 
+  /** For the deputy, so that it need not read a slot before then. It is only a hint, since the owner may be writing it. */
+  get dueAt(): number {
+    return this.numbers[this.at + Word.DueAt] ?? 0;
+  }
+
   /** For the owner. The slot must be free. */
   fill(client: number, { terms, token, dueAt, until, stopBefore, keepsKey }: Entry): void {
     const { integers, numbers, at } = this;

@@ -85,3 +85,32 @@ for (const [way, refuse] of Object.entries({
     assert.equal(world.sent("renew").length, 1);
   });
 }
+
+test("it reads no slot before that is due, and none while the event loop runs", async (t) => {
+  const { world, owner, entrust } = start(t);
+  const waiting = [entrust("k"), entrust("l")];
+  const state = t.mock.getter(Object.getPrototypeOf(waiting[0]), "state");
+  const reads = () => state.mock.calls.filter((call) => waiting.some(({ at }) => at === call.this.at)).length;
+  await world.pass(4000);
+  assert.equal(reads(), 0);
+  await world.pass(2000);
+  assert.equal(world.sent("renew").length, 2);
+  owner.runs = true;
+  state.mock.resetCalls();
+  await world.pass(20_000);
+  assert.deepEqual([state.mock.callCount(), world.sent("renew").length], [0, 2]);
+});
+
+test("it gives up a renewal whose slot has a new lock, although that is not due", async (t) => {
+  const { world, entrust } = start(t);
+  const slot = entrust("k");
+  world.cut(world.leader, "down");
+  await world.pass(6000);
+  const entry = slot.read(slot.state);
+  slot.free();
+  slot.fill(1, { ...entry, terms: { keys: ["next"], lease: 30_000 }, dueAt: world.time + 10_000 });
+  await world.pass(200);
+  world.leader.state = "up";
+  await world.pass(11_000);
+  assert.deepEqual(world.sent("renew").map(({ key }) => key), ["next"]);
+});

@@ -59,6 +59,15 @@ test("its failure is the reason for a loss if it came after the renewal was due,
   }
 });
 
+test("a lock falls due for it only when the owner's own renewal has had time for its answer", async (t) => {
+  const world = new World(t, 1);
+  const entries = [];
+  deputy.entrust = (_, entry) => void entries.push(entry);
+  await world.within(100, world.client().acquire("k"));
+  await world.pass(16_000);
+  assert.equal(entries[2].dueAt - world.sent("renew")[2].at, 1000);
+});
+
 test("beyond the deadline it renews only a key that is to be kept, at a slow pace, and reports no new deadline", async (t) => {
   const { world, entrust } = start(t);
   const slots = [entrust("kept"), entrust("told", { keepsKey: false })];

@@ -153,7 +153,7 @@ describe("When a client is made", { concurrency: 3 }, () => {
       const { Client } = require(${JSON.stringify(require.resolve("ticketlock"))});
       const { renewedWhileBlocked } = require(${JSON.stringify(require.resolve("./helpers.js"))});
       const make = (options) => new Client("${server.address}", { logger: { warn: () => (process.exitCode = 1) }, ...options });
-      const renews = (client) => client.withLock("k", { leaseMs: 6000 }, renewedWhileBlocked);
+      const renews = (client) => client.withLock("k", { leaseMs: 12_000 }, renewedWhileBlocked);
       ${body}`;
     await promisify(execFile)(process.execPath, [...flags, "-e", code], { cwd: tmpdir(), timeout: 60_000 });
   }

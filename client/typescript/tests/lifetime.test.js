@@ -48,7 +48,8 @@ test("a process that waits and then holds stays alive, and exits after the loss"
 test("a process exits although it keeps the key of a lost lock", limit, async (t) => {
   const { server } = await start(t);
   const { nextLine, exitCode } = runNode(t, server.env, "-e", `
-    const logger = { warn: (message) => message.includes("keeps its key") && console.log("kept") };
+    const work = setInterval(() => {}, 1000);
+    const logger = { warn: (message) => message.includes("keeps its key") && (console.log("kept"), clearInterval(work)) };
     require("ticketlock").Client.fromEnvironment({ logger }).acquire("k", { leaseMs: 3000 }).then(() => console.log("holding"));`);
   assert.equal(await nextLine(), "holding");
   await server.stop();

@@ -40,7 +40,7 @@ async function block(t, { flags = [], env = {}, before = "", between = "" }) {
     const [first, second] = ${JSON.stringify([first.root, second.root])};
     ${before}
     const client = new (require("ticketlock").Client)("127.0.0.1:${front.address().port}", { tls: true });
-    client.withLock("early", () => { ${between} }).then(() => client.withLock("k", { leaseMs: 6000 }, require("./helpers.js").renewedWhileBlocked))
+    client.withLock("early", () => { ${between} }).then(() => client.withLock("k", { leaseMs: 12_000 }, require("./helpers.js").renewedWhileBlocked))
       .then(() => console.log("renewed"), (error) => console.log(error.message));`;
   const options = { cwd: __dirname, env: { ...process.env, ...env }, timeout: 60_000 };
   return (await promisify(execFile)(process.execPath, [...flags, "-e", program], options)).stdout.trim();

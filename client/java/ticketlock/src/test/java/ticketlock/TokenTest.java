@@ -35,6 +35,31 @@ class TokenTest extends Scene {
     }
 
     @Test
+    void aReleaseFindsItsOwnLockWithoutALookAtTheOthers() throws Exception {
+        Held older = hold();
+        releaseByToken("other", older.token());
+        Held newer = hold();
+        Held spared = hold();
+        // No test may assert a time. But a search through all locks would fail at this entry.
+        Router router = router();
+        router.loop.runLocked(() -> router.leases.add(null));
+        try {
+            releaseByToken("k", older.token());
+            releaseByToken("k", newer.token());
+            releaseByToken("k", spared.token() + 1);
+        } finally {
+            router.loop.runLocked(() -> router.leases.remove(null));
+        }
+        assertEquals(List.of(false, false, true), List.of(older.isValid(), newer.isValid(), spared.isValid()));
+    }
+
+    private void releaseByToken(String name, long token) throws Exception {
+        Caller<Void> releasing = Caller.running(() -> client.release(name, token));
+        a.answer(a.expect('R'), 'R');
+        releasing.get();
+    }
+
+    @Test
     void aSetIsRenewedByItsFirstKey() throws Exception {
         Caller<Void> caller = Caller.running(() -> client.renew(List.of("z", "a b"), 7, HOUR));
         Frame renewal = a.expect('P');

@@ -14,7 +14,8 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.AbstractBeanFactory;
 import org.springframework.core.PriorityOrdered;
-import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
 
 /**
@@ -68,7 +69,7 @@ final class UnproxiedBeans implements BeanFactoryPostProcessor, PriorityOrdered 
     /** Follows Spring's isInfrastructureClass, which is not public. */
     private static boolean isInfrastructure(Object bean) {
         return Stream.of(Advice.class, Advisor.class, Pointcut.class, AopInfrastructureBean.class).anyMatch(type -> type.isInstance(bean))
-                || AnnotatedElementUtils.isAnnotated(bean.getClass(), "org.aspectj.lang.annotation.Aspect");
+                || MergedAnnotations.from(bean.getClass(), SearchStrategy.TYPE_HIERARCHY).isPresent("org.aspectj.lang.annotation.Aspect");
     }
 
     private static void refuseLockedMethods(Object bean, String name, String why) {

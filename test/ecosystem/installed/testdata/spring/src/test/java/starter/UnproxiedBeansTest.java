@@ -20,6 +20,7 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.support.BeanDefinitionRegistryPostProcessor;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Scope;
 import org.springframework.context.annotation.ScopedProxyMode;
@@ -157,11 +158,24 @@ class UnproxiedBeansTest extends WithServer {
     static class IsAspect extends Accounts {
     }
 
+    static class ExtendsAspect extends IsAspect {
+    }
+
+    /** Its bean is of a subclass that Spring generates. */
+    @Aspect
+    @Configuration
+    static class ConfiguringAspect extends Accounts {
+        @Bean
+        String setting() {
+            return "";
+        }
+    }
+
     static class IsAdvice extends Accounts implements Advice {
     }
 
     @ParameterizedTest
-    @ValueSource(classes = {IsAspect.class, IsAdvice.class})
+    @ValueSource(classes = {IsAspect.class, ExtendsAspect.class, ConfiguringAspect.class, IsAdvice.class})
     void aPartOfSpringAopStopsTheStart(Class<?> type) {
         starter().withBean(type).run(context -> assertThat(context).getFailure().hasStackTraceContaining("makes no proxy"));
     }

@@ -23,7 +23,6 @@ interface LostLock extends Grant {
  */
 export class Retainer implements Grant, Requester {
   readonly isGranted = true;
-  readonly terms: Grant["terms"];
   readonly token: bigint;
   readonly since: number;
   private readonly renewals: Renewals;
@@ -32,15 +31,19 @@ export class Retainer implements Grant, Requester {
     this.renew();
   });
 
-  /** `lease` is that of the latest confirmed renewal. `loss` is dropped once it has been logged. */
+  /**
+   * `terms` are those of the acquire, since the lock's own have the longest lease that `renew` was ever asked for. `lease` is that of the
+   * latest confirmed renewal. `loss` is dropped once it has been logged.
+   */
   constructor(
     private readonly pool: Pool,
     private readonly lock: LostLock,
+    readonly terms: Grant["terms"],
     private lease: number,
     private readonly stopBefore: number,
     private loss: Error | undefined,
   ) {
-    ({ terms: this.terms, token: this.token, since: this.since } = lock);
+    ({ token: this.token, since: this.since } = lock);
     this.renewals = new Renewals(pool, this.terms, this.token, this);
     pool.grants.add(this);
     this.renewAt(now());

@@ -180,6 +180,17 @@ test("a release by token ends the renewals of its own lock, and of no other", as
   assert.deepEqual([world.sent("release").map(({ key }) => key), first.valid, third.valid], [["second"], true, true]);
 });
 
+for (const [which, leaseMs, state] of [["granted", 50_000, "up"], ["unanswered", 3_600_000, "down"]]) {
+  test(`a kept key has its own lease, and not the longer one of a renew that was ${which}`, async (t) => {
+    const { world, held } = await holder(t, 1);
+    world.cut(world.leader, state);
+    await world.within(7000, Promise.allSettled([held.renew(leaseMs)]));
+    await outage(world, 60_000);
+    assert.ok(await renews(world));
+    assert.deepEqual(new Set(world.sent("renew").map(({ lease }) => lease)), new Set([30_000]));
+  });
+}
+
 test("a key is kept after a pause or a suspend too", async (t) => {
   for (const clock of ["time", "jumped"]) {
     await t.test(clock, async (t) => {

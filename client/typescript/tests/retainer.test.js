@@ -131,15 +131,6 @@ describe("No key is kept", () => {
     assert.equal(await renews(world), false);
   });
 
-  test("for a handle whose releaseAfter was too long", async (t) => {
-    const world = new World(t, 1);
-    world.leader.greeting = "sha256 nonce.ijsm30000.d.q\n";
-    const held = await world.within(100, world.client().acquire("k"));
-    await assert.rejects(held.releaseAfter(60_000), { name: "LeaseTooLongError" });
-    await outage(world);
-    assert.equal(await renews(world), false);
-  });
-
   test("for a handle whose own check is the first to find the deadline passed", async (t) => {
     const { world, held } = await holder(t, 1);
     world.time += 35_000;
@@ -165,6 +156,15 @@ describe("No key is kept", () => {
     await world.pass(35_000);
     assert.deepEqual([await renews(world), warnings(world)], [false, []]);
   });
+});
+
+test("a releaseAfter that is too long leaves the lock unchanged, so its key is still kept", async (t) => {
+  const world = new World(t, 1);
+  world.leader.greeting = "sha256 nonce.ijsm30000.d.q\n";
+  const held = await world.within(100, world.client().acquire("k"));
+  await assert.rejects(held.releaseAfter(60_000), { name: "LeaseTooLongError" });
+  await outage(world);
+  assert.ok(await renews(world));
 });
 
 test("a release by token ends the renewals of its own lock, and of no other", async (t) => {

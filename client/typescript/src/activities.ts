@@ -36,7 +36,7 @@ export class Grants {
   find(key: string, token: bigint): Grant | undefined {
     this.byToken ??= new Map([...this.activities].filter(isGrant).map((grant) => [grant.token, grant]));
     const grant = this.byToken.get(token);
-    return grant?.terms.keys.includes(key) ? grant : undefined;
+    return grant?.terms.keys[0] === key ? grant : undefined;
   }
 }
 

@@ -167,6 +167,17 @@ test("a releaseAfter that is too long leaves the lock unchanged, so its key is s
   assert.ok(await renews(world));
 });
 
+test("a release by token names a set by its first key, as the server does", async (t) => {
+  const world = new World(t, 1);
+  const client = world.client();
+  const held = await world.within(100, client.acquire(["a", "b"]));
+  world.forgotten.add("b");
+  await assert.rejects(world.within(100, client.release("b", held.token)), { reason: "not-held" });
+  assert.ok(held.valid);
+  await world.within(100, client.release(["b", "a"], held.token));
+  assert.equal(held.valid, false);
+});
+
 test("a release by token ends the renewals of its own lock, and of no other", async (t) => {
   const { world, client, held: first } = await holder(t, 1);
   await world.within(10, client.release("other", first.token));

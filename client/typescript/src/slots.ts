@@ -114,6 +114,7 @@ export class Slot {
   /** For the owner. */
   free(): void {
     Atomics.store(this.integers, this.at + Word.State, FREE);
+    this.numbers[this.at + Word.DueAt] = Infinity;
   }
 
   /** For the deputy, which has just read this state. Returns undefined unless the slot has a lock, and still has that state. */

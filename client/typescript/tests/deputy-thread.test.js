@@ -110,6 +110,15 @@ test("it reads no slot before that is due, and none while the event loop runs", 
   assert.deepEqual([state.mock.callCount(), world.sent("renew").length], [0, 2]);
 });
 
+test("it reads no slot whose lock has ended", async (t) => {
+  const { world, entrust } = start(t);
+  const slot = entrust("k");
+  slot.free();
+  const state = t.mock.getter(Object.getPrototypeOf(slot), "state");
+  await world.pass(6000);
+  assert.equal(state.mock.calls.filter((call) => call.this.at === slot.at).length, 0);
+});
+
 test("it gives up a renewal whose slot has a new lock, although that is not due", async (t) => {
   const { world, entrust } = start(t);
   const slot = entrust("k");

@@ -214,6 +214,18 @@ class WhatEndsIt(KeepingCase):
         self.wait(10)
         self.assert_kept()
 
+    def test_a_release_by_token_looks_at_no_other_lock_and_its_index_forgets_those_that_end(self):
+        released, ended, detached, lost = map(self.hold, "abcd")
+        with mock.patch.object(self.router, "active", None):
+            call = copy._calls.release_call(self.router, "a", int.from_bytes(released.token))
+        self.begin(call)
+        self.assertEqual([bool(each.remaining()) for each in (released, ended)], [False, True])
+        ended.stop()
+        detached.detach()
+        self.world.holders.clear()
+        self.wait(10)
+        self.assertEqual((lost.remaining(), self.router.renewed), (0, {}))
+
     def test_not_held(self):
         for is_kept in False, True:
             with self.subTest(is_kept=is_kept):

@@ -163,7 +163,8 @@ class Decorator(ServerCase):
             for call in both(make):
                 self.assertRaisesRegex(TypeError, "would not cover the (generator|coroutine)", call)
         finished = (), ("a", 200), iter([1]), io.StringIO(), response(response=[b""]), mock.MagicMock(), int
-        for result in *finished, contextlib.chdir("."):
+        of_no_module = eval("type('SwigPyObject', (), {})()", {})  # as some types of C extensions are
+        for result in *finished, contextlib.chdir("."), of_no_module:
             for call in both(lambda result=result: result):
                 self.assertIs(call(), result)
         self.assertEqual(self.holders(), [])

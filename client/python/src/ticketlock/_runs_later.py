@@ -54,7 +54,7 @@ def is_generator_function(function: object) -> bool:
 def _body_of(result: object) -> object:
     """Return what a response streams, or else the result itself. A file or a list is no work that is left."""
     for each in type(result).__mro__:
-        if attribute := _BODIES.get((each.__module__, each.__name__)):
+        if attribute := _BODIES.get((getattr(each, "__module__", ""), each.__name__)):  # a C type may have none
             body: Any = getattr(result, attribute, None)
             if inspect.isasyncgen(body) and body.__name__ == "iterate_in_threadpool" and body.ag_frame:
                 return body.ag_frame.f_locals.get("iterator", body)  # Starlette wraps even a list in this generator

@@ -91,7 +91,7 @@ def _may_have_written(connection: Any, granted_at: float, marks: Marks) -> bool:
     if mark == _IDLE:
         return False
     # The clock sees neither callproc nor copy, but they begin the transaction like any statement.
-    if mark == _IN_TRANSACTION and (was_used or before == _IDLE) and not _is_busy(connection.connection):
+    if mark == _IN_TRANSACTION and (was_used or before in (None, _IDLE)) and not _is_busy(connection.connection):
         return _ask_postgresql(connection.connection)
     return was_used
 

@@ -125,6 +125,10 @@ def test_so_does_a_write_that_django_does_not_see(work, rows):
     write()
     with transaction.atomic(), refused(), lock("k"):
         work()
+    older = acquire("k")
+    with transaction.atomic(), refused():
+        work()
+        older.release()
     assert rows() == 1
 
 

@@ -61,6 +61,13 @@ def test_a_writer_is_rolled_back(work: Callable[[], object], caplog: pytest.LogC
     assert (rows(), caplog.messages) == (0, [])
 
 
+def test_so_is_one_whose_returned_rows_are_still_unread() -> None:
+    write()
+    with transaction.atomic(), connection.cursor() as cursor, refused(), lock("k"):
+        cursor.execute("DELETE FROM written\nRETURNING n")
+    assert rows() == 1
+
+
 def test_a_reader_commits_what_it_writes_before_and_after_the_lock(caplog: pytest.LogCaptureFixture) -> None:
     with transaction.atomic():
         write()

@@ -20,7 +20,8 @@ type Marks = dict[object, int]
 
 _IDLE, _IN_TRANSACTION = 0, 2  # libpq's statuses. The others are for a running statement, a failed one, and a break
 _HAS_WRITTEN = "SELECT txid_current_if_assigned() IS NOT NULL"
-_SCHEMA_CHANGE = re.compile(r"\s*(create|alter|drop)\b", re.IGNORECASE)
+# SQLite counts no change of the schema, and the rows of a statement with RETURNING only once all have been fetched.
+_UNCOUNTED = re.compile(r"(?is)\s*(create|alter|drop|(insert|update|delete|replace)\b.*\breturning)\b")
 
 _warned_of_failure = new_mutex()  # it is never released, so only one thread gets to warn
 
@@ -28,15 +29,15 @@ _warned_of_failure = new_mutex()  # it is never released, so only one thread get
 class _QueryClock:
     """An execute wrapper of Django. One serves all locks of a connection, or each lock would deepen every query."""
 
-    last_schema_change_at = -math.inf  # SQLite does not count those among its changes
+    last_uncounted_at = -math.inf
 
     def __init__(self, granted_at: float) -> None:
         self.last_query_at = math.nextafter(granted_at, -math.inf)  # an older lock may have had queries that it missed
 
     def __call__(self, execute: Callable[..., object], sql: object, *arguments: object) -> object:
         self.last_query_at = now()
-        if isinstance(sql, str) and _SCHEMA_CHANGE.match(sql):
-            self.last_schema_change_at = self.last_query_at
+        if isinstance(sql, str) and _UNCOUNTED.match(sql):
+            self.last_uncounted_at = self.last_query_at
         return execute(sql, *arguments)
 
 
@@ -86,7 +87,7 @@ def _may_have_written(connection: Any, granted_at: float, marks: Marks) -> bool:
         return was_used
     if connection.vendor == "sqlite":
         if clock and before is not None:
-            return mark != before or clock.last_schema_change_at >= granted_at
+            return mark != before or clock.last_uncounted_at >= granted_at
         return was_used
     if mark == _IDLE:
         return False

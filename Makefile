@@ -54,7 +54,7 @@ RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storag
 CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
 TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/repo/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
-TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/ecosystem/fencing/demo test/ecosystem/fencing/recipes test/ecosystem/opentelemetry test/ecosystem/recipes
+TEST_MODULES := jepsen/bank/goteller test/kit/browser/driver test/ecosystem/fencing/demo test/ecosystem/fencing/recipes test/ecosystem/goose test/ecosystem/opentelemetry test/ecosystem/recipes
 # The scripts that ShellCheck lints. Add each new one.
 SHELL_SCRIPTS := jepsen/examples/remote-faults.sh deploy/packaging/common deploy/packaging/tools deploy/packaging/sbom test/ecosystem/pipelines/run
 SHELL_SCRIPTS += .ci/fuzz client/java/need deploy/packaging/manual deploy/trials/fleet deploy/trials/rolling-reboots
@@ -214,7 +214,7 @@ check-clients: ## before a release: today's clients, the last release's and the 
 
 check-integrations: ## before a release: the installed packages, frameworks, databases, CI runners and browsers
 	@$(LONG_RUN) $(call lanes,pipelines installed shedlock spring jpa bank report-browser cross-site \
-	  python-frameworks redis-py opentelemetry recipes demo-fencing fencing-all)
+	  python-frameworks redis-py opentelemetry goose recipes demo-fencing fencing-all)
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
 	@$(LONG_RUN) $(call lanes,conformance-canary jepsen-canary sim-canary client-sim-canary random-mutants)
@@ -343,6 +343,10 @@ python-frameworks: build ## test our Python package in web servers and task queu
 .PHONY: opentelemetry
 opentelemetry: need-go ## test the Go client's example for OpenTelemetry, with the real SDK and a server
 	$(GO) test -C test/ecosystem/opentelemetry -count=1 .
+
+.PHONY: goose
+goose: build ## run a migration under goose through an outage of a minute
+	@postgresql=$$(test/kit/database/install postgresql); PATH=$$PATH:$$postgresql $(GO) test -C test/ecosystem/goose -count=1 .
 
 .PHONY: shedlock
 shedlock: need-go need-java ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed

@@ -73,6 +73,21 @@ var heldUntilLetGo = []scenario{
 		s.expectAmong(c.finish(), "lost")
 		a.quit()
 	}},
+	// A valid lock with so short a lease would give up on an answer after 250 ms, but only until its deadline.
+	{name: "a kept key opens few connections to a server that stalls", needs: needs(lockProtocol, canWindDown), play: func(s *scene) {
+		c := s.start().holdHandle(ask{lease: s.lease / 2})
+		s.setRule(func(f proxy.Frame) proxy.Action {
+			if f.Kind == proxy.Renew || f.Kind == proxy.Probe {
+				return swallow
+			}
+			return proxy.Action{}
+		})
+		c.awaitKept()
+		before := len(s.frames(proxy.Connect))
+		s.letPass(3 * lateAnswer)
+		dials := len(s.frames(proxy.Connect)) - before
+		s.require(dials <= 6*len(s.targets()), "the client has opened %d connections in %v", dials, 3*lateAnswer)
+	}},
 }
 
 // keepKeyThroughOutage keeps the server down beyond the deadline of a lock. afterwards runs while a rival waits for its key.

@@ -18,7 +18,7 @@ import (
 // they would otherwise go unnoticed: that a call has found no server for five seconds or may be waiting
 // for itself, that the server's limit has shortened DefaultLease, that a Lock was dropped, that the key of a
 // lost lock is kept, that a pool or a holder ID looks mistyped, and those of Client.AcquireAs, WithAtLeast,
-// WithObserver and Client.Elect. Each of these is logged at most twenty times in ten seconds.
+// WithObserver and Client.Elect. Each of these is logged at most ten times in ten seconds.
 func WithLogger(logger *slog.Logger) Option {
 	return func(c *Client) { c.log.logger = logger }
 }
@@ -47,7 +47,7 @@ type trouble struct {
 }
 
 // alertsMax is how many alerts with one message are logged in logRepeatEvery. A client may hold a million locks.
-const alertsMax = 20
+const alertsMax = 10
 
 type alertCount struct {
 	since           time.Time
@@ -70,7 +70,10 @@ func (q *logQueue) trouble(message, where string, err error) {
 		q.latest[key] = trouble{text, time.Now()}
 	}
 	q.mu.Unlock()
-	if !repeated {
+	if repeated {
+		return
+	}
+	if _, admitted := q.admit(message + where); admitted { // a server that resets connections causes several errors in turn
 		q.add(slog.LevelWarn, message, "at", where, "error", err)
 	}
 }

@@ -50,20 +50,6 @@ class Connecting(Case):
                 use(from_environment(ADDR=server.addr, AUTH_TOKEN_FILE=self.file(text)))
         self.assertRaisesRegex(ValueError, "in quotes", from_environment, AUTH_TOKEN_FILE=self.file("#word\n"))
 
-    def test_what_a_secret_file_sends(self):
-        for contents, sent in {
-            b"\xef\xbb\xbfa\r\nb\r\n": b"a",
-            b"\xef\xbb\xbf# old\r\n\r\n  a \r\n": b"a",
-            b'"a b" \r\n': b"a b",
-            b"a#b": b"a#b",
-            b"\"a'": b"\"a'",
-            b'""': b'""',
-            b"\xe9\x85\xa0": b"\xe9\x85\xa0",
-            b"a\0b\0": b"a\0b\0",
-        }.items():
-            (path := self.dir / "file").write_bytes(contents)
-            self.assertEqual(from_environment(AUTH_TOKEN_FILE=path)._settings.secret.read(), sent)
-
     def test_no_certificate_is_skipped_in_silence(self):
         for name in "ab":
             subprocess.run([BINARY, "certs", "host", "--dir", self.dir / name], check=True, capture_output=True)

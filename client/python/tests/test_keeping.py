@@ -312,13 +312,13 @@ class ItsRenewals(KeepingCase):
         self.fail_for(11)
         self.assert_kept()
 
-    def test_they_leave_a_silent_connection_within_a_short_lease(self):
-        self.hold(lease=3)
+    def test_they_leave_a_silent_connection_within_the_lease(self):
+        self.hold(lease=6)  # a renewal of a kept key has 3 s for its answer
         self.fail_for(10)
         self.recover()
         silent = self.world.sent("P")[-1].link
         silent.silent, self.world.frames = True, []
-        self.wait(2.9)
+        self.wait(4.9)
         self.assertIn(A, [frame.link.ip for frame in self.world.sent("P") if frame.link is not silent])
 
 

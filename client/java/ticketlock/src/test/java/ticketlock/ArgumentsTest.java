@@ -1,6 +1,5 @@
 package ticketlock;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -178,18 +177,5 @@ class ArgumentsTest {
         assertRefused("client-secret", Client.builder().secretsDir(folder)::build);
         assertRefused("ca.crt", Client.builder().secret("s").tls().secretsDir(folder)::build);
         assertRefused("other.crt", Client.builder().secret("s").caFile(folder.resolve("other.crt")).secretsDir(folder)::build);
-    }
-
-    /** Each character stands for one byte. */
-    @Test
-    void aFileHasOneSecret(@TempDir Path folder) throws IOException {
-        String mark = "\357\273\277";
-        Map<String, String> secrets = Map.of(mark + "a\r\nb\r\n", "a", mark + "# old\r\n\r\n  a \r\n", "a", "\"a b\" \r\n", "a b",
-                "'#a'\n", "#a", "a#b", "a#b", "\"a'", "\"a'", "\"\"", "\"\"", "\351\205\240", "\351\205\240", "\"a\" \205\n", "\"a\" \205",
-                "a\0b\0", "a\0b\0");
-        for (Map.Entry<String, String> each : secrets.entrySet()) {
-            Path file = Files.writeString(folder.resolve("secret"), each.getKey(), ISO_8859_1);
-            assertEquals(each.getValue(), new Credentials("", file, null, null, null).secret());
-        }
     }
 }

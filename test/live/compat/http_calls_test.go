@@ -83,7 +83,7 @@ func observeCallIDsAndDelays(t *testing.T, v version, f *facts) {
 		f.addResponse(route, request(t, s.HTTP, route))
 	}
 	for _, line := range []string{
-		"acquire a -n --json", "acquire b --lease 1h", fmt.Sprint("release b --after 1h --json ", nthToken(2)), "waiters a --json",
+		"acquire a --lease 1h -n --json", "acquire b --lease 1h", fmt.Sprint("release b --after 1h --json ", nthToken(2)), "waiters a --json",
 		"run c --at-least 1h --no-linger -- true", "run c -n -- true", "history a --since 1h --json",
 	} {
 		f.addResult("ticket "+line, run(t, v.ticket(t, s, strings.Fields(line)...)))

@@ -50,7 +50,8 @@ func (h *holders) acquire(n int) (*client.Lock, error) {
 		var lock *client.Lock
 		var err error
 		if h.Renewed {
-			lock, err = c.Acquire(context.Background(), key, client.WithLease(h.Lease), client.AutoRenew())
+			// Without a time to stop, all builds renew equally often, and so do the same work.
+			lock, err = c.Acquire(context.Background(), key, client.WithLease(h.Lease), client.AutoRenew(), client.WithStopBefore(0))
 		} else {
 			lock, err = c.Acquire(context.Background(), key, client.WithLease(h.Lease))
 		}

@@ -17,7 +17,6 @@ export {
   ServerBusyError,
   SupersededError,
   UnavailableError,
-  UnsupportedError,
 } from "./errors.js";
 export { type Covering, covering, fence, fenced, type PgClient, type PgPool, type PgPoolClient } from "./fence.js";
 export type { Handle, Held, Named, Renewable } from "./held.js";

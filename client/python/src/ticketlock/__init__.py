@@ -52,7 +52,6 @@ from ._errors import (
     LockTimeout,
     Superseded,
     Unavailable,
-    Unsupported,
     WaitingPeriod,
 )
 from ._event import LockEvent
@@ -113,7 +112,6 @@ __all__ = [
     "Receipt",
     "Superseded",
     "Unavailable",
-    "Unsupported",
     "WaitingPeriod",
     "acquire",
     "acquire_as",

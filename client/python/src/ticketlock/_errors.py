@@ -102,10 +102,6 @@ class AuthFailed(LockError):
     """The server expects another secret, or none."""
 
 
-class Unsupported(LockError):
-    """Deprecated: no call raises it. A server that is too old for the client counts as Unavailable."""
-
-
 def waiting_period(refusal: str, left: float, reason: str) -> WaitingPeriod:
     period = f"a waiting period {reason}" if reason else "a waiting period"
     error = WaitingPeriod(

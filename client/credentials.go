@@ -137,6 +137,9 @@ func (k *keyring) refuse(secret []byte) (another bool) {
 // tlsConfig returns a copy that the caller may change, or nil for plain TCP.
 func (k *keyring) tlsConfig() *tls.Config {
 	cfg := k.tls.Clone()
+	if cfg != nil && len(cfg.CurvePreferences) == 0 {
+		cfg.CurvePreferences = credentials.KeyExchanges
+	}
 	if k.caFile != "" {
 		k.mu.Lock()
 		defer k.mu.Unlock()

@@ -1,6 +1,7 @@
 package credentials
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -9,6 +10,12 @@ import (
 	"os"
 	"sync"
 )
+
+// KeyExchanges are those that crypto/tls offers by default. Unless they are listed, it puts a fresh P-384 key into each
+// hello, which our servers never use. That is a quarter of a client's handshake.
+var KeyExchanges = []tls.CurveID{
+	tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.SecP384r1MLKEM1024, tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521,
+}
 
 // ClientSecret returns the first secret in a file, and nil without a path.
 func ClientSecret(path string) ([]byte, error) {

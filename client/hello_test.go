@@ -1,0 +1,27 @@
+package client
+
+import (
+	"crypto/tls"
+	"testing"
+
+	"ticketing/internal/credentials/certtest"
+	"ticketing/test/kit/require"
+)
+
+func TestAHelloHasNoKeyThatOurServersLeaveUnused(t *testing.T) {
+	for name, tc := range map[string]struct {
+		option Option
+		want   bool
+	}{
+		"the defaults":                 {WithTLS(nil), false},
+		"a CA file":                    {WithCAFile(""), false},
+		"the program's own settings":   {WithTLS(&tls.Config{MinVersion: tls.VersionTLS13}), false},
+		"the program's own preference": {WithTLS(&tls.Config{CurvePreferences: []tls.CurveID{tls.CurveP384}}), true},
+	} {
+		c := require.Value(New([]string{"127.0.0.1:1"}, tc.option))
+		if got := certtest.SendsKeyFor(tls.CurveP384, c.keyring.tlsConfig()); got != tc.want {
+			t.Errorf("with %s, the hello has a P-384 key: %v", name, got)
+		}
+		c.Close()
+	}
+}

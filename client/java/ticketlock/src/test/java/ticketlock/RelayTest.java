@@ -248,6 +248,10 @@ class RelayTest extends Scene {
         holdALock();
         run(ALL_CONNECTED);
         Session relay = cluster.relays().get(0);
+        // The client probes its spare at random times, and could not ask it meanwhile. All below is over before the next of them.
+        Session spare = cluster.open().stream().filter(session -> session != relay).findAny().orElseThrow();
+        int probes = spare.requests;
+        assertTrue(runUntil(() -> spare.requests > probes, MINUTE));
         int requests = relay.requests;
         assertTrue(runUntil(() -> relay.requests > requests, MINUTE));
         relay.member.isFrozen = true;

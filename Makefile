@@ -178,7 +178,7 @@ nightly-programs: test-programs
 
 # The verdicts of these targets do not depend on the clock, so they may run beside others, at the lowest priority.
 # lint-other, actionlint and release-check download too much for that: see FIRST_STAGE.
-COMPUTED    := lint sim client-sim explore walks fuzz-go fuzz-clients sim-canary client-sim-canary random-mutants
+COMPUTED    := lint sim client-sim explore walks fuzz-go fuzz-clients sim-canary client-sim-canary recovery-canary random-mutants
 # Sorts targets into two lanes. Those that use the clock run one after the other, and no other lane can starve them.
 lanes        = "$(filter-out $(COMPUTED),$1)" "$(filter $(COMPUTED),$1)"
 # The modules are downloaded before the lanes begin. In a lane of low priority, Go's handshake with the proxy can time out.
@@ -217,7 +217,7 @@ check-integrations: ## before a release: the installed packages, frameworks, dat
 	  python-frameworks redis-py opentelemetry goose recipes demo-fencing fencing-all)
 
 check-mutations: ## before a release: plant bugs, which the tests must catch
-	@$(LONG_RUN) $(call lanes,conformance-canary jepsen-canary sim-canary client-sim-canary random-mutants)
+	@$(LONG_RUN) $(call lanes,conformance-canary jepsen-canary sim-canary client-sim-canary recovery-canary random-mutants)
 
 check-speed: ## before a release, on an idle machine: the guard, and the benchmark's parts
 	@$(LONG_RUN) NIGHTLY= $(call lanes,bench-guard bench-parts)
@@ -466,6 +466,10 @@ sim-canary: build mutants ## check that the simulator catches every mutation; RE
 .PHONY: client-sim-canary
 client-sim-canary: need-go ## check that the client simulator catches its planted bugs
 	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -planted
+
+.PHONY: recovery-canary
+recovery-canary: need-go ## check that the scenarios of the clients' recovery catch their planted bugs
+	$(GO) test $(TIME_LIMIT) -count=1 -tags canary ./test/model/mutation/recovery
 
 .PHONY: conformance-canary
 conformance-canary: build ## check that the conformance suite catches every mutation of the clients

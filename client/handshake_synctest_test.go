@@ -65,25 +65,6 @@ func TestAChallengeThatArrivesWithTheServersTimeoutIsABrokenConnection(t *testin
 	}
 }
 
-// A server that is full is come back to, with pauses.
-func TestAServerThatRejectsIsRetried(t *testing.T) {
-	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-		env.client.dialer = func(_ context.Context, addr string) (net.Conn, error) {
-			env.dials[addr] = append(env.dials[addr], env.elapsed())
-			near, far := pipe()
-			env.running.Go(func() {
-				far.Write(proto.AppendRejected(nil, proto.TooManyConnections))
-				far.Close()
-			})
-			return near, nil
-		}
-		wantErrors(t, env.client.Release(context.Background(), "k", 1), ErrUnavailable)
-		if n := len(env.dials["a:1"]); n < 6 || n > 25 {
-			t.Errorf("%d dials in %v", n, retryTime)
-		}
-	})
-}
-
 func TestAFullServerThatClosesAfterTheDigestHasRejectedTheClient(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.client.dialer = func(context.Context, string) (net.Conn, error) {
@@ -175,20 +156,6 @@ func TestAGreetingThatOffersTooLittleIsTriedAgainAndThenNamed(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestAFreshMemberIsUsedOnceItKnowsItsRules(t *testing.T) {
-	withServer(t, func(t *testing.T, env *testEnv) {
-		env.offer(func(string) proto.Capabilities {
-			if env.elapsed() < retryTime/2 {
-				return proto.Capabilities{}
-			}
-			return today
-		})
-		env.serve("a:1", grantAll)
-		_, err := env.client.TryAcquire(t.Context(), "k")
-		wantErrors(t, err)
-	})
 }
 
 func TestALaggingMemberIsNotTakenForAnOldServer(t *testing.T) {

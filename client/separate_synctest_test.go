@@ -1,9 +1,7 @@
 package client
 
 import (
-	"context"
 	"errors"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -93,19 +91,6 @@ func TestAStandaloneServerBesideAnotherServerGrantsNothing(t *testing.T) {
 	}
 }
 
-func TestAServerThatAppearsLaterStopsAcquiresButNoRenewalOrRelease(t *testing.T) {
-	withMachines(t, memberAddrs[:2], func(t *testing.T, m *machines) {
-		m.start(0, 1)
-		lock := m.env.mustAcquireWith(AutoRenew())
-		m.start(1, 2)
-		pass(allConnected)
-		m.wantRefusal()
-		pass(2 * DefaultLease)
-		wantErrors(t, lock.Err())
-		wantErrors(t, lock.Release(t.Context()))
-	})
-}
-
 func TestAnAddressThatIsAddedIsGreetedBeforeTheNextAcquire(t *testing.T) {
 	for name, store := range map[string]uint64{"another store": 2, "the same store": 1} {
 		t.Run(name, func(t *testing.T) {
@@ -123,88 +108,4 @@ func TestAnAddressThatIsAddedIsGreetedBeforeTheNextAcquire(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestAClientDoesNotMoveFromOneStandaloneServerToAnother(t *testing.T) {
-	for name, store := range map[string]uint64{"another store": 2, "the same store": 1} {
-		t.Run(name, func(t *testing.T) {
-			withMachines(t, memberAddrs[:2], func(t *testing.T, m *machines) {
-				m.start(0, 1)
-				m.wantGrant(0)
-				m.stop(0)
-				if m.start(1, store); store == 1 {
-					m.wantGrant(time.Second)
-				} else {
-					m.wantRefusal()
-				}
-			})
-		})
-	}
-}
-
-// The second address is slow, so the client still has its old greeting when the survey ends.
-func TestOneServerUnderTwoAddressesMayRestartWithANewStore(t *testing.T) {
-	for name, first := range map[string]uint64{"in memory": 1, "after a greeting without an ID": ofMember} {
-		t.Run(name, func(t *testing.T) {
-			withMachines(t, memberAddrs[:2], func(t *testing.T, m *machines) {
-				m.env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
-					if addr == memberAddrs[1] {
-						pass(time.Second)
-					}
-					return m.env.dial(ctx, addr)
-				}
-				m.start(0, first)
-				m.start(1, first)
-				defer m.env.holdInBackground()()
-				pass(allConnected)
-				m.start(1, 7)
-				m.start(0, 7)
-				m.wantGrant(time.Second)
-				pass(allConnected)
-				m.wantGrant(0)
-			})
-		})
-	}
-}
-
-func TestASilentAddressCostsOneHeadStartOnce(t *testing.T) {
-	withMachines(t, memberAddrs, func(t *testing.T, m *machines) {
-		m.env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
-			if addr == memberAddrs[1] {
-				<-ctx.Done()
-				return nil, ctx.Err()
-			}
-			return m.env.dial(ctx, addr)
-		}
-		m.start(0, 1)
-		m.wantGrant(dialHeadStart)
-		wantAt(t, "the first grant", m.env.elapsed(), dialHeadStart)
-		m.wantGrant(0)
-		pass(time.Hour)
-		m.wantGrant(0)
-	})
-}
-
-func TestAStandaloneServerMayGrowIntoACluster(t *testing.T) {
-	withMachines(t, memberAddrs, func(t *testing.T, m *machines) {
-		m.start(0, 1)
-		defer m.env.holdInBackground()()
-		for machine := range memberAddrs {
-			m.start(machine, ofMember)
-			m.wantGrant(time.Second)
-			pass(allConnected)
-		}
-		m.stop(0)
-		m.wantGrant(time.Second)
-	})
-}
-
-func TestTheFirstAcquireOfAClusterGreetsNobodyElse(t *testing.T) {
-	withEnv(t, memberAddrs, func(t *testing.T, env *testEnv) {
-		env.serve(memberAddrs[0], grantAll)
-		env.mustAcquire()
-		if others := len(env.dialled(memberAddrs[1])) + len(env.dialled(memberAddrs[2])); others != 0 {
-			t.Errorf("it has dialled %d others", others)
-		}
-	})
 }

@@ -135,10 +135,10 @@ export class Cluster {
     return tries.sort((a, b) => (a.triedSince ?? 0) - (b.triedSince ?? 0)).pop();
   }
 
-  /** Returns the newest connection that can take requests. */
-  usableTo(endpoint: Endpoint): Connection | undefined {
+  /** Returns the connections that can take requests, the newest at the end. */
+  usableTo(endpoint: Endpoint): Connection[] {
     const time = now();
-    return [...this.connections].findLast((each) => each.endpoint === endpoint && each.isUsable(time, jumps(time)) && !each.isProbed);
+    return [...this.connections].filter((each) => each.endpoint === endpoint && each.isUsable(time, jumps(time)) && !each.isProbed);
   }
 
   failed(endpoint: Endpoint, failure: Error): void {

@@ -19,14 +19,14 @@ export class Search {
   current: Connection | undefined;
   /** The requests that wait for one. */
   readonly waiting = new Set<Request>();
-  /** When the client last used a current connection that it has left since. */
-  formerUsedAt = -Infinity;
+  /** When the client last searched, or used a current connection that it has left since. */
+  neededAt = -Infinity;
 
   /** The address of the leader that a server has named. */
   private named: string | undefined;
   /** The latest `named`, also once it has been tried. */
   private leader: string | undefined;
-  /** The latest `named`, also once it has failed. It decides about a relay. */
+  /** The latest `named`, also once it has failed. It decides about a relay, and about the head start that delays one. */
   private sought: string | undefined;
   /** Where the first try goes if `named` stands for no endpoint. */
   private presumed: Endpoint | undefined;
@@ -86,6 +86,7 @@ export class Search {
       return;
     }
     this.hasBegun = true;
+    this.neededAt = time;
     this.beganAt ??= time;
     this.waitingSince ??= time;
     const logAt = this.waitingSince + QUIET_SEARCH_TIME;
@@ -187,12 +188,11 @@ export class Search {
     if (ahead?.triedSince === undefined) {
       return 0;
     }
-    const isToLeader = cluster.endpointsOf(this.leader).includes(ahead.endpoint);
-    if (isToLeader && ahead.isConnecting) {
+    if (ahead.isConnecting && cluster.endpointsOf(this.sought).includes(ahead.endpoint)) {
       return this.headStartFrom + Math.min(pace.headStart(false), RELAY_AFTER); // the leader may be cut off, and a relay takes time too
     }
     // A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
-    const isBestHope = isToLeader || !cluster.endpoints.some((each) => this.openTo(each));
+    const isBestHope = cluster.endpointsOf(this.leader).includes(ahead.endpoint) || !cluster.endpoints.some((each) => this.openTo(each));
     return this.headStartFrom + pace.headStart(ahead.phase === "dialling" && !ahead.isConnecting && isBestHope);
   }
 
@@ -211,9 +211,17 @@ export class Search {
    * Passes over a spare on which nothing has arrived since a late request was sent. A firewall that has forgotten one connection
    * has often forgotten all. Those that have had an answer get a probe, or each late answer of a slow leader would cost a handshake.
    */
-  private openTo(endpoint: Endpoint): Connection | undefined {
-    const open = this.cluster.usableTo(endpoint);
-    return open && (open.hasAnswered || open.heardAt >= this.lateSince) ? open : undefined;
+  private openTo(endpoint: Endpoint, except?: Connection): Connection | undefined {
+    return this.cluster.usableTo(endpoint).findLast((each) => each !== except && (each.hasAnswered || each.heardAt >= this.lateSince));
+  }
+
+  /**
+   * Whether a dial has opened beside a connection that would serve as well. A server that stalls at each renewal would otherwise
+   * get one more every time. Beside the current relay a dial has its use, since a balancer may have picked the leader.
+   */
+  isSurplus(opened: Connection): boolean {
+    const other = this.openTo(opened.endpoint, opened);
+    return other !== undefined && !(other === this.current && other.isRelayed);
   }
 
   /** Asks whether a connection leads to the leader, or whether a spare will as a relay. Like a dial, this probe is never late. */
@@ -380,7 +388,7 @@ export class Search {
   }
 
   private leave(current: Connection): void {
-    this.formerUsedAt = Math.max(this.formerUsedAt, current.usedAt(now()));
+    this.neededAt = Math.max(this.neededAt, current.usedAt(now()));
     this.current = undefined;
   }
 

@@ -63,7 +63,7 @@ export class Spares {
     }
   }
 
-  /** Called for each answer through the current relay. The alarm hardly ever rings during a short call, so such a client would stay relayed. */
+  /** Called for each answer on the current connection. The alarm hardly ever rings during a short call, and does little between two. */
   catchUp(): void {
     if (this.wasIdle && this.alarms.keepsAlive) {
       this.ring(now());
@@ -87,6 +87,9 @@ export class Spares {
       this.isFirst &&= !hasSome;
       this.hadSome = hasSome;
       this.dialAt = time + this.delay();
+      if (!this.isFirst && this.alarms.keepsAlive) {
+        this.cluster.lookUp(time); // the member that lacks a connection may have left its name
+      }
     }
     return Math.max(this.dialAt, this.refusedUntil);
   }

@@ -5,7 +5,8 @@ const { test } = require("node:test");
 const threads = require("node:worker_threads");
 const deputy = require("../dist/deputy.js");
 const { newPage, Pulse, slotsOf } = require("../dist/slots.js");
-const { replace, World } = require("./simulation.js");
+const { replace } = require("./host.js");
+const { World } = require("./simulation.js");
 
 /** The owner's event loop is blocked, except while `owner.runs` is set. */
 function start(t) {

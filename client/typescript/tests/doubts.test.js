@@ -43,15 +43,6 @@ describe("A connection that is given up", () => {
 });
 
 describe("A silent acquire", () => {
-  for (const waitMs of [Infinity, 60_000, 1001, 1000]) {
-    test(`that may wait for ${waitMs} ms notices a cut a second after a single try would`, async (t) => {
-      const { world, client, first } = await quietHolder(t);
-      first.deaf = true;
-      await world.within(1000 + REPEATED_WITHIN, client.acquire("free", { waitMs }));
-      assert.equal(operations(first.requests).includes("probe"), waitMs > 1000);
-    });
-  }
-
   test("has a second of its own, although another was answered just before", async (t) => {
     const { world, client, first } = await quietHolder(t);
     const sentAt = world.time;
@@ -60,35 +51,14 @@ describe("A silent acquire", () => {
     assert.equal(world.sent("probe")[0].at - sentAt, 1000);
   });
 
-  for (const [name, answerMs, sendEarlier] of [
-    ["request", 500, ({ client }) => void client.ping()],
-    ["probe", 1500, addWaiter],
-  ]) {
-    test(`is not vouched for by the answer to an earlier ${name}, which was under way when the cut began`, async (t) => {
-      const scene = await quietHolder(t);
-      const { world, client, first, leader } = scene;
-      leader.answerMs = answerMs;
-      await sendEarlier(scene);
-      leader.answerMs = 1;
-      first.deaf = true;
-      await world.within(1500 + REPEATED_WITHIN, client.acquire("free"));
-    });
-  }
-
-  // The answer to an earlier request ends the doubt. It does not show that the waiter behind that request has arrived.
-  test("has its late probe still awaited when the doubt has ended", async (t) => {
+  test("is not vouched for by the answer to an earlier probe, which was under way when the cut began", async (t) => {
     const scene = await quietHolder(t);
     const { world, client, first, leader } = scene;
-    leader.answerMs = 5000;
-    leader.handshakeMs = 2000 + STEPS; // so no other connection does better before that answer
-    const earlier = client.tryAcquire("free", { leaseMs: HOUR });
+    leader.answerMs = 1500;
+    await addWaiter(scene);
     leader.answerMs = 1;
     first.deaf = true;
-    await addWaiter(scene);
-    await world.within(3900, earlier);
-    assert.deepEqual([world.links.length, first.closedAt], [2, undefined]);
-    await world.pass(REPEATED_WITHIN);
-    assert.deepEqual([first.wasReset, world.sent("acquire").at(-1).link.number], [true, 1]);
+    await world.within(1500 + REPEATED_WITHIN, client.acquire("free"));
   });
 
   for (const [name, probes, goOn] of [
@@ -142,32 +112,6 @@ describe("A silent acquire", () => {
 });
 
 describe("A sign of life", () => {
-  for (const isGranted of [true, false]) {
-    for (const after of [1000, 2999, 3001]) {
-      test(`is not ${isGranted ? "a grant" : "a refusal"} that arrives ${after} ms after a cut of the requests`, async (t) => {
-        const scene = await quietHolder(t);
-        const { world, client, first } = scene;
-        const waiter = await addWaiter(scene);
-        first.deaf = true;
-        world.after(after, () => first.endWait(waiter, isGranted));
-        await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
-      });
-    }
-  }
-
-  // The server answers in order, ten requests a second. A new connection would not have to queue behind them.
-  for (const [name, waitMs, dials] of [["single tries", 0, 1], ["waits that are long over", 1, 1], ["acquires that may wait", Infinity, 2]]) {
-    test(`keeps the connection to an overloaded server that is still answering ${name}`, async (t) => {
-      const { world, client, first, leader } = await quietHolder(t);
-      leader.workMs = 100;
-      for (let i = 0; i < 50; i++) {
-        client.acquire(`k${i}`, { waitMs, leaseMs: HOUR });
-      }
-      await world.within(5200, client.acquire("last", { waitMs: 0 }));
-      assert.deepEqual([world.links.length, first.closedAt, world.sent("acquire").length], [dials, undefined, 52]);
-    });
-  }
-
   test("spares an overloaded server the repeats of renewals and pings", async (t) => {
     const { world, client, leader } = await quietHolder(t);
     await world.within(STEPS, Promise.all(Array.from({ length: 50 }, (_, i) => client.acquire(`k${i}`, { leaseMs: HOUR }))));
@@ -179,12 +123,6 @@ describe("A sign of life", () => {
 });
 
 describe("The grace of a silent connection", () => {
-  test("is not prolonged by the renewal of a short lease, which is late before an older single try", async (t) => {
-    const { world, client, first } = await holder(t, 1, { leaseMs: 4200 });
-    first.deaf = true;
-    await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
-  });
-
   test("is not prolonged by grants once another leader has been announced", async (t) => {
     const scene = await quietHolder(t, 2);
     const { world, first } = scene;
@@ -249,48 +187,6 @@ describe("A burst of acquires", () => {
       assert.deepEqual(world.sent("probe").slice(0, 2).map((probe) => world.requests.indexOf(probe)), positions);
     });
   }
-
-  // A new connection would be answered sooner, but only until the same acquires were repeated there.
-  for (const [name, key] of [["join a queue", "taken"], ["are granted slowly", "free"]]) {
-    test(`that ${name} is not repeated at an overloaded server`, async (t) => {
-      const world = new World(t, 1);
-      world.leader.workMs = 5;
-      const client = world.client();
-      for (let i = 0; i < 2000; i++) {
-        client.acquire(key, { leaseMs: HOUR });
-      }
-      await world.pass(60_000);
-      assert.deepEqual([world.links.length, world.sent("acquire").length], [1, 2000]);
-    });
-  }
-});
-
-describe("A short lease", () => {
-  for (const leaseMs of [3000, 5000, 12_000, 18_000]) {
-    test(`of ${leaseMs} ms leaves the search a third before the default stop`, async (t) => {
-      const { world, held, first, leader } = await holder(t, 1, { leaseMs });
-      const { signal } = held;
-      first.deaf = true;
-      leader.answerMs = 0.32 * leaseMs;
-      await world.pass(leaseMs);
-      signal.throwIfAborted();
-    });
-  }
-
-  for (const leaseMs of [1000, 5000, 9000]) {
-    test(`of ${leaseMs} ms pays little for a stall of under a third`, async (t) => {
-      const scene = await holder(t, 1, { leaseMs });
-      const { world, held: { signal }, first, leader } = scene;
-      await addWaiter(scene);
-      const renewals = world.sent("renew").length;
-      leader.answerMs = 0.32 * leaseMs;
-      await world.pass(leaseMs, () => world.sent("renew").length > renewals);
-      [world.stalledUntil, leader.answerMs] = [world.time + leader.answerMs, 1];
-      await world.pass(2 * leaseMs);
-      signal.throwIfAborted();
-      assert.deepEqual([first.closedAt, world.sent("acquire").length, world.links.length], [undefined, 2, 2]);
-    });
-  }
 });
 
 describe("After a late answer", () => {
@@ -307,19 +203,6 @@ describe("After a late answer", () => {
     const [first, second, ...more] = world.open.filter(({ member }) => member === leader);
     assert.ok(second && more.length === 0);
     return { world, client, held, first, second };
-  }
-
-  for (const keepAliveArrives of [false, true]) {
-    test(`a connection that once worked costs no lock in a second cut, ${keepAliveArrives ? "with" : "without"} a keep-alive`, async (t) => {
-      const { world, held, first, second } = await holderWithOldConnection(t, 5000);
-      first.deaf = second.deaf = true;
-      const sentBefore = second.requests.length;
-      await world.pass(5000, () => second.requests.length > sentBefore);
-      world.after(100, () => keepAliveArrives && first.say("\n"));
-      await world.pass(60_000);
-      held.check();
-      assert.deepEqual(operations(first.requests).filter((operation) => operation !== "probe"), ["acquire", "renew"]);
-    });
   }
 
   test("a connection that once worked gets a probe and then the requests, which saves a handshake", async (t) => {
@@ -404,41 +287,10 @@ describe("After a late answer", () => {
     announcer.say(`L${spare.member.address}\n`);
     await world.within(STEPS, call);
   });
-
-  test("silent spares are passed over", async (t) => {
-    const { world, client } = await quietHolder(t, 3);
-    await world.pass(61_000);
-    const forgotten = world.open;
-    const sentBefore = forgotten.slice(1).map(({ requests }) => requests.length);
-    forgotten.forEach((link) => (link.silent = true));
-    await world.within(REPEATED_WITHIN, client.acquire("free", { waitMs: 0 }));
-    assert.deepEqual(forgotten.slice(1).map(({ requests }) => requests.length), sentBefore);
-  });
 });
 
-describe("A waiter checks its connection", () => {
-  test("when another member announces the same leader, whose machine may have restarted", async (t) => {
-    const scene = await quietHolder(t, 2);
-    const { world, first, leader } = scene;
-    await addWaiter(scene);
-    first.silent = true;
-    world.elect(leader);
-    await world.pass(REPEATED_WITHIN);
-    assert.deepEqual([first.wasReset, world.sent("acquire").at(-1).link.member], [true, leader]);
-  });
-
-  test("when a spare opens, since an election may have passed without an announcement", async (t) => {
-    const scene = await quietHolder(t, 2);
-    const { world, leader } = scene;
-    await addWaiter(scene);
-    leader.state = "vanished";
-    world.leader = world.members[1];
-    world.cut(world.leader);
-    await world.pass(5000 + REPEATED_WITHIN);
-    assert.equal(world.sent("acquire").at(-1).link.member, world.leader);
-  });
-
-  test("not when that connection itself has brought the announcement, and a holder never does", async (t) => {
+describe("An announcement of the same leader", () => {
+  test("costs no probe if the waiter's own connection has brought it, and never costs a holder one", async (t) => {
     const scene = await quietHolder(t, 2);
     const { world, first, leader } = scene;
     world.elect(leader);

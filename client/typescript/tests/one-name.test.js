@@ -3,26 +3,16 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { World } = require("./simulation.js");
 
-const [A, B, C] = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
+const [A, B] = ["192.0.2.1", "192.0.2.2"];
 
-/** Returns a world in which a client of the name with these addresses waits at A. The member at C is down. */
+/** Returns a world in which a client of the name with these addresses waits at A. */
 async function waitBehindName(t, ips) {
-  const world = new World(t, 3);
-  world.members[2].state = "down";
+  const world = new World(t, 2);
   world.members.push({ ip: "::1", state: "down" });
   world.hosts = { locks: ips, a: [A, "::1"], b: [B], all: [A, B] };
   world.client("locks:5225").acquire("taken");
   await world.pass(200);
   return world;
-}
-
-for (const [change, before] of [["is added to the name", [A]], ["replaces another", [A, C]]]) {
-  test(`the spare finds a member that ${change}`, async (t) => {
-    const world = await waitBehindName(t, before);
-    world.hosts.locks = [A, B];
-    await world.pass(72_000);
-    assert.deepEqual([world.open.map(({ member }) => member.ip), world.lookups.length], [[A, B], 2]);
-  });
 }
 
 for (const name of ["a", "b", "all", "locks", "unknown"]) {
@@ -32,16 +22,6 @@ for (const name of ["a", "b", "all", "locks", "unknown"]) {
     world.links[1].say(`L${name}:5225\n`);
     await world.pass(10_000);
     assert.deepEqual([world.links[0].closedAt, world.sent("acquire").length], [undefined, 1]);
-  });
-}
-
-for (const name of ["b", "all", "locks", "unknown"]) {
-  test(`a waiter leaves a vanished leader when ${name} is announced`, async (t) => {
-    const world = await waitBehindName(t, [A, B]);
-    world.leader.state = "vanished";
-    world.elect(world.members[1], `${name}:5225`);
-    await world.pass(210);
-    assert.deepEqual(world.sent("acquire").map(({ link }) => link.number), [0, 1]);
   });
 }
 

@@ -1,4 +1,4 @@
-// The rules of recovery, with the timers of docs/internals/RECOVERY.md. All times here are simulated.
+// The rules of docs/internals/RECOVERY.md that no shared scenario states. All times here are simulated.
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
 const limits = require("../dist/limits.js");
@@ -8,13 +8,9 @@ const HOUR = 3_600_000;
 // A release returns after 6 s without a server. No timer sleeps for less than 1 ms, so a try just before that can delay it.
 const RELEASE_TIME = 6001;
 
-async function addWaiter({ world, client }, signal) {
-  client.acquire("taken", { signal }).catch(() => {});
+async function addWaiter({ world, client }) {
+  client.acquire("taken").catch(() => {});
   await world.pass(10);
-}
-
-function numbers(links) {
-  return links.map(({ number }) => number);
 }
 
 function gaps(links) {
@@ -22,15 +18,6 @@ function gaps(links) {
 }
 
 describe("Kept if it can be", () => {
-  for (const ms of [3200, 4000, 12_000]) {
-    test(`every answer and every handshake takes ${ms} ms`, async (t) => {
-      const { world, held, leader } = await holder(t, 1);
-      leader.answerMs = leader.handshakeMs = ms;
-      await world.pass(120_000);
-      held.check();
-    });
-  }
-
   test("a renewal counts from when it was sent, and so do those that were sent after it", async (t) => {
     const { world, held, leader } = await holder(t, 1);
     leader.answerMs = 4000;
@@ -42,20 +29,6 @@ describe("Kept if it can be", () => {
     }
   });
 
-  test("an answer that takes a minute still counts", async (t) => {
-    const { world, held, leader } = await holder(t, 1, { leaseMs: 150_000 });
-    leader.answerMs = 60_000;
-    await world.pass(160_000);
-    held.check();
-  });
-
-  test("a late answer revives no lock", async (t) => {
-    const { world, held } = await holder(t, 1);
-    world.stalledUntil = world.time + 30_000;
-    await world.pass(31_000);
-    assert.throws(() => held.check(), { reason: "no-answer" });
-  });
-
   test("the renewal of a late grant is repeated on another connection", async (t) => {
     const { world, client, first, leader } = await holder(t, 1, { leaseMs: HOUR });
     leader.answerMs = 200;
@@ -65,106 +38,15 @@ describe("Kept if it can be", () => {
     (await world.within(1000, call)).check();
   });
 
-  test("a member that refuses the secret keeps a renewal from no other, but fails a call", async (t) => {
-    const { world, client, held, leader } = await holder(t, 3);
-    world.leader = world.members[2];
-    world.cut(leader, "refusing");
-    await assert.rejects(world.within(100, client.acquire("other")), { name: "AuthenticationError" });
-    await world.pass(60_000);
-    held.check();
-  });
-
-  test("a holder tries harder as its lease runs out", async (t) => {
-    const { world, held, leader } = await holder(t, 1);
-    world.cut(leader, "down");
-    await world.pass(held.remainingMs - 50);
-    leader.state = "up";
-    await world.pass(1000);
-    held.check();
-  });
-
-  test("a waiter keeps its position through a stall, which leaves few connections open", async (t) => {
-    const scene = await holder(t, 3, { leaseMs: 300_000 });
-    const { world, client, held } = scene;
-    await addWaiter(scene);
-    client.acquire("short", { leaseMs: 600 });
-    await world.pass(10);
-    world.stalledUntil = world.time + 280_000;
-    await world.pass(279_000);
-    assert.ok(world.open.length < 16, `${world.open.length} connections are open`);
-    await world.pass(60_000);
-    held.check();
-    assert.equal(world.sent("acquire").filter(({ key }) => key === "taken").length, 1);
-    assert.ok(world.open.length <= 4, `${world.open.length} connections are open`);
-  });
-
-  test("a connection that has lost is reset for a waiter, but only after its grace", async (t) => {
-    const scene = await holder(t, 1, { leaseMs: 900 });
-    const { world, held, first } = scene;
-    await addWaiter(scene);
-    first.silent = true;
-    await world.pass(7000);
-    held.check();
-    assert.equal(first.closedAt - first.requests.findLast(({ operation }) => operation === "renew").at, 3500);
-    assert.equal(world.sent("acquire").length, 3);
-  });
-
-  test("a connection that has lost is not reset for renewals alone", async (t) => {
-    const { world, held, first, leader } = await holder(t, 1);
-    leader.answerMs = HOUR;
-    await world.pass(11_000);
-    leader.answerMs = 1;
-    await world.pass(120_000);
-    held.check();
-    assert.equal(first.closedAt, undefined);
-    assert.equal(world.sent("probe").length, 0);
-  });
-
-  for (const leaseMs of [1000, 3000, HOUR]) {
-    test(`all connections fall silent together, under a lease of ${leaseMs} ms`, async (t) => {
-      const { world, client, held } = await holder(t, 3, { leaseMs });
-      world.links.forEach((link) => (link.silent = true));
-      await world.within(5000, client.acquire("other", { waitMs: 0 }));
-      held.check();
-    });
-  }
-
   test("a late probe goes on to another member", async (t) => {
     const { world, client, first } = await holder(t, 2, { leaseMs: HOUR });
     first.silent = true;
     world.members[1].answerMs = HOUR;
     await world.within(19_000, client.acquire("other"));
   });
-
-  test("a single try gets past a member that never answers", async (t) => {
-    const world = new World(t, 2);
-    world.members[0].answerMs = HOUR;
-    world.leader = world.members[1];
-    await world.within(4000, world.client().acquire("k", { waitMs: 0 }));
-  });
 });
 
 describe("Silence is noticed", () => {
-  test("a connection ends after 25 s of silence, however much is sent", async (t) => {
-    const scene = await holder(t, 1, { leaseMs: HOUR });
-    const { world, first, leader } = scene;
-    leader.state = "vanished";
-    for (let i = 0; i < 10; i++) {
-      await addWaiter(scene);
-      await world.pass(3000);
-    }
-    assert.equal(first.closedAt - (first.requests[0].at + 1), 25_000);
-  });
-
-  test("a waiter leaves a dead connection when a keep-alive is missing", async (t) => {
-    const { world, client, first } = await holder(t, 1, { leaseMs: HOUR });
-    const call = client.acquire("taken");
-    await world.pass(2000);
-    first.silent = true;
-    world.taken.clear();
-    await world.within(15_600, call);
-  });
-
   for (const clock of ["time", "jumped"]) {
     test(`the first call after a freeze avoids the old connection: ${clock}`, async (t) => {
       const { world, client, first } = await holder(t, 1, { leaseMs: HOUR });
@@ -183,18 +65,6 @@ describe("Silence is noticed", () => {
     await world.within(100, client.acquire("other"));
     assert.deepEqual([world.links.length, first.closedAt], [1, undefined]);
   });
-
-  for (const name of [undefined, "unknown:1"]) {
-    test(`a waiter leaves a vanished leader as soon as ${name ?? "its successor"} is announced`, async (t) => {
-      const scene = await holder(t, 3);
-      const { world, leader } = scene;
-      await addWaiter(scene);
-      leader.state = "vanished";
-      world.elect(world.links[1].member, name);
-      await world.pass(210);
-      assert.equal(world.sent("acquire").at(-1).link.number, 1);
-    });
-  }
 });
 
 describe("Released in the end", () => {
@@ -207,39 +77,13 @@ describe("Released in the end", () => {
     return { ...scene, askedAt };
   }
 
-  for (const state of ["down", "vanished", "refusing"]) {
-    test(`a release is repeated until it is answered, after the server was ${state}`, async (t) => {
-      const { world, leader } = await releaseInOutage(t, state, { leaseMs: HOUR });
-      await world.pass(60_000);
-      const before = world.sent("release").length;
-      leader.state = "up";
-      await world.pass(3200);
-      assert.equal(world.sent("release").length, before + 1);
-      await world.pass(30_000);
-      assert.equal(world.sent("release").length, before + 1);
-      assert.equal(world.open.length, 0);
-    });
-  }
-
-  test("so is a withdrawal", async (t) => {
-    const scene = await holder(t, 1);
-    const { world, leader } = scene;
-    const controller = new AbortController();
-    await addWaiter(scene, controller.signal);
-    world.cut(leader, "down");
-    controller.abort();
-    await world.pass(20_000);
-    leader.state = "up";
-    await world.pass(2200);
-    assert.deepEqual(world.sent("withdraw").map(({ id }) => id), [world.sent("acquire")[1].id]);
-  });
-
-  test("a release is given up when its lease has ended", async (t) => {
-    const { world, askedAt } = await releaseInOutage(t, "down");
+  test("a release is repeated until it is answered, although the secret was refused", async (t) => {
+    const { world, leader } = await releaseInOutage(t, "refusing", { leaseMs: HOUR });
     await world.pass(60_000);
-    const last = world.links.at(-1).dialledAt - askedAt;
-    assert.ok(last > 27_000 && last <= 30_000, `the last try came after ${last} ms`);
-    assert.ok(world.clientTimer.isOver);
+    const before = world.sent("release").length;
+    leader.state = "up";
+    await world.pass(35_000);
+    assert.deepEqual([world.sent("release").length, world.open], [before + 1, []]);
   });
 
   for (const [delayMs, outage] of [[100_000, 50_000], [10_000, 10_000]]) {
@@ -344,22 +188,6 @@ describe("Released in the end", () => {
 });
 
 describe("No stampede", () => {
-  test("a holder sits out an election on its spare", async (t) => {
-    const { world, held, leader } = await holder(t, 3);
-    const spare = world.links[1];
-    assert.equal(spare.dialledAt - world.links[0].openedAt, 100);
-    world.leader = undefined;
-    world.cut(leader, "down");
-    await world.pass(900);
-    world.elect(spare.member);
-    await world.pass(10);
-    assert.deepEqual(world.links.map(({ member }) => member), [leader, spare.member, leader]);
-    assert.ok(spare.requests.length === 1 && held.remainingMs > 29_900);
-    await world.pass(5000);
-    const later = world.links[3].dialledAt - spare.requests[0].at;
-    assert.ok(later >= 1000 && later <= 5001, `the next spare came after ${later} ms`);
-  });
-
   test("a holder tries at once, and then every 1 to 2 s", async (t) => {
     const { world, leader } = await holder(t, 1, { leaseMs: HOUR });
     const brokenAt = world.time;
@@ -370,44 +198,15 @@ describe("No stampede", () => {
     assert.ok(pauses.every((pause) => pause >= 1000 && pause <= 2001) && new Set(pauses).size > 10, `${pauses}`);
   });
 
-  test("callers share their tries, whose pause doubles up to 1 s", async (t) => {
-    const world = new World(t, 1);
-    const client = world.client();
-    world.leader.state = "down";
-    Array.from({ length: 100 }, (_, i) => client.acquire(`k${i}`));
-    await world.pass(10_000);
-    gaps(world.links).forEach((pause, i) => {
-      const full = i === 0 ? 0 : Math.min(10 * 2 ** i, 1000);
-      assert.ok(pause >= full / 2 && pause <= full + 2, `pause ${i} is ${pause} ms`);
+  for (const state of ["down", "vanished"]) {
+    test(`a caller does not wait for the next try of a renewal, at a server that was ${state}`, async (t) => {
+      const { world, client, leader } = await holder(t, 1, { leaseMs: HOUR });
+      world.cut(leader, state);
+      await world.pass(state === "down" ? 20_000 : 4000); // that dial is too young for a renewal to repeat, but not for a caller
+      leader.state = "up";
+      await world.within(20, client.acquire("other"));
     });
-  });
-
-  test("a slow handshake is not broken off, and the later dials end when it is through", async (t) => {
-    const { world, held, leader } = await holder(t, 1);
-    leader.handshakeMs = 9000;
-    world.cut(leader);
-    await world.pass(9100);
-    const [, slow, second] = world.links;
-    assert.deepEqual([numbers(world.open), world.links.length], [[1], 3]);
-    assert.ok(second.dialledAt - slow.dialledAt >= 5000 && held.remainingMs > 29_000);
-  });
-
-  test("a dial ends after 15 s", async (t) => {
-    const world = new World(t, 1);
-    world.leader.handshakeMs = HOUR;
-    world.client().acquire("k");
-    await world.pass(16_000);
-    assert.equal(world.links[0].closedAt - world.links[0].dialledAt, 15_000);
-  });
-
-  test("a redirect to a name that the client was not given leads to the endpoint that it stands for", async (t) => {
-    const world = new World(t, 3);
-    const client = world.client();
-    world.leader = Object.assign(world.members[2], { address: "third:5225" });
-    world.hosts.third = [world.leader.ip];
-    await world.within(50, client.acquire("k"));
-    assert.deepEqual(world.links.map(({ member }) => member), [world.members[0], world.leader]);
-  });
+  }
 
   test("the lookup of a leader's name does not hold up the search once a newer leader has been named", async (t) => {
     const { world, client, first } = await holder(t, 3);
@@ -417,15 +216,6 @@ describe("No stampede", () => {
     world.elect(spare.member);
     await world.within(10, client.acquire("other"));
     assert.equal(world.lookups.length, 1);
-  });
-
-  test("a spare whose secret was refused is not replaced for a minute", async (t) => {
-    const { world } = await holder(t, 2);
-    world.links[1].say("Eauth_failed\n");
-    await world.pass(59_000);
-    assert.equal(world.links.length, 2);
-    await world.pass(1100);
-    assert.equal(world.links.length, 3);
   });
 });
 
@@ -447,21 +237,19 @@ describe("Idle is free", () => {
     assert.equal(world.links.length, 5);
   });
 
-  for (const [end, how] of [["released", (_, held) => held.release()], ["not held", (world) => world.forgotten.add("k")]]) {
-    test(`a connection that is no longer the current one stays until its grant is ${end}`, async (t) => {
-      const { world, client, held, first, leader } = await holder(t, 1);
-      leader.answerMs = HOUR;
-      await world.pass(7000);
-      leader.answerMs = 1;
-      await world.pass(2000);
-      await world.within(10, client.acquire("other"));
-      await world.pass(60_000);
-      assert.deepEqual([first.closedAt, world.open.length], [undefined, 2]);
-      how(world, held);
-      await world.pass(37_000);
-      assert.deepEqual(numbers(world.open), [1]);
-    });
-  }
+  test("a connection that is no longer the current one stays until its grant is not held", async (t) => {
+    const { world, client, first, leader } = await holder(t, 1);
+    leader.answerMs = HOUR;
+    await world.pass(7000);
+    leader.answerMs = 1;
+    await world.pass(2000);
+    await world.within(10, client.acquire("other"));
+    await world.pass(60_000);
+    assert.deepEqual([first.closedAt, world.open.length], [undefined, 2]);
+    world.forgotten.add("k");
+    await world.pass(37_000);
+    assert.deepEqual(world.open, [world.links[1]]);
+  });
 });
 
 describe("Survives its host", () => {

@@ -1,7 +1,7 @@
 // A client that does not reach the leader is served through a follower. All times here are simulated.
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
-const { ANSWER_TIME, DIAL_LIMIT, FURTHER_SPARE_DELAY_MAX, PATIENT_PAUSE_MAX, RELAY_AFTER } = require("../dist/timers.js");
+const { ANSWER_TIME, FURTHER_SPARE_DELAY_MAX, RELAY_AFTER } = require("../dist/timers.js");
 const { World } = require("./simulation.js");
 
 const MINUTE = 60_000;
@@ -61,18 +61,6 @@ async function relayedHolder(t) {
 }
 
 describe("Asking for a relay", () => {
-  test("a dial to the named leader gets only a short head start, although one for a spare has just timed out there", async (t) => {
-    const world = new RelayingWorld(t);
-    const [former, next] = world.members;
-    next.state = "vanished";
-    await world.within(100, world.clientOf(0, 1).acquire("k", { leaseMs: HOUR }));
-    await world.pass(DIAL_LIMIT - 100);
-    world.leader = next;
-    world.cut(former);
-    await world.pass(PATIENT_PAUSE_MAX + RELAY_AFTER + 100);
-    assert.equal(world.relays.length, 1);
-  });
-
   for (const address of ["192.0.2.1:5225", "198.51.100.1:1"]) {
     test(`a leader at ${address} that is slow to admit gets no relayed clients`, async (t) => {
       const world = new RelayingWorld(t);

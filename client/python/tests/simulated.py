@@ -1,4 +1,7 @@
-"""A private copy of the package, whose clock, sockets, name server and cluster are simulated."""
+"""A private copy of the package, whose clock, sockets, name server and cluster are simulated.
+
+client/testdata/recovery/README.md describes the cluster. Its network takes TRIP here, and no time in those scenarios.
+"""
 
 import collections
 import contextlib
@@ -17,9 +20,10 @@ import ticketlock
 from ticketlock._system import READABLE, WRITABLE, look_up
 
 A, B, C = "192.0.2.1", "192.0.2.2", "192.0.2.3"
-BALANCER = "192.0.2.9"
 HEADER_SIZES = {"X": 21, "S": 23, "U": 13, "P": 12, "D": 12, "R": 8, "W": 8, "Y": 1}
 PROBE_TOKEN = (1).to_bytes(8)
+FULL = b"too_many_connections\n"
+RIVAL = b"rival's!", b""  # a holder's token and request number
 TRIP = 0.001
 TURNS_MAX = 100  # at one instant; any more are a busy loop
 
@@ -31,15 +35,17 @@ class Paused(BaseException):
 
 
 class Member:
-    def __init__(self):
+    def __init__(self, ip):
+        self.leader = A  # whom it takes for the leader, or None
+        self.name = f"{ip}:1"  # by which the others call it
+        self.route = [ip]  # the members at which the next dials to its address arrive; the last one stays
         self.down = False  # it refuses connections
+        self.is_dead = False  # nobody relays to it
         self.silent = False  # it sends nothing
-        self.unreachable = False  # the client's dials get no TCP connection
         self.refuses_secret = False
         self.rejection = b""  # the line that it sends in place of its usual challenge
-        self.connect_time = 0
-        self.handshake_time = 0
-        self.answer_time = 0
+        self.offers_relays, self.relays = True, "granted"  # or "reserved" or "refused"
+        self.connect_time = self.handshake_time = self.work_time = self.answer_time = self.stalled_until = 0
         self.max_lease_ms = None
         self.store = b""  # the ID with which a standalone server greets
 
@@ -53,31 +59,32 @@ class Link:
         self.silent = False
         self.deaf = False  # what the client sends is lost, while what the server sends arrives
         self.swallows = ""  # the op of the next request that gets lost
-        self.greeted = False
+        self.connects = self.greeted = self.resets_on_close = False
         self.relayed_to = None  # the leader to which its member passes it on
+        self.busy_until = 0
         world.links.append(self)
 
     def connect_ex(self, address):
-        self.ip = self.world.balance() if address[0] == BALANCER else address[0]
+        self.world.counts["dials", address[0]] += 1
+        route = self.world.members[address[0]].route
+        self.ip = route.pop(0) if len(route) > 1 else route[0]
         self.member = self.world.members[self.ip]
         if self.member.down:
             return errno.ECONNREFUSED
-        self.connects = False
-        if self.member.unreachable:
-            return errno.EINPROGRESS
-        if self.member.connect_time:
-            self.world.after(self.member.connect_time, self.connect)
-        else:
-            self.connect()
+        self.world.after(self.member.connect_time, self.connect)
         return errno.EINPROGRESS
 
     def connect(self):
         self.connects = True
-        letters = b"ijsr" if self.world.offers_relays else b"ijs"
+        self.world.after(max(self.member.handshake_time, self.member.stalled_until - self.world.time), self.greet)
+
+    def greet(self):
+        letters = b"ijsr" if self.member.offers_relays else b"ijs"
         letters += b"a" + self.member.store if self.member.store else b""
         letters += b"m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
-        challenge = b"sha256 nonce.%b.d.q\n" % letters
-        self.say(self.member.rejection or challenge, self.member.handshake_time)
+        self.say(self.member.rejection or b"sha256 nonce.%b.d.q\n" % letters)
+        if self.member.rejection == FULL:
+            self.world.after(TRIP, self.hang_up)
         self.world.after(10, self.keep_alive)
 
     def keep_alive(self):
@@ -91,22 +98,29 @@ class Link:
         return self.closed_at is None and not self.hung_up
 
     @property
-    def answer_time(self):
-        return sum(self.world.members[ip].answer_time for ip in (self.ip, self.relayed_to) if ip)
+    def works(self):
+        return self.is_open and not (self.deaf or self.silent or self.member.silent)
 
     def say(self, data, delay=0):
         def arrive():
-            if not (self.silent or self.member.silent):
+            if not (self.silent or self.member.silent or self.hung_up):
                 self.arrived += data
 
         self.world.after(TRIP + delay, arrive)
+
+    def answer(self, data):
+        self.say(data, self.member.answer_time)
+
+    def hang_up(self):
+        self.hung_up |= not self.silent
 
     def send(self, data):
         size = len(data)
         if not self.greeted:
             self.greeted, data = True, data.partition(b"\n")[2]
             if self.member.refuses_secret:
-                self.say(b"Eauth_failed\n", 1)
+                self.deaf = True
+                self.answer(b"Eauth_failed\n")
         while data:
             op = chr(data[0])
             header, rest = data[1 : 1 + HEADER_SIZES[op]], data[1 + HEADER_SIZES[op] :]
@@ -114,9 +128,17 @@ class Link:
             self.world.frames.append(Frame(self.world.time, self, "probe" if header == PROBE_TOKEN else op, header))
             if op == self.swallows:
                 self.swallows = ""
-            elif not (self.deaf or self.silent or self.member.silent or self.member.refuses_secret or self.hung_up):
-                self.world.serve(self, op, header, text.split()[0])
+            elif self.works:
+                self.take_turn(op, header, text.split()[0])
         return size
+
+    def take_turn(self, *request):
+        time = self.world.time
+        self.busy_until = max(time, self.busy_until, self.member.stalled_until) + self.member.work_time
+        if self.busy_until == time:  # a caller that uses a lane waits for no event
+            self.world.serve(self, *request)
+        else:
+            self.world.after(self.busy_until - time, lambda: self.is_open and self.world.serve(self, *request))
 
     def recv(self, size):
         data, self.arrived = self.arrived[:size], self.arrived[size:]
@@ -125,6 +147,8 @@ class Link:
         return data
 
     def close(self):
+        if self.resets_on_close and self.connects and self.is_open:
+            self.world.counts["resets", self.ip] += 1
         self.closed_at = self.world.time
 
     def fileno(self):
@@ -133,7 +157,10 @@ class Link:
     def getsockopt(self, *_):
         return 0
 
-    setblocking = setsockopt = getsockopt
+    setblocking = getsockopt
+
+    def setsockopt(self, level, option, _):
+        self.resets_on_close |= (level, option) == (socket.SOL_SOCKET, socket.SO_LINGER)
 
 
 class Poller:
@@ -146,6 +173,7 @@ class Poller:
         end = world.time + milliseconds / 1000
         world.turns += 1
         assert world.turns < TURNS_MAX, "the keeper spins"
+        world.run_due()
         while not (ready := [(fd, 0) for fd, events in self.events.items() if self.is_ready(fd, events)]):
             if world.time >= end:
                 break
@@ -164,17 +192,15 @@ class World:
 
     def __init__(self):
         self.time, self.pause_at, self.turns = 1000.0, math.inf, 0
-        self.members = {ip: Member() for ip in (A, B, C)}
-        self.leader, self.leader_name = A, None
-        self.is_balanced = False  # every address leads to the leader
-        self.picks = []  # the members at which the next dials to BALANCER arrive; the last one stays
-        self.offers_relays, self.relay_refusal = True, b""
-        self.stalled_until = 0
+        self.members = {ip: Member(ip) for ip in (A, B, C)}
         self.periods_left = []  # the next acquires with a holder ID are refused with these seconds of a waiting period
         self.hosts, self.lookup_time, self.lookups = {}, 0, []
-        self.has_threads = True
+        self.has_threads = self.has_name_server = True
         self.links, self.frames, self.warnings = [], [], []
+        self.counts = collections.Counter()  # by event and member
         self.holders, self.queues = {}, collections.defaultdict(list)  # by key
+        self.granted_at = {}  # the member, by token
+        self._decided = set()  # request numbers
         self._events, self._numbers = [], itertools.count(2)
 
     def after(self, delay, function):
@@ -183,85 +209,133 @@ class World:
     def advance(self, limit):
         """Move the clock to the next event, but not beyond the limit."""
         self.time, self.turns = min(limit, self._events[0][0]) if self._events else limit, 0
+        self.run_due()
+
+    def run_due(self):
         while self._events and self._events[0][0] <= self.time:
             heapq.heappop(self._events)[2]()
 
+    def set_all(self, **settings):
+        for member, (name, value) in itertools.product(self.members.values(), settings.items()):
+            setattr(member, name, value)
+
+    def leads(self, ip):
+        return self.members[ip].leader == ip or self.members[ip].store
+
+    def name_of_leader(self, link):
+        return self.members[link.member.leader].name.encode()
+
     def serve(self, link, op, header, key):
-        if self.time < self.stalled_until:
-            self.after(self.stalled_until - self.time, lambda: link.is_open and self.serve(link, op, header, key))
-        elif not self.leader:
-            link.say(b"Eno_leader\n")
-        elif (link.relayed_to or link.ip) != self.leader and not self.is_balanced:
-            if op == "Y":
-                self.relay(link, key)
-            else:
-                link.say(b"M%b\n" % self.address_of_leader())
+        self.counts["asks", link.ip] += op == "Y"
+        if self.leads(link.ip) or link.relayed_to:
+            self.decide(link, op, header, key)
+        elif not link.member.leader:
+            link.answer(b"Eno_leader\n")
         elif op == "Y":
-            self.serve(link, "R", PROBE_TOKEN, key)
+            self.relay(link, header, key)
+        else:
+            self.counts["redirects", link.ip] += header != PROBE_TOKEN
+            link.answer(b"M%b\n" % self.name_of_leader(link))
+
+    def relay(self, link, header, key):
+        leader, relays = link.member.leader, link.member.relays
+        is_allowed = relays == "granted" or (relays == "reserved" and header == b"\1")
+        if is_allowed and self.leads(leader) and not self.members[leader].is_dead:
+            link.relayed_to = leader
+            link.answer(b"Y%b\n" % self.name_of_leader(link))
+            self.decide(link, "Y", header, key)
+        else:
+            link.answer(b"Y%b it is Monday\n" % self.name_of_leader(link))
+
+    def decide(self, link, op, header, key):
+        if op == "Y":
+            self.decide(link, "R", PROBE_TOKEN, key)
         elif op == "S" and self.periods_left:
             left = round(self.periods_left.pop(0) * 1000).to_bytes(4)
-            link.say(b"H" + header[8:16] + b"\5" + bytes(12) + left + b"k - after an outage\n")
+            link.answer(b"H" + header[8:16] + b"\5" + bytes(12) + left + b"k - after an outage\n")
         elif op == "S":
-            link.say(b"G" + next(self._numbers).to_bytes(8) + header[8:16] + header[4:8] + b"\xff\xff\1k\n")
+            link.answer(b"G" + next(self._numbers).to_bytes(8) + header[8:16] + header[4:8] + b"\xff\xff\1k\n")
         elif op == "X":
-            self.forget(key, header[8:16])
-            self.queues[key].append((link, header[8:16]))
-            self.hand_on(key)
+            self.acquire(link, header[8:16], key, int.from_bytes(header[:4]) / 1000)
+        elif op == "W":
+            self.drop_waiters(key, lambda waiter: waiter[1] == header)
+            link.answer(b"W" + header + key + b"\n")
+            if header in self.holders.get(key, ()):
+                self.free(key)
         else:
-            held = self.holders.get(key, (None,))[0] == header[:8]
+            held = header[:8] in self.holders.get(key, ())
             if op == "P" and int.from_bytes(header[8:]) > (link.member.max_lease_ms or math.inf):
                 held = False
-            answer = b"W" if op == "W" else b"N" if not held else b"K" if op == "P" else b"R"
-            link.say(answer + header[:8] + key + b"\n", link.answer_time)
-            if answer in b"RW":
-                self.forget(key, header[:8])
-                self.hand_on(key)
+            answer = b"N" if not held else b"K" if op == "P" else b"R"
+            self.counts["renewals", link.ip] += answer == b"K"
+            link.answer(answer + header[:8] + key + b"\n")
+            if answer == b"R":
+                self.free(key)
 
-    def relay(self, link, key):
-        if self.relay_refusal:
-            link.say(b"Y%b %b\n" % (self.address_of_leader(), self.relay_refusal))
+    def acquire(self, link, number, key, wait):
+        def end_wait():
+            if self.drop_waiters(key, lambda each: each is waiter):
+                link.answer(b"T" + number + key + b"\n")
+
+        self.counts["repeats", link.ip] += number in self._decided
+        self._decided.add(number)
+        self.drop_waiters(key, lambda each: each[1] == number)
+        if key not in self.holders or number in self.holders[key]:
+            self.grant(link, number, key)
         else:
-            link.relayed_to = self.leader
-            link.say(b"Y%b\n" % self.address_of_leader())
-            self.serve(link, "R", PROBE_TOKEN, key)
+            self.queues[key].append(waiter := (link, number))
+            self.after(wait, end_wait)
 
-    def balance(self):
-        return self.picks.pop(0) if len(self.picks) > 1 else self.picks[0]
+    def drop_waiters(self, key, matches):
+        """Report whether there were any."""
+        before, self.queues[key] = self.queues[key], [each for each in self.queues[key] if not matches(each)]
+        return len(self.queues[key]) < len(before)
 
-    def forget(self, key, token_or_number):
-        self.queues[key] = [each for each in self.queues[key] if each[1] != token_or_number]
-        if token_or_number in self.holders.get(key, ()):
-            del self.holders[key]
+    def grant(self, link, number, key):
+        self.holders[key] = token, _ = next(self._numbers).to_bytes(8), number
+        self.granted_at[token] = link.ip
+        link.answer(b"A" + token + number + key + b"\n")
 
-    def hand_on(self, key):
-        while key not in self.holders and self.queues[key]:
-            link, number = self.queues[key].pop(0)
-            if link.is_open:
-                self.holders[key] = token, _ = next(self._numbers).to_bytes(8), number
-                link.say(b"A" + token + number + key + b"\n", link.answer_time)
+    def free(self, key):
+        self.holders.pop(key, None)
+        self.drop_waiters(key, lambda waiter: not waiter[0].is_open)
+        if self.queues[key]:
+            self.grant(*self.queues[key].pop(0), key)
 
-    def address_of_leader(self):
-        return (self.leader_name or f"{self.leader}:1").encode()
+    def announce(self, ip=None):
+        for link in self.connections(ip):
+            if link.greeted and link.member.leader and not link.relayed_to:
+                link.say(b"L%b\n" % self.name_of_leader(link))
 
-    def elect(self, ip, name=None):
-        self.leader, self.leader_name = ip, name
-        for link in self.open_links():
+    def elect(self, ip):
+        self.set_all(leader=ip)
+        self.announce()
+        for link in self.connections():
             if link.relayed_to not in (None, ip):
-                link.hung_up = True
-            elif link.greeted:
-                link.say(b"L%b\n" % self.address_of_leader())
+                link.hang_up()
+            elif not link.relayed_to and link.ip != ip:
+                self.redirect_waiters(link)
+
+    def redirect_waiters(self, link):
+        if sum(self.drop_waiters(key, lambda waiter: waiter[0] is link) for key in self.queues):
+            link.say(b"M%b\n" % self.name_of_leader(link))
 
     def cut(self, ip=None):
-        for link in self.open_links(ip):
-            link.hung_up = True
+        for link in self.connections(ip):
+            link.hang_up()
 
     def kill(self, *ips):
         for ip in ips:
-            self.members[ip].down = True
-            self.cut(ip)
+            self.members[ip].down = self.members[ip].is_dead = True
+        for link in self.connections():
+            if link.ip in ips or link.relayed_to in ips:
+                link.hang_up()
 
     def open_links(self, ip=None):
         return [link for link in self.links if link.is_open and ip in (None, link.ip)]
+
+    def connections(self, ip=None):
+        return [link for link in self.open_links(ip) if link.connects]
 
     def sent(self, op):
         return [frame for frame in self.frames if frame.op == op]
@@ -269,16 +343,22 @@ class World:
     def look_up(self, host, port, flags=0):
         if flags:
             return look_up(host, port, flags)
-        if host not in self.hosts:
+        if host not in self._hosts_of_lookup:
             raise socket.gaierror("unknown name")
-        return [(socket.AF_INET, (ip, port)) for ip in self.hosts[host]]
+        return [(socket.AF_INET, (ip, port)) for ip in self._hosts_of_lookup[host]]
 
     def start_thread(self, function, args):
         """Only lookups have threads here."""
+
+        def run():
+            self._hosts_of_lookup = hosts
+            function(*args)
+
         self.lookups.append(self.time)
         if not self.has_threads:
             raise RuntimeError("can't start new thread")
-        self.after(self.lookup_time, lambda: function(*args))
+        hosts = self.hosts.copy() if self.has_name_server else {}
+        self.after(self.lookup_time, run)
 
 
 def load_copy(name):
@@ -327,10 +407,11 @@ class SimulatedCase(unittest.TestCase):
         """Run the keeper for this long."""
         end = self.world.time + seconds
         while True:
-            self.world.pause_at, self.woken = end, False
+            self.world.pause_at, self.world.turns, self.woken = end, 0, False
             with contextlib.suppress(Paused):
                 self.keeper._run(int)
             self.keeper._running = copy._system.new_mutex()
+            self.world.run_due()
             if not self.woken:
                 if self.world.time >= end:
                     break
@@ -379,14 +460,13 @@ class SimulatedCase(unittest.TestCase):
         return call
 
     def queue_up(self):
-        self.world.holders[b"taken"] = b"rival's!", b""
+        self.world.holders[b"taken"] = RIVAL
         waiter = self.ask("taken")
         self.wait(0.2)
         return waiter
 
     def free_the_taken_key(self):
-        self.world.forget(b"taken", b"rival's!")
-        self.world.hand_on(b"taken")
+        self.world.free(b"taken")
         self.wait(0.1)
 
     def assertHeld(self, hold):

@@ -1,8 +1,6 @@
 """What the error says when no leader has served a call, on a simulated cluster."""
 
-from simulated import A, B, C, SimulatedCase
-
-FULL = b"too_many_connections\n"
+from simulated import FULL, A, B, C, SimulatedCase
 
 
 class Causes(SimulatedCase):
@@ -25,7 +23,7 @@ class Causes(SimulatedCase):
     def test_a_redirect_through_a_load_balancer_does_not_replace_the_leaders_failure(self):
         def lead_to_a_follower():
             self.world.members[A].rejection = b""
-            self.world.leader, self.world.relay_refusal = B, b"the leader is full"
+            self.world.set_all(leader=B, relays="refused")
 
         self.world.members[A].rejection = FULL
         self.assertRegex(self.failure(lead_to_a_follower), f"--max-conns.*the leader is {B}")

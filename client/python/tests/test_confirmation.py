@@ -49,7 +49,7 @@ class Confirmations(SimulatedCase):
 
     def test_a_prompt_grant_and_a_slow_single_try_are_not_confirmed(self):
         self.granted_after(0.15)
-        self.world.members[A].answer_time = 1
+        self.world.set_all(answer_time=1)
         tried = self.ask(wait=0, renew=False)
         self.wait(2)
         self.assertHeld(tried)
@@ -84,7 +84,7 @@ class Confirmations(SimulatedCase):
             with self.subTest(name):
                 self.setUp()
                 hold = self.granted_after()
-                self.world.members[A].answer_time = answer_time
+                self.world.set_all(answer_time=answer_time)
                 self.wait_until(51)
                 self.assertUnconfirmed(hold)
                 self.wait_until(90)
@@ -92,7 +92,7 @@ class Confirmations(SimulatedCase):
 
     def test_an_answer_after_the_deadline_revives_nothing(self):
         hold = self.granted_after()
-        self.world.members[A].answer_time = 46
+        self.world.set_all(answer_time=46)
         self.wait_until(95)
         self.assertTrue(hold.lost.is_set and hold.ran_out)
         self.wait_until(97)
@@ -100,11 +100,11 @@ class Confirmations(SimulatedCase):
 
     def test_a_retry_asks_for_less(self):
         hold = self.granted_after()
-        self.world.members[A].answer_time = 1000
+        self.world.set_all(answer_time=1000)
         self.wait_until(60)
         self.world.kill(A, B, C)
         self.wait_until(80)
-        self.world.members[A].answer_time = 0
+        self.world.set_all(answer_time=0)
         self.world.members[A].down = False
         self.wait_until(90)
         self.assertWholeLease(hold)
@@ -142,9 +142,9 @@ class Confirmations(SimulatedCase):
 
     def test_its_late_answer_does_not_undo_an_extension(self):
         hold = self.granted_after()
-        self.world.members[A].answer_time = 8
+        self.world.set_all(answer_time=8)
         self.wait_until(51)
-        self.world.members[A].answer_time = 0
+        self.world.set_all(answer_time=0)
         self.wait_until(55)  # the first try is late, so the client has another connection
         self.begin(hold.renewal(200))
         self.wait_until(60)

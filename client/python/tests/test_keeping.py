@@ -105,7 +105,7 @@ class WhoKeepsItsKey(KeepingCase):
 
     def test_so_does_a_lock_whose_process_was_paused_or_whose_answer_came_too_late(self):
         def answer_late():
-            self.world.stalled_until = self.world.time + 40
+            self.world.set_all(stalled_until=self.world.time + 40)
             self.wait(29)
             self.freeze(12)
 
@@ -305,7 +305,7 @@ class ItsRenewals(KeepingCase):
 
     def test_a_stall_piles_up_no_connections(self):
         self.hold()
-        self.world.stalled_until = self.world.time + 600
+        self.world.set_all(stalled_until=self.world.time + 600)
         self.wait(590)
         self.assertLess(len(self.world.open_links()), 20)
         self.wait(15)

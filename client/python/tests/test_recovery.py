@@ -9,17 +9,6 @@ from simulated import A, B, C, SimulatedCase, copy
 
 
 class KeptIfItCanBe(SimulatedCase):
-    def test_slow_answers_cost_no_lock_and_few_connections(self):
-        for lease, answer_time in (30, 4), (30, 14), (3, 1.4), (300, 20):
-            with self.subTest(lease=lease, answer_time=answer_time):
-                self.setUp()
-                hold = self.hold(lease=lease)
-                self.world.members[A].answer_time = answer_time
-                for _ in range(20):
-                    self.wait(lease / 2)
-                    self.assertLessEqual(len(self.world.open_links()), 10)
-                self.assertHeld(hold)
-
     def test_a_late_answer_counts_from_its_own_renewal_and_revives_nothing(self):
         hold = self.hold(stop_before=0)  # renewed every 10 s
         self.world.members[A].answer_time = 5
@@ -28,29 +17,10 @@ class KeptIfItCanBe(SimulatedCase):
         self.assertAlmostEqual(hold.remaining(), first.time + 30 - self.world.time, delta=0.1)
         self.wait(3)
         self.assertAlmostEqual(hold.remaining(), second.time + 30 - self.world.time, delta=0.1)
-        self.world.members[A].answer_time = 24
+        self.world.set_all(answer_time=24)
         self.wait(60)
         self.assertTrue(hold.lost.is_set)
         self.assertEqual(hold.remaining(), 0)
-
-    def test_all_connections_fall_silent(self):
-        for lease, others in itertools.product((1, 3, 30), ((), (B, C))):
-            with self.subTest(lease=lease, down=others):
-                self.setUp()
-                hold = self.hold(lease=lease)
-                self.world.kill(*others)
-                for link in self.world.links:
-                    link.silent = True
-                self.wait(3 * lease)
-                self.assertHeld(hold)
-
-    def test_a_single_try_does_not_wait_on_a_spare_that_has_fallen_silent_too(self):
-        self.hold(lease=1000)
-        for link in self.world.links:
-            link.silent = True
-        hold = self.ask("other", wait=0)
-        self.wait(4)
-        self.assertHeld(hold)
 
     def test_a_connection_falls_silent_just_after_another_answer(self):
         hold = self.hold(lease=3)
@@ -61,63 +31,6 @@ class KeptIfItCanBe(SimulatedCase):
         self.wait(10)
         self.assertHeld(hold)
 
-    def test_a_leader_returns_just_before_the_deadline(self):
-        hold = self.hold()
-        self.world.kill(A, B, C)
-        self.wait(hold.remaining() - 0.1)
-        self.world.members[A].down = False
-        self.wait(30)
-        self.assertHeld(hold)
-
-    def test_a_slow_handshake_is_not_cut_short(self):
-        hold = self.hold()
-        self.world.kill(B, C)
-        self.world.members[A].handshake_time = 12
-        self.world.cut()
-        self.wait(60)
-        self.assertHeld(hold)
-
-    def test_a_member_that_refuses_the_secret_is_passed_over(self):
-        hold = self.hold()
-        self.world.members[A].refuses_secret, self.world.leader = True, C
-        self.world.cut()
-        self.wait(60)
-        self.assertHeld(hold)
-
-    def test_waiters_keep_their_positions_through_a_stall(self):
-        hold, waiter = self.hold(lease=60), self.queue_up()
-        self.world.stalled_until = self.world.time + 45
-        self.wait(50)
-        self.free_the_taken_key()
-        self.assertHeld(hold)
-        self.assertHeld(waiter)
-        self.assertEqual(len(self.world.sent("X")), 2)
-
-    def test_the_first_late_renewal_keeps_its_connection_for_a_minute(self):
-        self.addresses = f"{A}:1"
-        self.setUp()
-        hold = self.hold(lease=105)
-        self.world.cut()  # the next connection has no grant
-        self.wait(1)
-        self.world.members[A].answer_time = 60
-        self.wait(90)
-        self.assertLessEqual(len(self.world.open_links()), 10)
-        self.wait(20)
-        self.assertHeld(hold)
-
-    def test_a_short_lease_does_not_hurry_a_waiter(self):
-        self.addresses = f"{A}:1"
-        self.setUp()
-        hold, waiter = self.hold(lease=1), self.queue_up()
-        first = self.world.links[0]
-        first.say = lambda data, _=0, say=first.say: say(data, 3)
-        self.wait(10)
-        self.free_the_taken_key()
-        self.wait(4)
-        self.assertHeld(hold)
-        self.assertHeld(waiter)
-        self.assertEqual(len(self.world.sent("X")), 2)
-
     def test_a_grant_is_confirmed_on_another_connection_in_time(self):
         self.world.holders[b"taken"] = b"rival's!", b""
         waiter = self.ask("taken", lease=1)
@@ -127,42 +40,9 @@ class KeptIfItCanBe(SimulatedCase):
         self.wait(0.4)
         self.assertHeld(waiter)
 
-    def test_a_single_try_gets_past_a_member_that_only_greets(self):
-        self.world.leader = B
-        self.world.after(0.0015, lambda: setattr(self.world.members[A], "silent", True))
-        hold = self.ask(wait=0)
-        self.wait(4)
-        self.assertHeld(hold)
-
-    def test_a_connection_in_doubt_stays_open_for_its_grants(self):
-        self.hold()
-        self.world.links[0].swallows = "P"
-        self.wait(100)
-        self.assertIsNot(self.world.sent("P")[-1].link, self.world.links[0])
-        self.assertTrue(self.world.links[0].is_open)
-
 
 class SilenceIsNoticed(SimulatedCase):
     addresses = f"{A}:1"
-
-    def test_sending_does_not_prolong_a_connection(self):
-        self.hold(lease=1000).stop()
-        self.wait(0.1)
-        self.world.links[0].silent = True
-        callers = []
-        for number in range(16):
-            callers.append(self.ask(f"k{number}"))
-            self.wait(1)
-        for caller in callers:
-            self.assertHeld(caller)
-
-    def test_a_silent_connection_ends_after_25_seconds(self):
-        self.hold(lease=1000)
-        first = self.world.links[0]
-        first.silent = True
-        self.wait(30)
-        self.assertAlmostEqual(first.closed_at - first.dialled_at, 25, delta=0.1)
-        self.assertEqual(len(self.world.sent("P")), 1, "a break calls for a renewal")
 
     def test_the_first_call_after_a_freeze_avoids_silent_connections(self):
         for blocking in False, True:
@@ -218,19 +98,6 @@ class ReleasedInTheEnd(SimulatedCase):
         self.world.members[A].down = False
         self.wait(2.1)
 
-    def test_a_release(self):
-        self.end_during_outage(self.hold(lease=3600), outage=3000)
-        self.assertEqual(self.world.holders, {})
-        self.assertIn("could not be released", str(self.world.warnings))
-        self.assertLess(len(self.world.links), 3000)
-
-    def test_a_withdrawal(self):
-        self.world.members[A].answer_time = 1
-        hold = self.ask()
-        self.world.members[A].answer_time = 0
-        self.end_during_outage(hold, outage=25)
-        self.assertEqual(self.world.holders, {})
-
     def test_a_withdrawal_after_the_secret_was_refused(self):
         self.world.members[A].answer_time = 1
         hold = self.ask()
@@ -241,12 +108,6 @@ class ReleasedInTheEnd(SimulatedCase):
         self.world.members[A].refuses_secret = False
         self.wait(5)
         self.assertEqual(self.world.holders, {})
-
-    def test_an_entry_ends_with_its_lease(self):
-        self.end_during_outage(self.hold(), outage=31)
-        self.wait(21)
-        self.assertEqual(self.world.sent("R"), [])
-        self.assertFalse(self.keeper.ticking)
 
     def test_a_delayed_release_keeps_its_end(self):
         for outage, rest in (80, 20), (10, 90):
@@ -263,29 +124,8 @@ class ReleasedInTheEnd(SimulatedCase):
         self.wait(copy._log.SUMMARY_INTERVAL)
         self.assertEqual(["later try" in each for each in self.world.warnings if "released" in each], [True, False])
 
-    def test_a_caller_is_not_held_to_the_pace_of_the_backlog(self):
-        hold = self.hold(lease=3600)
-        self.world.kill(A)
-        hold.stop()
-        self.wait(60)
-        self.world.members[A].down = False
-        self.assertHeld(self.ask("other"))
-
 
 class NoStampede(SimulatedCase):
-    def test_an_election_costs_at_most_one_handshake(self):
-        for successor in B, C:
-            self.setUp()
-            hold, began = self.hold(), self.world.time
-            self.world.leader = None
-            self.world.kill(A)
-            self.wait(0.9)
-            self.world.elect(successor)
-            self.wait(0.01)
-            self.assertGreater(hold.remaining(), 29.9)
-            self.assertEqual(len(self.world.open_links(successor)), 1)
-            self.assertLessEqual(sum(link.greeted for link in self.dials_since(began)), 1)
-
     def test_a_holder_tries_at_once_and_harder_as_its_lease_runs_out(self):
         hold, began = self.hold(), self.world.time
         hold.let_go()  # so that the search ends at the deadline
@@ -310,85 +150,8 @@ class NoStampede(SimulatedCase):
         self.assertTrue(all(0.5 <= pause <= 1.002 for pause in pauses[6:]), pauses)
         self.assertGreater(len({round(pause, 2) for pause in pauses[6:]}), 10, "no jitter")
 
-    def test_a_redirect_waits_for_the_handshake_that_is_under_way(self):
-        self.world.members[A].handshake_time = 1.9
-        hold = self.ask()
-        self.wait(1.9)
-        self.assertHeld(hold)
-        self.assertEqual([link for link in self.world.links if link.ip == A], self.world.links[:1])
-
-    def test_a_second_dial_that_opens_ends_the_first(self):
-        self.world.kill(B, C)
-        self.world.members[A].handshake_time = 100
-        hold = self.ask()
-        self.world.members[A].handshake_time = 0
-        self.wait(3.1)
-        self.assertHeld(hold)
-        first, second = (link for link in self.world.links if link.ip == A)
-        self.assertGreaterEqual(second.dialled_at, first.dialled_at + 2)
-        self.assertGreater(first.closed_at, second.dialled_at)
-
-    def test_later_spares_wait(self):
-        self.router = self.new_router(f"{A}:1,{B}:1")
-        self.hold()
-        self.assertAlmostEqual(self.world.links[1].dialled_at - self.world.links[0].dialled_at, 0.1, delta=0.01)
-        for refuses_secret, least, most in (False, 1, 5), (True, 60, 62):
-            self.world.members[B].refuses_secret = refuses_secret
-            self.world.open_links()[-1].hung_up, began = True, self.world.time
-            self.wait(70)
-            dials = [began] + [link.dialled_at for link in self.dials_since(began)]
-            self.assertTrue(least <= dials[-1] - dials[-2] <= most, dials)
-
-
-class SlowHandshakes(SimulatedCase):
-    """The client has no spare, and its handshake with the next leader waits behind those of a fleet."""
-
-    def lose_the_leader(self, handshake_time):
-        hold, self.began = self.ask(), self.world.time
-        self.world.members[C].handshake_time = handshake_time
-        self.world.leader = C
-        self.world.kill(A)
-        return hold
-
-    def dials(self):
-        return [sum(link.ip == ip for link in self.dials_since(self.began)) for ip in (B, C)]
-
-    def test_a_holder_dials_nobody_else(self):
-        hold = self.lose_the_leader(7)
-        self.wait(7)
-        self.assertLessEqual(max(self.dials()), 1)
-        self.wait(60)
-        self.assertHeld(hold)
-
-    def test_a_holder_moves_on_from_a_handshake_that_never_ends(self):
-        hold = self.lose_the_leader(1000)
-        self.wait(20)
-        self.world.leader = B
-        self.wait(60)
-        self.assertHeld(hold)
-
-    def test_a_caller_keeps_the_connection_to_a_follower(self):
-        self.lose_the_leader(5.5)
-        other = self.ask("other")
-        self.wait(6)
-        self.assertHeld(other)
-        self.assertLessEqual(self.dials()[0], 2)
-
 
 class IdleIsFree(SimulatedCase):
-    def test_an_idle_client_has_nothing_and_remembers_the_leader(self):
-        self.world.leader = C
-        hold = self.hold()
-        self.wait(61)
-        hold.stop()
-        self.wait(19)
-        self.assertEqual(len(self.world.open_links()), 3)
-        self.wait(3)
-        self.assertEqual((self.world.open_links(), self.keeper.ticking), ([], set()))
-        began = self.world.time
-        self.ask()
-        self.assertEqual([link.ip for link in self.dials_since(began)], [C])
-
     def test_a_lane_stays_only_for_its_grant(self):
         self.hold("a", blocking=True)
         self.hold("b", blocking=True)
@@ -403,12 +166,10 @@ class IdleIsFree(SimulatedCase):
 
 class NeverSilent(SimulatedCase):
     def test_a_caller_is_told_once_why_it_waits(self):
-        for fault, reason in ("down", "connection refused"), ("silent", "no response"), ("leader", "no leader"):
-            with self.subTest(fault):
+        for reason, fault in ("connection refused", "down"), ("no response", "silent"), ("no leader", None):
+            with self.subTest(reason):
                 self.setUp()
-                self.world.leader = None
-                for member in self.world.members.values():
-                    setattr(member, fault, True)
+                self.world.set_all(leader=None, down=fault == "down", silent=fault == "silent")
                 self.ask()
                 self.wait(4.9)
                 self.assertEqual(self.world.warnings, [])

@@ -10,7 +10,6 @@ class SeparateServers(SimulatedCase):
     def start(self, addresses: str = f"{A}:1,{B}:1", **stores: bytes | None) -> None:
         """A store of None is a machine that is down, and an empty one is a member."""
         self.setUp()
-        self.world.is_balanced = True
         self.router = self.new_router(addresses)
         self.restart(**stores)
 
@@ -52,18 +51,6 @@ class SeparateServers(SimulatedCase):
         self.world.hosts["other"], self.world.lookup_time = [B], 0.2
         self.assert_refusal(HEAD_START)
 
-    def test_one_that_appears_later_stops_acquires_but_no_renewal_or_release(self) -> None:
-        self.start(a=b"1", b=None)
-        hold = self.hold()
-        self.restart(b=b"2")
-        self.wait(ALL_CONNECTED)
-        self.assert_refusal()
-        self.wait(100)
-        self.assertHeld(hold)
-        hold.stop()
-        self.wait(0.01)
-        self.assertEqual(self.world.holders, {})
-
     def test_a_lane_is_no_way_around_it(self) -> None:
         self.start(a=b"1", b=None)
         self.hold()
@@ -73,26 +60,6 @@ class SeparateServers(SimulatedCase):
         self.assertTrue(self.router.lanes.all)
         self.assertIsInstance(self.ask("free", blocking=True).error, copy._errors.Unavailable)
 
-    def test_a_client_moves_only_to_the_same_store(self) -> None:
-        for store, verdict in (b"1", self.assert_grant), (b"2", self.assert_refusal):
-            with self.subTest(store):
-                self.start(a=b"1", b=None)
-                self.assert_grant()
-                self.restart(a=None, b=store)
-                verdict(1)
-
-    def test_one_server_under_two_addresses_may_restart_with_a_new_store(self) -> None:
-        for first in b"1", b"":
-            with self.subTest(first):
-                self.start(a=first, b=first)
-                self.world.members[B].handshake_time = 1  # so its old greeting is all that is known of it
-                self.ask(lease=600)
-                self.wait(ALL_CONNECTED)
-                self.restart(a=b"7", b=b"7")
-                self.assert_grant(1)
-                self.wait(ALL_CONNECTED)
-                self.assert_grant()
-
     def test_a_name_may_move_to_a_new_server(self) -> None:
         self.start("locks:1", a=b"1", b=b"2")
         self.world.hosts["locks"] = [A]
@@ -100,28 +67,3 @@ class SeparateServers(SimulatedCase):
         self.world.hosts["locks"] = [B]
         self.restart(a=None)
         self.assert_grant(2)
-
-    def test_a_silent_address_costs_one_head_start_once(self) -> None:
-        self.start(self.addresses, a=b"1", b=b"1", c=None)
-        self.world.members[B].unreachable, began = True, self.world.time
-        self.assert_grant(HEAD_START)
-        self.assertAlmostEqual(self.world.sent("X")[0].time - began, HEAD_START, delta=0.01)
-        self.assert_grant()
-        self.wait(3600)
-        self.assert_grant()
-
-    def test_a_standalone_server_may_grow_into_a_cluster(self) -> None:
-        self.start(self.addresses, a=b"1", b=None, c=None)
-        hold = self.hold()
-        for name in "abc":
-            self.restart(**{name: b""})
-            self.assert_grant(1)
-            self.wait(ALL_CONNECTED)
-        self.restart(a=None)
-        self.assert_grant(1)
-        self.assertHeld(hold)
-
-    def test_the_first_acquire_of_a_cluster_greets_nobody_else(self) -> None:
-        self.start()
-        self.assert_grant()
-        self.assertEqual(len(self.world.links), 1)

@@ -149,7 +149,7 @@ class ByToken(SimulatedCase):
         self.assertTrue(self.world.frames[0].link.is_open)
 
     def test_a_redirect_does_not_turn_not_held_into_success(self):
-        self.world.leader = B
+        self.world.set_all(leader=B)
         calls = [copy._calls.release_call(self.router, key, 7) for key in ("a", "b", "c")]
         for call in calls:
             call._start()
@@ -168,7 +168,7 @@ class ByToken(SimulatedCase):
         ):
             with self.subTest(name):
                 self.setUp()
-                self.world.leader = B
+                self.world.set_all(leader=B)
                 calls = {
                     token: copy._calls.release_call(self.router, "k", token)
                     if token
@@ -189,8 +189,8 @@ class ByToken(SimulatedCase):
         self.begin(copy._calls.ping_call(self.router))
         self.world.members[A].answer_time = 0.1
         self.begin(copy._calls.renew_call(self.router, "k", 7, 30))
-        self.world.stalled_until = self.world.time + 0.2
-        self.world.leader = B
+        self.world.set_all(stalled_until=self.world.time + 0.2)
+        self.world.set_all(leader=B)
         self.begin(copy._calls.ping_call(self.router))
         release = self.begin(copy._calls.release_call(self.router, "k", 7))  # its answer looks like the renewal's
         self.wait(1)
@@ -454,7 +454,7 @@ class FailsFast(SimulatedCase):
         self.router = self.new_router(self.addresses, leader_timeout=0.5)
 
     def test_calls_give_up_at_the_timeout(self):
-        self.world.leader = None
+        self.world.set_all(leader=None)
         hold, call = self.ask(wait=0), self.begin(copy._calls.ping_call(self.router))
         self.wait(0.4)
         self.assertFalse(hold.error or call._error)

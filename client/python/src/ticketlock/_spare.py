@@ -15,6 +15,7 @@ from ._timers import (
     FIRST_SPARE_DELAY,
     FURTHER_SPARE_DELAY_MAX,
     FURTHER_SPARE_DELAY_MIN,
+    LOOKUP_LIFE,
     SPARE_DELAY_AFTER_REFUSAL,
     SPARE_DELAY_MAX,
     SPARE_DELAY_MIN,
@@ -44,9 +45,9 @@ class Spare:
         self._is_first &= not self.kept
         # Members come and go without breaking the connection to the leader, so no search would look for them.
         self._directory.refresh(SPARE_LOOKUP_EVERY)
-        taken = [current, *self.kept, *(each for each in connections if not each.ready)]
+        taken = [current, *self.kept]
         missing = [each for each in self._directory.endpoints() if all(c.endpoint.differs(each) for c in taken)]
-        if not missing:
+        if not missing or any(each.endpoint in missing and not each.ready for each in connections):
             self._next_dial = None
             return math.inf
         if self._next_dial is None or had_some != bool(self.kept):
@@ -55,11 +56,13 @@ class Spare:
             return due_at
         if not self._rule_out_balancer():
             return math.inf
-        self._is_first = False
-        self._next_dial = time + self._delay()
+        self._directory.refresh(LOOKUP_LIFE)  # an IP address may be somebody else's by now
+        if time < (looked_up_at := self._directory.awaited_until(None)):
+            return looked_up_at
+        self._is_first, self._next_dial = False, None
         self._turn += 1
         self._dial(missing[self._turn % len(missing)])
-        return self._next_dial
+        return math.inf
 
     def on_refused_secret(self, time: float) -> None:
         self._refused_until = time + SPARE_DELAY_AFTER_REFUSAL

@@ -122,7 +122,8 @@ class Search:
                 # A handshake gets more time only if it is with the named leader, or there is no spare to ask instead.
                 awaits_handshake = ahead in connected and (ahead in self._named_leader() or not opened)
                 head_start = self._pace.head_start(time, awaits_handshake)
-                if ahead not in connected and ahead in self._named_leader():  # it may be cut off from this client
+                # The leader may be cut off from this client, all the more if an older dial to it has just failed.
+                if ahead not in connected and ahead in self.sought_leader():
                     head_start = min(head_start, RELAY_AFTER)
                 self.due_at = max(self.due_at, since + head_start)
             if time < self.due_at or not (candidates := self._candidates(known, named, waiting, time)):

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.lang.invoke.MethodHandles;
-import java.net.InetAddress;
 import java.nio.file.Path;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
@@ -57,13 +56,13 @@ public final class Client implements AutoCloseable {
 
     private final Router router;
 
-    private Client(Builder builder, Clock clock, Resolver resolver, Threads threads) {
+    private Client(Builder builder, Platform platform) {
         SecretsFolder folder = builder.readFolder();
-        Log log = new Log(threads);
+        Log log = new Log(platform.threads());
         Credentials credentials = builder.credentials(folder, log);
         Settings settings = new Settings(builder.leaderTimeout, builder.observer, builder.grantWatcher,
                 Frames.note(DefaultNote.ofThisProcess()));
-        router = new Router(clock, threads, log, builder.addressesOr(folder), resolver, credentials, settings);
+        router = new Router(platform, log, builder.addressesOr(folder), credentials, settings);
     }
 
     /**
@@ -433,11 +432,11 @@ public final class Client implements AutoCloseable {
          * @throws IllegalArgumentException if a file cannot be used
          */
         public Client build() {
-            return build(new Clock(), InetAddress::getAllByName, new Threads());
+            return build(new Platform(new Clock()));
         }
 
-        Client build(Clock clock, Resolver resolver, Threads threads) {
-            return new Client(this, clock, resolver, threads);
+        Client build(Platform platform) {
+            return new Client(this, platform);
         }
 
         private SecretsFolder readFolder() {

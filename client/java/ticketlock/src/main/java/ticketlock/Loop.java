@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
+import java.nio.channels.spi.SelectorProvider;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
@@ -46,6 +47,7 @@ final class Loop {
 
     final Clock clock;
     final Threads threads;
+    final SelectorProvider network;
 
     private final Owner owner;
     private final ReentrantLock mutex = new ReentrantLock();
@@ -64,9 +66,10 @@ final class Loop {
     private Request firstToUnpark;
     private Request lastToUnpark;
 
-    Loop(Clock clock, Threads threads, Owner owner) {
-        this.clock = clock;
-        this.threads = threads;
+    Loop(Platform platform, Owner owner) {
+        clock = platform.clock();
+        threads = platform.threads();
+        network = platform.network();
         this.owner = owner;
     }
 
@@ -81,7 +84,7 @@ final class Loop {
             return;
         }
         lastLead = clock.wall() - clock.now();
-        Selector opened = Selector.open();
+        Selector opened = network.openSelector();
         try {
             threads.start("loop", () -> run(opened));
         } catch (OutOfMemoryError e) {
@@ -237,8 +240,8 @@ final class Loop {
         }
     }
 
-    /** Returns how long to sleep, or 0 if the thread has nothing more to do. */
-    private long takeTurn() {
+    /** Returns how long to sleep, or 0 if the thread has nothing more to do. It takes the mutex. A test may stand in for the thread. */
+    long takeTurn() {
         lockAhead();
         try {
             wakesAt = 0;

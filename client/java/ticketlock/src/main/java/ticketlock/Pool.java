@@ -36,16 +36,16 @@ final class Pool {
     private long busyAt;
     private boolean secretRefused;
 
-    Pool(Router router, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
+    Pool(Router router, Log log, List<Address> addresses, Platform platform, Credentials credentials) {
         this.router = router;
         this.log = log;
         this.credentials = credentials;
         loop = router.loop;
-        directory = new Directory(addresses, resolver, loop, log);
-        search = new Search(this, directory, log, router.setUpTime);
+        directory = new Directory(addresses, platform.resolver(), loop, log);
+        search = new Search(this, directory, log, router.setUpTime, platform.random());
         survey = new Survey(this, directory);
-        spares = new Spares(this, directory);
-        relays = new Relays(this, spares);
+        spares = new Spares(this, directory, platform.random());
+        relays = new Relays(this, spares, platform.random());
         failures = new Failures(directory, greetings);
     }
 

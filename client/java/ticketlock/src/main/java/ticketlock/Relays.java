@@ -1,7 +1,7 @@
 package ticketlock;
 
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.random.RandomGenerator;
 
 /**
  * Finds the way back from a relay to a direct connection, and closes the relays that are not needed. The search decides when to ask for
@@ -12,12 +12,14 @@ final class Relays {
 
     private final Pool pool;
     private final Spares spares;
+    private final RandomGenerator random;
     /** When to look for a direct way again. */
     private long checkAt;
 
-    Relays(Pool pool, Spares spares) {
+    Relays(Pool pool, Spares spares, RandomGenerator random) {
         this.pool = pool;
         this.spares = spares;
+        this.random = random;
     }
 
     void currentChanged() {
@@ -42,7 +44,7 @@ final class Relays {
                 pool.dial(relay.endpoint, now); // a load balancer may pick the leader this time
             }
             pool.connections().forEach(each -> each.hasRefusedProbe = false); // a member may have been elected since it refused
-            checkAt = now + ThreadLocalRandom.current().nextLong(Timers.RELAY_CHECK_MIN, Timers.RELAY_CHECK_MAX);
+            checkAt = now + random.nextLong(Timers.RELAY_CHECK_MIN, Timers.RELAY_CHECK_MAX);
         }
         for (Connection other : pool.connections()) {
             if (other == relay || !other.isUsable() || other.hasOpenProbe()) {

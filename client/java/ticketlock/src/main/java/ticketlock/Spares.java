@@ -2,7 +2,7 @@ package ticketlock;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.random.RandomGenerator;
 
 /**
  * Keeps an unused connection to each member other than the leader. One of those members will be the next leader, so a change of leader
@@ -14,6 +14,7 @@ final class Spares {
 
     private final Pool pool;
     private final Directory directory;
+    private final RandomGenerator random;
     /** Whether the client has yet to find its first leader. Until then, FIRST_SPARE_DELAY begins anew with each current connection. */
     private boolean starting = true;
     private Endpoint lastDialled;
@@ -22,9 +23,10 @@ final class Spares {
     private boolean hadSome;
     private long refusedUntil;
 
-    Spares(Pool pool, Directory directory) {
+    Spares(Pool pool, Directory directory, RandomGenerator random) {
         this.pool = pool;
         this.directory = directory;
+        this.random = random;
     }
 
     /** Restarts the delay of the next spare, so that its dial does not compete with the renewals that follow a change of leader. */
@@ -93,7 +95,6 @@ final class Spares {
     /** Draws the delay of the next dial if it needs a new one, and returns when that dial is due. */
     private long plan(boolean hasSome, long now) {
         if (dialAt == NEVER || hasSome != hadSome) {
-            ThreadLocalRandom random = ThreadLocalRandom.current();
             hadSome = hasSome;
             dialAt = now + (hasSome ? random.nextLong(Timers.FURTHER_SPARE_DELAY_MIN, Timers.FURTHER_SPARE_DELAY_MAX)
                     : random.nextLong(Timers.SPARE_DELAY_MIN, Timers.SPARE_DELAY_MAX));
@@ -122,7 +123,7 @@ final class Spares {
         List<Endpoint> all = directory.endpoints();
         int last = lastDialled == null ? -1 : all.indexOf(lastDialled);
         if (last < 0) {
-            return missing.get(ThreadLocalRandom.current().nextInt(missing.size()));
+            return missing.get(random.nextInt(missing.size()));
         }
         return missing.stream().filter(each -> all.indexOf(each) > last).findFirst().orElse(missing.get(0));
     }

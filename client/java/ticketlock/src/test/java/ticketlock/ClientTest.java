@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -33,7 +32,7 @@ class ClientTest {
 
     private LockRequest request() throws IOException {
         server = new FakeServer();
-        client = server.client().build(clock, InetAddress::getAllByName, new Threads());
+        client = server.client().build(new Platform(clock));
         return client.lock("k").lease(HOUR);
     }
 
@@ -312,7 +311,7 @@ class ClientTest {
         server = new FakeServer();
         Client.Builder builder = server.client();
         Environment.apply(Map.of("TICKET_ADDR", " "), builder);
-        client = builder.build(clock, InetAddress::getAllByName, new Threads());
+        client = builder.build(new Platform(clock));
         var addresses = Client.Builder.class.getDeclaredField("addresses"); // a dial would go to the default port if this failed
         addresses.setAccessible(true);
         assertEquals(addresses.get(server.client()), addresses.get(builder));

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -90,7 +89,7 @@ class MemoryTest {
         boolean struck = true;
         for (int step = 1; struck; step++) {
             countdown.set(0);
-            try (Client client = server.client().build(failing, InetAddress::getAllByName, new Threads())) {
+            try (Client client = server.client().build(new Platform(failing))) {
                 LockRequest request = client.lock("k").lease(Duration.ofHours(1));
                 Held kept = request.acquire();
                 CountDownLatch told = new CountDownLatch(1);

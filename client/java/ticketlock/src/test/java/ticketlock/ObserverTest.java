@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -139,7 +138,7 @@ class ObserverTest extends Scene {
     void aGrantWatcherThatThrowsLeavesNoKeyHeld() throws Exception {
         client = Client.builder().addresses("127.0.0.1:" + a.port()).grantWatcher(held -> {
             throw new ArithmeticException();
-        }).build(clock, InetAddress::getAllByName, new Threads());
+        }).build(new Platform(clock));
         Caller<Held> caller = new Caller<>(request()::acquire);
         a.answer(a.expect('X'), 'A');
         a.answer(a.expect('R'), 'R');

@@ -3,7 +3,6 @@ package ticketlock;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.lang.reflect.Field;
-import java.net.InetAddress;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -28,7 +27,7 @@ class RequestNumbersTest {
         TestClock clock = new TestClock();
         try (FakeServer server = new FakeServer()) {
             server.nonceSuffix = random + FakeServer.TODAY;
-            Client client = server.client().build(clock, InetAddress::getAllByName, new Threads());
+            Client client = server.client().build(new Platform(clock));
             Object numbers = field(Router.class, "numbers").get(field(Client.class, "router").get(client));
             for (Field field : RequestNumbers.class.getDeclaredFields()) {
                 field.setAccessible(true);

@@ -118,7 +118,7 @@ abstract class Scene {
     }
 
     Client newClient(String... addresses) throws Exception {
-        return builder().addresses(addresses).build(clock, this::lookUp, new ScarceThreads());
+        return builder().addresses(addresses).build(new Platform(clock, this::lookUp, new ScarceThreads()));
     }
 
     @AfterEach

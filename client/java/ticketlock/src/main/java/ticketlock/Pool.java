@@ -30,8 +30,6 @@ final class Pool {
 
     private Connection current;
     private long currentSince;
-    /** Of the connection that is or last was the current one; null before the first. */
-    private Endpoint leader;
     /** When the client was last seen to have a lock or a request. */
     private long busyAt;
     private boolean secretRefused;
@@ -108,7 +106,6 @@ final class Pool {
     void use(Connection connection, long now) {
         current = connection;
         currentSince = now;
-        leader = connection.endpoint;
         connection.wasCurrent = true;
         spares.leaderPresumed(now);
         relays.currentChanged();
@@ -180,6 +177,13 @@ final class Pool {
 
     private void dialOpened(Dial dial, long now) {
         survey.meet(dial.endpoint, dial.store);
+        // A member announces a leader only to the clients that it has at that moment, so the waiters may have missed an election.
+        connections().forEach(other -> other.checkWaiters(now));
+        Connection usable = search.connectionTo(dial.endpoint);
+        if (usable != null && !usable.isRelayed()) { // a server that stalls again and again would collect a connection each time
+            cancelDialsTo(dial.endpoint);
+            return;
+        }
         Connection connection;
         try {
             connection = new Connection(router, this, dial, now);
@@ -189,12 +193,10 @@ final class Pool {
         }
         router.setUpTime.stop();
         boolean isOnlyOne = connectionTo(dial.endpoint) == null;
-        // A member announces a leader only to the clients that it has at that moment, so the waiters may have missed an election.
-        connections().forEach(other -> other.checkWaiters(now));
         connections.add(connection);
         dials.remove(dial);
         connection.watch();
-        dials.stream().filter(other -> other.endpoint.equals(dial.endpoint)).toList().forEach(this::cancel);
+        cancelDialsTo(dial.endpoint);
         boolean needsProbe = isOnlyOne && search.isSaidToFollow(dial.endpoint)
                 || asksForRelay(connection, now) && !mayBeStalledLeader(dial.endpoint);
         if (current == null && router.hasWaiting() && needsProbe) {
@@ -216,6 +218,10 @@ final class Pool {
         }
     }
 
+    private void cancelDialsTo(Endpoint endpoint) {
+        dials.stream().filter(each -> each.endpoint.equals(endpoint)).toList().forEach(this::cancel);
+    }
+
     private void cancel(Dial dial) {
         dial.cancel();
         dials.remove(dial);
@@ -227,7 +233,7 @@ final class Pool {
         boolean clientIsIdle = now >= busyAt + Timers.IDLE_TIME;
         // The loop ends when no alarm is set, and a grant has none until its caller has made a lock of it.
         long next = busy ? now + Timers.IDLE_TIME : Long.MAX_VALUE;
-        List<Connection> kept = spares.kept(leader);
+        List<Connection> kept = spares.kept(current == null ? null : current.endpoint);
         for (Connection connection : connections()) {
             long idleAt = (connection == current || kept.contains(connection) ? busyAt : connection.usedAt) + Timers.IDLE_TIME;
             if (now < idleAt) {

@@ -44,7 +44,7 @@ final class Spares {
         refusedUntil = now + Timers.SPARE_DELAY_AFTER_REFUSAL;
     }
 
-    /** Returns the newest connection to each member other than the leader. These stay open for as long as the current one. */
+    /** Returns the newest connection to each member other than the leader, which may be null. These stay while the client is in use. */
     List<Connection> kept(Endpoint leader) {
         List<Connection> all = pool.connections();
         List<Connection> kept = new ArrayList<>();
@@ -62,7 +62,7 @@ final class Spares {
     }
 
     private static boolean isFurtherMember(Endpoint endpoint, Endpoint leader, List<Connection> kept) {
-        return leader != null && endpoint.isAnotherServer(leader)
+        return (leader == null || endpoint.isAnotherServer(leader))
                 && kept.stream().allMatch(each -> endpoint.isAnotherServer(each.endpoint));
     }
 

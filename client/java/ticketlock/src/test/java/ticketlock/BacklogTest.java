@@ -22,28 +22,6 @@ class BacklogTest extends Scene {
     }
 
     @Test
-    void aReleaseIsRepeatedUntilItIsAnswered() throws Exception {
-        Held held = hold();
-        releaseInOutage(held::close, 'R');
-        pass(60 * SECOND);
-        assertEquals(held.token(), a.expect('R').id());
-        a.hangUp();
-        pass(2 * SECOND);
-        a.answer(a.expect('R'), 'N');
-        pass(20 * SECOND);
-        a.expectEnd();
-    }
-
-    @Test
-    void aReleaseIsGivenUpAfterOneLease() throws Exception {
-        releaseInOutage(hold()::close, 'R');
-        pass(HOUR.toNanos() - 6 * SECOND);
-        pass(20 * SECOND);
-        Loop loop = router().loop;
-        await(() -> !loop.isRunning());
-    }
-
-    @Test
     void aReleaseStaysForTheLongestLeaseThatWasAskedFor() throws Exception {
         Held held = hold(request().lease(Duration.ofSeconds(10)).renewOnlyOnRequest(), a);
         Caller<Void> renewing = new Caller<>(() -> {

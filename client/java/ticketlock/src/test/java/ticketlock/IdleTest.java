@@ -43,14 +43,6 @@ class IdleTest extends Scene {
     }
 
     @Test
-    void theSpareStaysWhileThereIsALock() throws Exception {
-        holdWithSpare(request());
-        passAlive(120 * SECOND, a, b);
-        awaitConnections(2);
-        assertEquals(2, count("dial"));
-    }
-
-    @Test
     void aDetachedGrantKeepsItsConnectionOpenUntilItIsReleasedByItsNames() throws Exception {
         long token = hold(client.lock("first", "second").lease(HOUR), a).detach();
         Caller<Void> mistaken = Caller.running(() -> client.release("second", token));

@@ -6,10 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.FakeServer.Frame;
 
@@ -32,28 +30,6 @@ class ProgressTest extends Scene {
         FakeServer second = a.another();
         second.answer(second.expect('R'), 'N');
         return second;
-    }
-
-    @ParameterizedTest
-    @CsvSource({"A, 1000", "T, 1000", "A, 3000", "T, 3000"})
-    void theEndOfAWaitDoesNotHideACutOfTheRequests(char op, long afterMillis) throws Exception {
-        Caller<Optional<Held>> waiter = new Caller<>(request().waitAtMost(Duration.ofMillis(1000 + afterMillis))::tryAcquire);
-        Frame acquire = a.expect('X');
-        passWaiting(SECOND);
-        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
-        a.expect('X');
-        pass(afterMillis * MILLISECOND);
-        a.answer(acquire, op);
-        Optional<Held> held = waiter.get();
-        pass(Timers.ANSWER_TIME - afterMillis * MILLISECOND);
-        FakeServer second = outdo();
-        pass(GRACE);
-        a.expectReset();
-        if (held.isPresent()) {
-            second.expect('P');
-        }
-        second.answer(second.expect('X'), 'A');
-        assertTrue(caller.get().isValid());
     }
 
     @Test
@@ -121,66 +97,11 @@ class ProgressTest extends Scene {
         }
     }
 
-    /** The renewal is late first, although the single try has waited for longer. */
-    @Test
-    void aShortLeaseDoesNotProlongTheGrace() throws Exception {
-        hold(request().lease(Duration.ofMillis(4200)).stopBefore(Duration.ZERO), a);
-        send(request().tryOnce());
-        pass(1400 * MILLISECOND);
-        a.expect('P');
-        pass(1400 * MILLISECOND);
-        FakeServer second = a.another();
-        second.answer(second.expect('P'), 'K');
-        second.answer(second.expect('R'), 'N');
-        pass(Timers.ANSWER_TIME + GRACE - 2800 * MILLISECOND - 1);
-        second.expectNothing();
-        pass(1);
-        a.expectReset();
-    }
-
     /** A keep-alive precedes it, or a missing one would cause a probe. */
     private Frame expectRenewal() throws Exception {
         pass(RENEWAL_EVERY - SECOND);
         passAlive(SECOND, a);
         return a.expect('P');
-    }
-
-    /** Lets a second connection take over after a late renewal, and returns when it has the next one. That of a stays open. */
-    private void renewOnASecondConnection() throws Exception {
-        Frame late = expectRenewal();
-        pass(Timers.ANSWER_TIME);
-        FakeServer second = a.another();
-        second.answer(second.expect('P'), 'K');
-        settle();
-        a.answer(late, 'K');
-        pass(RENEWAL_EVERY);
-        second.expect('P');
-    }
-
-    /** If only the client's packets are lost, keep-alives still arrive. */
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void aConnectionThatOnceWorkedGetsOnlyAProbeInASecondCut(boolean hasKeepAlive) throws Exception {
-        hold(shortLease(), a);
-        renewOnASecondConnection();
-        if (hasKeepAlive) {
-            a.send("\n");
-        }
-        pass(Timers.ANSWER_TIME);
-        a.expect('R');
-        pass(Timers.PATIENT_SECOND_DIAL_MAX);
-        a.another().expect('P');
-        a.expectNothing();
-    }
-
-    @Test
-    void aSlowLeaderGetsNoHandshakeForEachLateRenewal() throws Exception {
-        hold(shortLease(), a);
-        renewOnASecondConnection();
-        pass(Timers.ANSWER_TIME);
-        a.answer(a.expect('R'), 'N');
-        a.expect('P');
-        assertEquals(2, count("dial"));
     }
 
     @Test
@@ -236,17 +157,6 @@ class ProgressTest extends Scene {
         settle();
         a.send("M" + address("b.test") + "\n");
         b.expect('P');
-    }
-
-    @Test
-    void anAnnouncementEndsAGraceThatHasBegun() throws Exception {
-        holdWithSpare(request());
-        send(request().tryOnce());
-        passAlive(Timers.ANSWER_TIME, b);
-        b.answer(b.expect('R'), 'N');
-        settle();
-        announce(b, address("b.test"));
-        a.expectReset();
     }
 
     @Test

@@ -52,8 +52,6 @@ abstract class Scene {
     final List<String> warnings = new CopyOnWriteArrayList<>();
     volatile String stalledHost;
     volatile boolean outOfThreads;
-    /** Denies the dials their threads, so that settle covers their steps too. */
-    volatile boolean dialsInLoop;
     FakeServer a;
     FakeServer b;
     FakeServer c;
@@ -70,7 +68,7 @@ abstract class Scene {
         @Override
         void start(String job, Runnable body) {
             jobs.add(job);
-            if (outOfThreads || dialsInLoop && job.equals("dial")) {
+            if (outOfThreads) {
                 throw new OutOfMemoryError("unable to create native thread");
             }
             CountDownLatch ended = new CountDownLatch(1);

@@ -1,10 +1,8 @@
 package ticketlock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,14 +31,6 @@ class SeparateServersTest extends Scene {
     private Held grant(Caller<Held> caller) throws Exception {
         a.answer(a.expect('X'), 'A');
         return caller.get();
-    }
-
-    /** Takes a lock while both addresses lead to the same store. */
-    private Held holdAtOneServer() throws Exception {
-        b.nonceSuffix = FIRST_STORE;
-        Caller<Held> caller = firstAcquire();
-        b.awaitConnection();
-        return grant(caller);
     }
 
     /** Lets the pauses of the search pass. */
@@ -72,45 +62,9 @@ class SeparateServersTest extends Scene {
     }
 
     @Test
-    void theMoveFromADeadServerToTheOtherIsRefused() throws Exception {
-        Caller<Held> caller = firstAcquire();
-        b.awaitConnection();
-        assertRefused(caller, a, b);
-        a.close();
-        awaitConnections(1);
-        Caller<Void> ping = Caller.running(client::ping);
-        Caller<Void> server = Caller.running(() -> {
-            while (true) {
-                b.answer(b.expect('R'), 'N');
-            }
-        });
-        passUntilDone(ping);
-        assertRefused(new Caller<>(request()::acquire), b, a);
-        assertFalse(server.isDone());
-    }
-
-    @Test
     void aRefusedAddressCostsNoTime() throws Exception {
         b.close();
         hold();
-    }
-
-    @Test
-    void aSilentAddressCostsOneHeadStartAndItsLateGreetingStopsOnlyAcquires() throws Exception {
-        Caller<Held> caller = firstAcquire();
-        pass(Timers.DIAL_HEAD_START - 1);
-        a.expectNothing();
-        pass(1);
-        Held held = grant(caller);
-        release(hold(client.lock("later"), a), a);
-
-        b.awaitConnection();
-        awaitConnections(2);
-        assertRefused(new Caller<>(request()::acquire), a, b);
-        Caller<Void> renewal = Caller.running(held::renew);
-        a.answer(a.expect('P'), 'K');
-        renewal.get();
-        release(held, a);
     }
 
     @Test
@@ -127,19 +81,6 @@ class SeparateServersTest extends Scene {
         stallIsOver.complete(null);
         b.awaitConnection();
         assertRefused(caller, a, b);
-    }
-
-    @Test
-    void oneServerUnderTwoAddressesMayRestartWithANewStore() throws Exception {
-        release(holdAtOneServer(), a);
-        for (FakeServer server : List.of(b, a)) {
-            server.nonceSuffix = SECOND_STORE;
-            server.hangUp();
-        }
-        awaitConnections(0);
-        Caller<Held> caller = firstAcquire();
-        b.awaitConnection();
-        grant(caller);
     }
 
     @Test

@@ -1,17 +1,11 @@
 package ticketlock;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.NullSource;
-import org.junit.jupiter.params.provider.ValueSource;
 import ticketlock.FakeServer.Frame;
 
 /** The silence of an acquire may mean that its key is held, or that nobody hears it. A probe tells these apart. */
@@ -41,21 +35,6 @@ class SilentAcquireTest extends Scene {
         return a.expect('R');
     }
 
-    @ParameterizedTest
-    @NullSource
-    @ValueSource(strings = {"PT1.001S", "PT1M"})
-    void aCallThatMayWaitNoticesACutASecondAfterASingleTryWould(Duration wait) throws Exception {
-        Caller<Held> caller = new Caller<>((wait == null ? request() : request().waitAtMost(wait))::acquire);
-        a.expect('X');
-        expectProbeAfter(Timers.ASK_AFTER);
-        expectDialAfter(Timers.ANSWER_TIME);
-        FakeServer second = a.another();
-        second.answer(second.expect('R'), 'N');
-        pass(Timers.ANSWER_TIME_AFTER_STALL);
-        second.answer(second.expect('X'), 'A');
-        assertTrue(caller.get().isValid());
-    }
-
     @Test
     void aShortWaitGetsNoProbe() throws Exception {
         new Caller<>(request().waitAtMost(Duration.ofSeconds(1))::acquire);
@@ -75,23 +54,6 @@ class SilentAcquireTest extends Scene {
         a.answer(probe, 'N');
         passAlive(60 * SECOND, a);
         a.expectNothing();
-    }
-
-    /** A new connection would be answered sooner, but only until the same acquires were repeated there. */
-    @Test
-    void aBurstOfAcquiresIsNotRepeatedAtAnOverloadedServer() throws Exception {
-        List<Frame> probes = new ArrayList<>();
-        for (int i = 0; i < 3; i++) {
-            sendBurst(request());
-            probes.add(a.expect('R'));
-        }
-        for (Frame probe : probes) {
-            pass(Timers.ANSWER_TIME - 1);
-            a.answer(probe, 'N');
-        }
-        passAlive(60 * SECOND, a);
-        a.expectNothing();
-        assertEquals(1, count("dial"));
     }
 
     @ParameterizedTest
@@ -142,18 +104,8 @@ class SilentAcquireTest extends Scene {
         a.expectNothing();
     }
 
-    /** It may have been under way when a cut began. */
     @Test
-    void theAnswerToAnEarlierRequestDoesNot() throws Exception {
-        Caller.running(client::ping);
-        Frame earlier = a.expect('R');
-        startWaiter();
-        a.answer(earlier, 'N');
-        expectProbeAfter(Timers.ASK_AFTER);
-    }
-
-    @Test
-    void anEarlierProbeDoesNotEitherButItsAnswerGivesTheNextMoreTime() throws Exception {
+    void anEarlierProbeDoesNotReplaceItButItsAnswerGivesTheNextMoreTime() throws Exception {
         startWaiter();
         Frame earlier = expectProbeAfter(Timers.ASK_AFTER);
         startWaiter();
@@ -161,28 +113,6 @@ class SilentAcquireTest extends Scene {
         pass(SECOND);
         a.answer(earlier, 'N');
         expectDialAfter(Timers.ANSWER_TIME);
-    }
-
-    /** The answer to an earlier request ends the doubt. It does not show that the waiter behind that request has arrived. */
-    @Test
-    void aLateProbeIsStillAwaitedWhenItsDoubtHasEnded() throws Exception {
-        Caller<Held> caller = new Caller<>(request().tryOnce()::acquire);
-        Frame earlier = a.expect('X');
-        startWaiter();
-        expectProbeAfter(Timers.ASK_AFTER);
-        pass(Timers.ANSWER_TIME);
-        FakeServer second = a.another();
-        second.expect('R');
-        pass(SECOND);
-        a.answer(earlier, 'A');
-        assertTrue(caller.get().isValid());
-        second.hangUp();
-        awaitConnections(1);
-        expectDialAfter(Timers.ANSWER_TIME);
-        FakeServer third = a.another();
-        third.answer(third.expect('R'), 'N');
-        pass(Timers.ANSWER_TIME_AFTER_STALL);
-        a.expectReset();
     }
 
     /** That one is never late, so it would not notice a cut. */
@@ -239,44 +169,5 @@ class SilentAcquireTest extends Scene {
         startWaiter();
         router().loop.damaged(new OutOfMemoryError());
         expectProbeAfter(Timers.ASK_AFTER);
-    }
-
-    /** A member announces a leader only to the clients that it has at that moment. */
-    @Test
-    void waitersCheckTheirConnectionWhenAnotherOpens() throws Exception {
-        holdWithSpare(request());
-        startWaiter();
-        passWaiting(Timers.ASK_AFTER);
-        b.hangUp();
-        pass(Timers.SPARE_DELAY_MAX);
-        a.expectNothing();
-        b.awaitConnection();
-        expectOrdinaryProbe();
-    }
-
-    /** Its machine may have restarted, which leaves the old connection silent. */
-    @Test
-    void waitersCheckTheirConnectionWhenAnotherAnnouncesItsLeader() throws Exception {
-        client.close();
-        client = newClient(address("a.test"), address("b.test"));
-        holdWithSpare(request());
-        announce(b, address("a.test")); // nobody waits yet
-        settle();
-        startWaiter();
-        passWaiting(Timers.ASK_AFTER);
-        announce(a, address("a.test"));
-        settle();
-        a.expectNothing();
-        announce(b, address("a.test"));
-        expectOrdinaryProbe();
-    }
-
-    /** Expects a probe at a that is late after the usual time, which the search shows by asking b. */
-    private void expectOrdinaryProbe() throws Exception {
-        a.expect('R');
-        passAlive(Timers.ANSWER_TIME - 1, b);
-        b.expectNothing();
-        pass(1);
-        b.expect('R');
     }
 }

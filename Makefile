@@ -468,7 +468,7 @@ client-sim-canary: need-go ## check that the client simulator catches its plante
 	$(GO) run ./test/model/clientsim/simulate -seed $(SEED) -planted
 
 .PHONY: recovery-canary
-recovery-canary: need-go need-java ## check that the scenarios of the clients' recovery catch their planted bugs
+recovery-canary: need-go need-node need-java ## check that the scenarios of the clients' recovery catch their planted bugs
 	$(GO) test $(TIME_LIMIT) -count=1 -tags canary ./test/model/mutation/recovery
 
 .PHONY: conformance-canary

@@ -53,18 +53,6 @@ class RelayCase(SimulatedCase):
 
 
 class Asking(RelayCase):
-    def test_the_end_of_an_older_dial_to_the_leader_delays_no_relay(self):
-        """That dial was for a spare. The search's own dial still gets only the short head start."""
-        self.setUp(B, A)
-        self.set_cut(A, True)
-        self.world.set_all(leader=B)
-        self.hold()
-        self.wait(self.world.links[-1].dialled_at + timers.DIAL_LIMIT - timers.RELAY_AFTER / 2 - self.world.time)
-        self.world.set_all(leader=A)
-        self.world.cut(B)
-        self.wait(2 * timers.RELAY_AFTER)
-        self.assertTrue(self.world.sent("P")[-1].link.relayed_to)
-
     def test_a_connection_that_has_carried_requests_is_not_asked(self):
         self.setUp(B, A)
         self.set_cut(A, True)

@@ -113,7 +113,7 @@ class ServerCase(Case):
         self.addCleanup(program.kill)
         return program
 
-    def finish(self, program):
-        output, _ = program.communicate(timeout=PATIENCE)
+    def finish(self, program, patience=PATIENCE):
+        output, _ = program.communicate(timeout=patience)
         self.assertEqual(program.returncode, 0, output)
         return output

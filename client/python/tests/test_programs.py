@@ -229,7 +229,7 @@ class Programs(ServerCase):
                     finished += countdown > 0
                 print(step)
             """)
-            self.assertGreater(int(self.finish(program)), 70)
+            self.assertGreater(int(self.finish(program, patience=300)), 70)  # it computes for long
 
     def test_forked_child_has_its_own_locks(self):
         program = self.script("""

@@ -262,11 +262,14 @@ final class Player implements AutoCloseable {
         }
     }
 
-    /** A thread's state would not do, since it still looks parked just after its answer has come. */
+    /**
+     * A thread may still look parked just after its answer has come. And one that has submitted its request wakes the loop only after it
+     * has let go of the mutex. So it takes both the request and the thread's state.
+     */
     private boolean allCallersWait() {
         int waiting = 0;
         for (Request request : foreground) {
-            if (request.waiter != null && !request.done) {
+            if (request.waiter != null && !request.done && request.waiter.getState() == Thread.State.WAITING) {
                 callers.get(request.waiter).request = request;
                 waiting++;
             }

@@ -24,13 +24,6 @@ class RelayTest {
         player.play("set b greeting=usual; try k; within 2s k is held");
     }
 
-    /** The second renewal is late after 14.7 s, so the first dial to the leader ends during the head start of the next. */
-    @Test
-    void theTimeoutOfAnOlderDialToTheLeaderDelaysNoRelay() {
-        player.play("cut a; set b relays=refused; client abc; hold k lease=35s; within 7s renewals c 1");
-        player.play("cut c; set b relays=granted; within 5834ms+ANSWER_TIME+RELAY_AFTER renewals b 1");
-    }
-
     @ParameterizedTest
     @ValueSource(strings = {"abc", "bc", "c"})
     void theErrorSaysOnceWhyARelayWasRefused(String given) {

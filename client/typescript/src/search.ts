@@ -402,7 +402,7 @@ export class Search {
     }
     if (failure instanceof Redirect) {
       this.name(failure.address);
-      if (wasTried && this.round === 0) {
+      if (this.round === 0) {
         this.beginRound(1);
       }
       const underWay = this.cluster.latestTryOf(this.cluster.endpointsOf(this.named));

@@ -241,6 +241,8 @@ class Search:
             self._hint = self._leader = self._sought = why.redirect
             self._relay_refusal = why.relay_refusal or self._relay_refusal
             self._ahead = (named[0], time) if named else None
+            if self._round < 0:
+                self._began_at, self._round = time, 0
             if self._round == 0:
                 self._round_began = -math.inf
         self.trouble = self.error(connections)

@@ -13,7 +13,7 @@ import type { Terms } from "./wire.js";
 /** Separates the dials and lookups of the backlog, so that the process finds a moment in which it can exit. */
 const EXIT_GAP = 50;
 
-/** Finds the leader, since only it decides requests. See "The search" in docs/internals/RECOVERY.md. */
+/** Finds the leader, since only it decides requests. See "Searching for the leader" in docs/internals/RECOVERY.md. */
 export class Search {
   /** The connection to the presumed leader. */
   current: Connection | undefined;

@@ -1,6 +1,6 @@
 package client
 
-// connState says what a connection takes. docs/internals/RECOVERY.md draws the ways between the states.
+// connState says what a connection takes. docs/internals/RECOVERY.md says when it changes.
 //
 // Up to connReplaced, a state is left under the pool's mu. From connInDoubt on, it is entered and left under the
 // connection's mu. So the first says whether a connection is usable, and the second how far it is from its end.

@@ -51,6 +51,9 @@ func (t *Table) markDone(id grantID) {
 	}
 	g.profile = t.profiles.replace(g.profile, p)
 	t.grantChanged(id, g)
+	if t.watched() {
+		t.reportChange(t.grantKeys(g, new(keyBuffer)))
+	}
 }
 
 // endOfDone returns how and when a done grant ends, for history and metrics. Its holder has

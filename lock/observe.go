@@ -9,6 +9,7 @@ type observers struct {
 	stats    Stats
 	untimed  bool                  // see MeasureTimes
 	watchers map[string][]*watcher // by key
+	onChange func(key []byte)      // see OnChange
 }
 
 // Stats counts what this process has applied, a replayed log included.
@@ -87,9 +88,10 @@ func (t *Table) Inherit(old *Table) {
 	}
 }
 
-func (t *Table) watched() bool { return len(t.observers.watchers) > 0 }
+func (t *Table) watched() bool { return len(t.observers.watchers) > 0 || t.observers.onChange != nil }
 
 func (t *Table) notifyWatchers(id grantID, keys []keyID, ended EndReason) {
+	t.reportChange(keys)
 	for _, key := range keys {
 		if watchers := t.observers.watchers[string(t.keys.Bytes(key))]; len(watchers) > 0 {
 			change := Change{Holder: t.describe(key, id), Ended: ended, At: t.now}

@@ -15,6 +15,7 @@ const (
 	Inspected                   // I; see inspect.go
 	Found                       // G, to an O that has found one grant
 	ToldTime                    // C, with Table.Stamp as its Token; see inspect.go
+	Watched                     // F, with the newest holder as its Token and Refusal; see watch.go
 )
 
 // Outcome is one decided request.
@@ -31,7 +32,7 @@ type Outcome struct {
 	// LeaseSeconds is what is left of the lease after Granted or Kept, rounded up and at most 18 hours. Otherwise it means nothing.
 	LeaseSeconds uint16
 	// Refusal comes with the TimedOut of a Detailed request whose wait is over or was 0, if
-	// something is still in its way, and with Inspected. It may be kept. An S, a U or an O also gets one
+	// something is still in its way, and with Inspected and Watched. It may be kept. An S, a U or an O also gets one
 	// if its holder ID is the reason.
 	Refusal *Refusal
 	// Receipt comes with the Granted of an S, the Kept of a U, and Found. It may be kept.

@@ -174,7 +174,7 @@ func (d *driver) collect() {
 			break
 		}
 		if box := d.boxes[(d.nextBox+i)%len(d.boxes)]; box.takeSubmission(&d.submission) {
-			size += len(d.submission.Commands)
+			size += d.submission.Bytes()
 			requests += d.submission.Counts.Requests
 			d.sequencer.Submit(box.edge, &d.submission)
 		}

@@ -51,12 +51,13 @@ func protocolWire2(overTLS bool) *protocol {
 			var random [proto.NonceBytes]byte
 			rand.Read(random[:])
 			offer := proto.Capabilities{
-				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Jobs: e.Jobs(), Stamps: e.Stamps(),
+				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Jobs: e.Jobs(), Stamps: e.Stamps(), Watches: e.Stamps(),
 				Relays: facts.relays && e.Extended(), Full: facts.full, MaxLeaseMillis: e.MaxLeaseMillis, Standalone: facts.standalone,
 			}
 			return &handshakeWire2{
 				wire2: edge.V2{
 					TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed, Jobs: offer.Jobs, Stamps: offer.Stamps, Relays: offer.Relays,
+					Watches: offer.Watches,
 				},
 				nonce: offer.Nonce(&random),
 			}

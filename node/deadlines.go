@@ -51,8 +51,8 @@ func (n *Node) sweepIsDue() bool {
 
 // timeIsDue reports whether an entry is needed although no command waits, because the table
 // sees time pass only through entries. That is so if a wait is over, if the last entry has left
-// work over, or if nothing has been logged for idleMax. A draining node leaves all of that to
-// the next leader.
+// work over, or if nothing has been logged for idleMax. Watches may need an entry too. A draining
+// node leaves all of that to the next leader.
 func (n *Node) timeIsDue() bool {
 	if n.drain.begun() {
 		return false
@@ -61,7 +61,7 @@ func (n *Node) timeIsDue() bool {
 		return true
 	}
 	idle := n.idleMax()
-	return idle != 0 && n.now >= n.expiry.lastEntry+idle
+	return idle != 0 && n.now >= n.expiry.lastEntry+idle || n.watchesNeedEntry()
 }
 
 // idleMax returns for how long the log may go without an entry. 0 is for ever.
@@ -104,6 +104,9 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if t := n.holdBack.wake(); t != 0 {
 		earlier(t)
 	}
+	if t := n.watchesWake(); t != 0 {
+		earlier(t)
+	}
 	for _, t := range n.lead.former {
 		earlier(t.giveUpAt)
 	}
@@ -124,6 +127,9 @@ func (n *Node) wake() consensus.MonotonicTime {
 	}
 	if n.drain.begun() {
 		return at
+	}
+	if n.watchesNeedEntry() {
+		earlier(n.now)
 	}
 	if t, ok := n.table.NextWait(); ok && !n.inFlight() {
 		earlier(n.monoAt(t))

@@ -183,7 +183,7 @@ func words(t testing.TB, b []byte) (list []string) {
 	var why proto.Inspection
 	var receipt proto.Receipt
 	for len(b) > 0 {
-		n, ok := proto.ParseStampReply(b, &f, &why, &receipt)
+		n, ok := proto.ParseWatchReply(b, &f, &why, &receipt)
 		if n == 0 || !ok {
 			t.Fatalf("no whole frame: %q", b)
 		}
@@ -209,6 +209,12 @@ func words(t testing.TB, b []byte) (list []string) {
 			}
 			list = append(list, strings.TrimSpace(fmt.Sprintf("%c %d %s %s by %d for %d left %d %s %s",
 				f.Op, f.Owner, f.Text, obstacle, why.Holders, why.HeldMillis, why.RemainingMillis, why.Address, why.Note)))
+		case 'F':
+			state := [...]string{0: "free", 1: "held", 2: "done", 4: "denied", 5: "waiting period", 9: "busy"}[why.Obstacle]
+			if why.Holders > 0 {
+				state += fmt.Sprintf(" by %d up to %d", why.Holders, f.Token)
+			}
+			list = append(list, strings.TrimSpace(fmt.Sprintf("F %d %s %s %s", f.Owner, f.Text, state, why.Note)))
 		case 'C':
 			list = append(list, fmt.Sprintf("C %d %d", f.Owner, f.Token))
 		case 'R', 'N', 'K':

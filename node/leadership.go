@@ -87,6 +87,7 @@ func (n *Node) stopProposing() {
 	}
 	n.abandonQueues()
 	n.failHeld()
+	n.failWatches()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
 	n.deferral = deferral{}

@@ -25,6 +25,15 @@ const (
 	// overshootKeys is by how many keys a tenant can exceed its quota of keys or waiters.
 	overshootKeys = 1000
 
+	// WatchesDefault watches take about 30 MB, and cause 10,000 answers a second while nothing changes.
+	WatchesDefault = 100_000
+	// watchWait is how long a watch stays parked at most. It is proto.WatchWaitMillis. Its end is rounded down to a multiple
+	// of watchTick, so that idle watchers share rounds.
+	watchWait = 10 * second
+	watchTick = second / 10
+	// watchesPerRound is how many changes a round reports, and how many ends of a wait.
+	watchesPerRound = 256
+
 	// drainQueuesMax is for how long a draining node goes on deciding queued commands.
 	drainQueuesMax = second / 2
 

@@ -22,6 +22,8 @@ type Config struct {
 	// MaxInflight is how many requests of one connection may be unanswered:
 	// above it an acquire gets B at once.
 	MaxInflight int
+	// MaxWatches is how many watches a leader lets wait. 0 is WatchesDefault.
+	MaxWatches int
 	// TLSOnClientPort says that a member without an address for TLS serves it at its client address.
 	TLSOnClientPort bool
 	// WallClock returns Unix nanoseconds. It dates the log, and may be nil.
@@ -73,6 +75,7 @@ type Node struct {
 	quotas     quotas
 	gaps       gaps
 	holdBack   holdBack
+	watches    *watches
 
 	list         consensus.MemberList // in force, as of the last round or hello
 	others       []member
@@ -113,6 +116,7 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		pending: pending{reuse: cfg.ReuseEntries},
 		quotas:  newQuotas(),
 		queues:  newQueues(),
+		watches: newWatches(),
 		window:  newWindow(&cfg),
 		expiry:  expiry{lastEntry: now, lastSweep: now, throttle: expiryThrottle{entry: cmp.Or(cfg.EntryBytes, entryBytes)}},
 

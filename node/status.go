@@ -10,6 +10,8 @@ import (
 type Counts struct {
 	// NotHeld includes mismatched key sets.
 	Grants, TimeOuts, Busy, Releases, Keeps, NotHeld, Inspects uint64
+	// Watches were answered with the state of their key, and WatchesRefused as busy.
+	Watches, WatchesRefused uint64
 	// GivenBack are grants that could not be delivered and were released.
 	GivenBack uint64
 	// Expires proposed. Redirects are requests answered M or no_leader.
@@ -79,6 +81,7 @@ type Status struct {
 	Keys      int    // holds: a key counts once for each holder
 	Reserved  int    // free keys, kept for a set that waits for another
 	Waiters   int
+	Watches   int // that wait for an answer
 	Conns     int
 	LastToken uint64
 	// GrantsApplied is how many grants this process has applied, as a leader or a follower.
@@ -114,6 +117,7 @@ func (n *Node) Status() Status {
 		Keys:         n.table.Keys(),
 		Reserved:     n.table.Reserved(),
 		Waiters:      n.table.Waiters() + n.holdBack.waiters,
+		Watches:      n.watches.count,
 		Conns:        n.edges.conns,
 		LastToken:    n.table.LastToken(),
 		Waits:        n.table.Arrivals(),

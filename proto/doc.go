@@ -7,5 +7,5 @@
 // parser panic or allocate.
 //
 // Start reading at wire.go, which shows the frames; then request.go, reply.go, extended.go,
-// detailed.go, inspect.go, jobs.go and handshake.go. name.go maps any name to a key.
+// detailed.go, inspect.go, jobs.go, watch.go and handshake.go. name.go maps any name to a key.
 package proto

@@ -32,10 +32,10 @@ const (
 	// HoldersMax is the highest limit of a Q frame. Places are below it.
 	HoldersMax = 1<<16 - 1
 
-	// ReplyMaxBytes is the longest reply other than H, I, G and Y, newline included.
+	// ReplyMaxBytes is the longest reply other than H, I, F, G and Y, newline included.
 	ReplyMaxBytes = 192
 
-	// RefusedMaxBytes is the longest H or I frame, newline included.
+	// RefusedMaxBytes is the longest H, I or F frame, newline included.
 	RefusedMaxBytes = 512
 
 	// ReceiptMaxBytes is the longest G frame, newline included.
@@ -76,11 +76,11 @@ const (
 	_ = uint(JobLineMaxBytes - (opcodeBytes + stampedHeaderBytes + (1+PoolMaxKeys)*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
 	_ = uint(ReceiptMaxBytes - (opcodeBytes + receiptHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" "))))
 	_ = uint(LineMaxBytes - (opcodeBytes + acquireHeaderBytes + KeyMaxBytes))
-	_ = uint(RefusedMaxBytes - (opcodeBytes + inspectedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
+	_ = uint(RefusedMaxBytes - (opcodeBytes + watchedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
 	// Every reply can be parsed.
 	_ = uint(LineMaxBytes + newlineBytes - ReplyMaxBytes)
 	// The challenge fits into the first line (4 characters for 3 bytes).
 	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len("."+letterAlone+"18446744073709551615"+letterMaxLease+"4294967295"+detailedSuffix)))
 	// Enough of a nonce stays random when it has every letter.
-	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterStamps+letterRelays+letterFull))*3/4 - nonceMinBytes)
+	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterJobs+letterStamps+letterWatches+letterRelays+letterFull))*3/4 - nonceMinBytes)
 )

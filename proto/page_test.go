@@ -87,9 +87,9 @@ func describeReply(wire []byte) (n int, text string) {
 func TestTableOfFramesOnThePage(t *testing.T) {
 	row := regexp.MustCompile("(?m)^\\| (client|server) \\| `(.)` \\|(.*?)\\| [\\w, ]+ \\|")
 	rows := row.FindAllStringSubmatch(readPage(t), -1)
-	requests := map[proto.Op]int{'Q': 21, 'P': 12, 'W': 8, 'X': 21, 'D': 12, 'I': 8, 'S': 23, 'U': 13, 'O': 9, 'C': 8, 'V': 31, 'Y': 1}
+	requests := map[proto.Op]int{'Q': 21, 'P': 12, 'W': 8, 'X': 21, 'D': 12, 'I': 8, 'S': 23, 'U': 13, 'O': 9, 'C': 8, 'V': 31, 'F': 21, 'Y': 1}
 	maps.Copy(requests, requestHeaders)
-	replies := map[byte]int{'H': 25, 'I': 29, 'G': 23, 'C': 16, 'Y': 0}
+	replies := map[byte]int{'H': 25, 'I': 29, 'G': 23, 'C': 16, 'F': 33, 'Y': 0}
 	maps.Copy(replies, replyHeaders)
 	if len(rows) != len(requests)+len(replies) {
 		t.Fatalf("%d rows found", len(rows))
@@ -109,7 +109,7 @@ func TestTableOfFramesOnThePage(t *testing.T) {
 func TestPageNamesEveryReason(t *testing.T) {
 	page := readPage(t)
 	for _, r := range []proto.Reason{
-		proto.AuthFailed, proto.NoLeader, proto.NotActive, proto.BadFrame, proto.BadKey, proto.BadLease,
+		proto.AuthFailed, proto.NoLeader, proto.NotActive, proto.BadFrame, proto.BadKey, proto.BadLease, proto.NoWatches,
 		proto.TooManyConnections, proto.ShuttingDown,
 	} {
 		if !strings.Contains(page, "`"+string(r)+"`") {

@@ -16,15 +16,21 @@ const ProbeToken = 1
 type RelayRequest struct {
 	Key          []byte // for the answer to echo; it aliases the buffer that it was parsed from
 	WantsReserve bool   // the client holds a lock, and asks a full leader for its reserve
+	// MayWatch asks for NoWatches if the leader accepts no watch. Set it only if the challenge has announced watches,
+	// because other servers take it for WantsReserve.
+	MayWatch bool
 }
+
+// The flags of an OpRelay frame.
+const (
+	relayWantsReserve = 1 << iota
+	relayMayWatch
+)
 
 // AppendRelayRequest appends an OpRelay frame.
 func AppendRelayRequest(b []byte, r RelayRequest) []byte {
-	var reserve byte
-	if r.WantsReserve {
-		reserve = 1
-	}
-	return finishRequest(append(b, byte(OpRelay), reserve), relayHeaderBytes, r.Key)
+	flags := byteOf(r.WantsReserve)*relayWantsReserve | byteOf(r.MayWatch)*relayMayWatch
+	return finishRequest(append(b, byte(OpRelay), flags), relayHeaderBytes, r.Key)
 }
 
 // ParseRelayRequest is ParseRequest for which every opcode but OpRelay is unknown.
@@ -41,7 +47,7 @@ func ParseRelayRequest(b []byte, r *RelayRequest) (n int, reason Reason) {
 	case !ValidKey(key):
 		return n, BadKey
 	}
-	*r = RelayRequest{Key: key, WantsReserve: b[opcodeBytes] != 0}
+	*r = RelayRequest{Key: key, WantsReserve: b[opcodeBytes]&relayWantsReserve != 0, MayWatch: b[opcodeBytes]&relayMayWatch != 0}
 	return n, ""
 }
 

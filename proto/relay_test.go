@@ -10,6 +10,7 @@ func TestTheBytesOfTheRelayFrames(t *testing.T) {
 	for want, got := range map[string][]byte{
 		"Y\x00k\n":          AppendRelayRequest(nil, RelayRequest{Key: []byte("k")}),
 		"Y\x01k\n":          AppendRelayRequest(nil, RelayRequest{Key: []byte("k"), WantsReserve: true}),
+		"Y\x03k\n":          AppendRelayRequest(nil, RelayRequest{Key: []byte("k"), WantsReserve: true, MayWatch: true}),
 		"Ya:1\n":            AppendRelayReply(nil, RelayReply{Leader: "a:1"}),
 		"Ya:1 it is full\n": AppendRelayReply(nil, RelayReply{Leader: "a:1", Refusal: "it is full"}),
 	} {
@@ -44,7 +45,7 @@ func FuzzRelayFrames(f *testing.F) {
 		if n, reason := ParseRelayRequest(b, &request); n > 0 && reason == "" {
 			ParseRelayRequest(AppendRelayRequest(nil, request), &requestAgain)
 			cut, _ := ParseRelayRequest(b[:n-1], new(RelayRequest))
-			if cut != 0 || !bytes.Equal(request.Key, requestAgain.Key) || request.WantsReserve != requestAgain.WantsReserve {
+			if cut != 0 || !bytes.Equal(request.Key, requestAgain.Key) || request.WantsReserve != requestAgain.WantsReserve || request.MayWatch != requestAgain.MayWatch {
 				t.Errorf("%+v becomes %+v, and has %d bytes when it is cut", request, requestAgain, cut)
 			}
 		}

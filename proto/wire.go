@@ -60,9 +60,14 @@ import "bytes"
 //	time      | C | request u64 | time u64 | \n
 //	acquire   | V | as the header of S | stamp u64 | holder key ... note \n
 //
+// A watch is an inspect that waits for a change:
+//
+//	watch     | F | request u64 | state u8 | holders u32 | token u64 | key \n
+//	watched   | F | as the header of H | token u64 | key address note \n
+//
 // A client may ask a follower to relay its connection:
 //
-//	relay     | Y | reserve u8 | key \n                 answered like a probe, or by Y
+//	relay     | Y | flags u8 | key \n                   answered like a probe, or by Y
 //	relay     | Y | address refusal \n                  without a refusal, the leader's frames follow
 //
 // A header may hold 0x0A, which is the newline: so it is stepped over by its
@@ -93,6 +98,9 @@ const (
 	stampedHeaderBytes = jobHeaderBytes + 8
 	askTimeHeaderBytes = 8
 	timeHeaderBytes    = 8 + 8
+
+	watchHeaderBytes   = 8 + 1 + 4 + 8
+	watchedHeaderBytes = refusedHeaderBytes + 8
 
 	relayHeaderBytes = 1
 

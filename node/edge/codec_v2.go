@@ -21,6 +21,8 @@ type V2 struct {
 	Jobs bool
 	// Stamps also adds C (ask for the log time) and V (acquire). It requires Edge.Stamps.
 	Stamps bool
+	// Watches adds F (watch). It is offered together with Stamps.
+	Watches bool
 	// Relays adds Y (ask for a relay). It requires Edge.Extended.
 	Relays bool
 }
@@ -52,6 +54,9 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	case proto.BadLease:
 		r.Invalid = exchange.BadLease
 	default:
+		if v.Watches && proto.Op(b[0]) == proto.OpWatch {
+			return parseWatch(b, r)
+		}
 		if v.Relays {
 			return parseRelayRequest(b, r)
 		}

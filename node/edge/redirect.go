@@ -105,7 +105,7 @@ func (e *Edge) sendDeferred() {
 			e.dismiss(c)
 		}
 		c.deferred, c.unknownTokens = notRefused, nil
-		c.probes = 0 // nothing is in flight, and the failure of a request does not say whether it was a probe
+		c.probes, c.watches = 0, 0 // nothing is in flight, and the failure of a request does not say what it was
 		return true
 	})
 }

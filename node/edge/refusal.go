@@ -20,6 +20,8 @@ var obstacles = [...]proto.Obstacle{
 	lock.RefusedSuperseded:     proto.ObstacleSuperseded,
 	lock.RefusedHolderConflict: proto.ObstacleHolderConflict,
 	lock.RefusedNothingHeld:    proto.ObstacleNothingHeld,
+
+	lock.RefusedBusy: proto.ObstacleBusy,
 }
 
 // routeRefusal tells a client what was in the way of its request, whose first key is given. A
@@ -53,13 +55,17 @@ func (e *Edge) routeInspection(a *exchange.Answer, key []byte, found *lock.Refus
 	e.describeHolder(c, a, key, found)
 }
 
-// describeHolder sends the H or I frame of a.
-func (e *Edge) describeHolder(c *Conn, a *exchange.Answer, key []byte, why *lock.Refusal) {
-	frame := proto.Inspection{Waiters: uint32(why.Waiters), Refusal: proto.Refusal{
+func frameOf(why *lock.Refusal) proto.Refusal {
+	return proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders),
 		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(min(why.Remaining/millisecond, math.MaxUint32)),
 		Address: []byte(why.Address), Note: []byte(why.Note),
-	}}
+	}
+}
+
+// describeHolder sends the H or I frame of a.
+func (e *Edge) describeHolder(c *Conn, a *exchange.Answer, key []byte, why *lock.Refusal) {
+	frame := proto.Inspection{Waiters: uint32(why.Waiters), Refusal: frameOf(why)}
 	if why.Reason == lock.RefusedWaitingPeriod {
 		frame.Note = []byte(why.WaitReason.Name().After())
 	}

@@ -3,6 +3,7 @@ package edge
 import (
 	"ticketing/lock"
 	"ticketing/node/exchange"
+	"ticketing/proto"
 )
 
 // Rights says which keys a client may use. Its answers can change at any time.
@@ -32,7 +33,7 @@ func (c *Conn) authorize(r *Request) bool {
 
 func (c *Conn) mayUseKeys(r *Request) bool {
 	switch {
-	case r.Op == Inspect:
+	case r.Op == Inspect, r.Op == Watch:
 		return c.client.Rights.MayRead(r.Keys[0])
 	case r.Op == AskTime:
 		return true // it names no key, and the acquire that follows is checked
@@ -57,7 +58,7 @@ func (c *Conn) mustAnswerInTurn(r *Request) bool {
 	return false
 }
 
-// deny answers a request for a key that the client may not use. Only X, I and the job requests have an
+// deny answers a request for a key that the client may not use. Only X, I, F and the job requests have an
 // answer for that. The others get answers that every client knows and that reveal nothing about the key.
 func (e *Edge) deny(c *Conn, r *Request) {
 	if r.Op == AcquireExtended && r.Detailed || r.Op.isJobRequest() {
@@ -66,6 +67,10 @@ func (e *Edge) deny(c *Conn, r *Request) {
 	}
 	if r.Op == Inspect {
 		e.denyInspect(c, r.ID, r.Keys[0])
+		return
+	}
+	if r.Op == Watch {
+		e.refuseWatch(c, r.ID, r.Keys[0], proto.ObstacleDenied)
 		return
 	}
 	e.answer = exchange.Answer{ID: r.ID, Token: r.Token, Result: lock.NotHeld}

@@ -61,7 +61,7 @@ const (
 type Delivery struct {
 	Answers  []Answer
 	Keys     []byte          // of the answers, back to back
-	Refusals []*lock.Refusal // of the answers that are Refused or lock.Inspected, in their order
+	Refusals []*lock.Refusal // of the answers that are Refused, lock.Inspected or lock.Watched, in their order
 	Receipts []Receipt       // of the answers that are Receipted, in their order
 	View     *View           // nil: unchanged. It is never modified.
 }

@@ -66,7 +66,7 @@ func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 		var f proto.Reply
 		var found proto.Inspection
 		var receipt proto.Receipt
-		n, ok = proto.ParseStampReply(b, &f, &found, &receipt)
+		n, ok = proto.ParseWatchReply(b, &f, &found, &receipt)
 		r = Reply{Op: f.Op, Token: f.Token, Owner: f.Owner, Text: string(f.Text), HasPlace: f.HasPlace, Place: f.Place}
 		switch {
 		case f.Op == proto.ReplyInspected:

@@ -24,7 +24,8 @@ func (s *Server) describe(status *api.Status) {
 	if status.Role == "leader" || c.Member == nil { // a cluster goes by its leader's values
 		v.Limits = append(v.Limits,
 			api.Limit{Name: api.LimitKeys, Used: uint64(status.Keys + status.Reserved), Max: uint64(c.MaxKeys)},
-			api.Limit{Name: api.LimitWaiters, Used: uint64(status.Waiters), Max: uint64(c.MaxWaiters)})
+			api.Limit{Name: api.LimitWaiters, Used: uint64(status.Waiters), Max: uint64(c.MaxWaiters)},
+			api.Limit{Name: api.LimitClientWatches, Used: uint64(status.Watches), Max: uint64(c.MaxClientWatches)})
 	}
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
 	if metrics.Read(heap); heap[1].Value.Uint64() != math.MaxInt64 {
@@ -43,7 +44,8 @@ func (c *Config) sharedSettings() map[string]string {
 		"heartbeat": c.Heartbeat.String(), "election-timeout": c.ElectionTimeout.String(), "wait-zero": waitZero,
 		api.LimitKeys: fmt.Sprint(c.MaxKeys), api.LimitWaiters: fmt.Sprint(c.MaxWaiters), api.LimitWaitersPerKey: fmt.Sprint(c.MaxWaitersPerKey),
 		api.LimitHTTPWaiters: fmt.Sprint(c.MaxHTTPWaiters), api.LimitWatchers: fmt.Sprint(c.MaxWatchers),
-		"max-inflight": fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), api.NotSet),
+		api.LimitClientWatches: fmt.Sprint(c.MaxClientWatches),
+		"max-inflight":         fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), api.NotSet),
 		api.SettingGrantAfter: c.GrantAfter.String(), api.SettingTokenFloor: fmt.Sprint(c.TokenFloor),
 	}
 	for flag, set := range map[string]bool{

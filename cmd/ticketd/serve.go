@@ -87,7 +87,7 @@ func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.AllowPlainHTTP, cfg.Insecure = f.AllowPlainHTTP, f.Insecure
 	cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey = f.MaxKeys, f.MaxWaiters, f.MaxWaitersPerKey
 	cfg.MaxHTTPWaiters, cfg.MaxInflight, cfg.MaxConns = f.MaxHTTPWaiters, f.MaxInflight, f.MaxConns
-	cfg.MaxWatchers = int(f.MaxWatchers)
+	cfg.MaxWatchers, cfg.MaxClientWatches = int(f.MaxWatchers), f.MaxClientWatches
 	cfg.IOLoops, cfg.Pprof = cmp.Or(f.IOLoops, cfg.IOLoops), f.Pprof
 	cfg.UseAllLoops = f.IOLoops != 0
 	cfg.LogHistory = f.LogHistory
@@ -102,8 +102,8 @@ func (f *serveFlags) check() error {
 		return usage("--max-keys, --max-waiters, --max-waiters-per-key, --max-conns and --max-inflight must be at least 1")
 	case f.MaxHTTPWaiters < 1:
 		return usage("--max-http-waiters must be at least 1")
-	case f.MaxWatchers < 1:
-		return usage("--max-watchers must be at least 1")
+	case f.MaxWatchers < 1 || f.MaxClientWatches < 1:
+		return usage("--max-watchers and --max-client-watches must be at least 1")
 	case f.IOLoops < 0 || f.IOLoops > loop.IOLoopsMax:
 		return usage("--io-loops must be between 1 and %d", loop.IOLoopsMax)
 	case f.Pprof && f.HTTP != nil && *f.HTTP == "":

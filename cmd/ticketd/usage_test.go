@@ -28,6 +28,7 @@ func TestWrongUsage(t *testing.T) {
 		{"serve --max-keys 4294967296", "--max-keys"},
 		{"serve --max-inflight 0", "--max-inflight"},
 		{"serve --max-watchers 0", "--max-watchers"},
+		{"serve --max-client-watches 0", "--max-client-watches"},
 		{"serve --max-http-waiters 0", "--max-http-waiters"},
 		{"serve --max-inflight 9223372036854775807", "--max-inflight"},
 		{"serve --max-conns 1000000000", "--max-conns"},

@@ -45,6 +45,7 @@ type Status struct {
 	// Reserved keys have no holder, but a key set at the front of their queue.
 	Reserved int `json:"reserved"`
 	Waiters  int `json:"waiters"`
+	Watches  int `json:"watches"` // of client libraries; only a leader has any
 	Conns    int `json:"conns"`
 	// LastToken rises with each grant, and WaitsTotal with each acquire that has to wait.
 	LastToken  uint64  `json:"last_token,string"`

@@ -51,6 +51,7 @@ const (
 	LimitWaitersPerKey = "max-waiters-per-key"
 	LimitHTTPWaiters   = "max-http-waiters"
 	LimitWatchers      = "max-watchers"
+	LimitClientWatches = "max-client-watches"
 	LimitConns         = "max-conns"
 	LimitMemory        = "memory" // in bytes
 )

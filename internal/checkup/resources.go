@@ -81,7 +81,9 @@ var limitTexts = map[string]struct{ unit, advice string }{
 	api.LimitWaitersPerKey: {"waiters for one key", `At the limit, further acquires of that key are refused. Look for a stuck holder with "ticket locks", ` +
 		"or raise --max-waiters-per-key (in a cluster, on all members)"},
 	api.LimitHTTPWaiters: {"waiting HTTP calls", "At the limit, calls that would wait get 503. Spread them over the members, or raise --max-http-waiters"},
-	api.LimitWatchers:    {"watchers", "At the limit, further watchers get 429. Spread them over the members, or raise --max-watchers"},
+	api.LimitWatchers:    {"watchers", "At the limit, watchers of the name that has the most get 429. Spread them over the members, or raise --max-watchers"},
+	api.LimitClientWatches: {"watches of client libraries", "At the limit, watchers of the name that has the most lose contact. " +
+		"Look for a program that starts watches without end, or raise --max-client-watches (in a cluster, on all members)"},
 	api.LimitConns: {"client connections", "At the limit, new clients are turned away. Look for a program that opens a client for each lock, " +
 		"or raise --max-conns and the limit on open files"},
 	api.LimitMemory: {"bytes of memory", "Near the limit the server spends its time on collecting garbage, and beyond it the kernel may kill it. " +

@@ -40,9 +40,9 @@ type Config struct {
 	// Essences returns the credentials.Essence of each file that has secrets, by flag.
 	Essences func() map[string][]byte
 	// MaxWatchers bounds the streams of /locks/watch; 0 stands for WatchersDefault. Those beyond
-	// that default need a descriptor from Spare, which may be nil.
+	// watchersUnborrowed need a descriptor from Spare, which may be nil.
 	MaxWatchers int
-	Spare       Descriptors
+	Spare       WatchDescriptors
 	// Profiling adds /debug/pprof/.
 	Profiling bool
 }
@@ -52,8 +52,9 @@ func Handler(cfg Config) http.Handler {
 	h := &handler{
 		source: cfg.Source, auth: newAuthMiddleware(&cfg), scans: make(chan struct{}, 1), lookups: make(chan struct{}, lookupsMax),
 		previews: make(chan struct{}, 1), bulk: make(chan struct{}, bulkReleasesMax),
-		slots: new(listSlots), watchers: &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare},
+		slots: new(listSlots), watchers: newWatchers(cmp.Or(cfg.MaxWatchers, WatchersDefault), cfg.Spare),
 	}
+	h.freshness.check = func() error { return h.checkFresh(context.Background(), answerTimeout) }
 	mux := http.NewServeMux()
 	Probes(mux, cfg.Source)
 	page(mux)
@@ -125,14 +126,15 @@ func withBodyTimeout(next http.Handler) http.Handler {
 }
 
 type handler struct {
-	source   Source
-	auth     *authMiddleware
-	scans    chan struct{} // a semaphore
-	lookups  chan struct{} // another
-	previews chan struct{} // one for the previews of bulk releases
-	bulk     chan struct{} // and one for the releases themselves
-	slots    *listSlots
-	watchers *watchers
+	source    Source
+	auth      *authMiddleware
+	scans     chan struct{} // a semaphore
+	lookups   chan struct{} // another
+	previews  chan struct{} // one for the previews of bulk releases
+	bulk      chan struct{} // and one for the releases themselves
+	slots     *listSlots
+	watchers  *watchers
+	freshness freshness
 }
 
 func (h *handler) metrics(w http.ResponseWriter, r *http.Request) {

@@ -34,10 +34,12 @@ const (
 	// ConnsReserved connections come out of the file descriptors that the server
 	// does not give to lock clients.
 	ConnsReserved = 100
-	// WatchersDefault watchers do too, and so do the watchersReserve that only operators
+	// watchersUnborrowed watchers do too, and so do the watchersReserve that only operators
 	// can add to the limit. Each further watcher borrows a descriptor.
-	WatchersDefault = 128
-	watchersReserve = 8
+	watchersUnborrowed = 128
+	watchersReserve    = 8
+	// WatchersDefault is the default of Config.MaxWatchers.
+	WatchersDefault = 10_000
 	// connsMax bounds a listener that can borrow more descriptors.
 	connsMax = 4096
 
@@ -67,6 +69,8 @@ const (
 	watchBacklog = 256
 	// watchHeartbeat is how often a stream checks the node's health and writes a line.
 	watchHeartbeat = time.Second
+	// freshnessLife is for how long one such check serves all streams.
+	freshnessLife = 100 * time.Millisecond
 
 	// A guess at a secret can be tested by having it blinded, so that is rationed. One request must
 	// hold a value for each file of each other member.

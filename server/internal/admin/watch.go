@@ -13,7 +13,18 @@ import (
 
 // watch streams a key's holders and their changes as JSON lines.
 func (h *handler) watch(w http.ResponseWriter, r *http.Request, q Query) {
-	leave, ok := h.watchers.admit(h.mayUseReserve(r))
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	name := ""
+	if q.Caller != nil {
+		name = q.Caller.Name
+	}
+	leave, ok := h.watchers.admit(name, h.mayUseReserve(r), func() {
+		cancel()
+		if c, ok := boundedConnOf(r); ok { // its descriptor has passed to another stream, so it must not wait for a slow reader
+			_ = c.Conn.Close()
+		}
+	})
 	if !ok {
 		w.Header().Set("Retry-After", "1")
 		w.Header().Set("Connection", "close")
@@ -28,8 +39,6 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, q Query) {
 	if r.Method == http.MethodHead {
 		return
 	}
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
 	q.Limit = api.RowsMax
 	s := &stream{handler: h, w: w, r: r, query: q, end: cancel, ticks: time.Tick(watchHeartbeat)}
 	s.run(ctx)
@@ -65,7 +74,7 @@ func (s *stream) run(ctx context.Context) {
 // follow sends the current holders, then each change, until changes have been missed
 // or, with an error, until this node's table cannot be trusted.
 func (s *stream) follow(ctx context.Context) error {
-	if err := s.checkFresh(ctx, answerTimeout); err != nil {
+	if err := s.freshness.get(ctx); err != nil {
 		return err
 	}
 	changes, stop, err := s.sendState(ctx)
@@ -79,10 +88,10 @@ func (s *stream) follow(ctx context.Context) error {
 			if !open {
 				return nil
 			}
-			s.send(e)
+			s.writeLine(jsonLine(e))
 		case <-s.ticks:
 			s.heartbeat()
-			err = s.checkFresh(ctx, answerTimeout)
+			err = s.freshness.get(ctx)
 		case <-ctx.Done():
 		}
 	}
@@ -95,7 +104,7 @@ func (s *stream) sendState(ctx context.Context) (changes *backlog, stop func(), 
 	release, err := s.slots.hold(s.r, answerTimeout, func() (rows int, err error) {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
-		changes = &backlog{events: make(chan api.Event, watchBacklog)}
+		changes = &backlog{events: make(chan *api.Event, watchBacklog)}
 		holders, stop, err = s.source.Watch(ctx, s.query, changes.add)
 		return len(holders), err
 	}, func() {
@@ -151,14 +160,14 @@ func writeLine(w http.ResponseWriter, line []byte) error {
 	return http.NewResponseController(w).Flush()
 }
 
-// backlog passes changes from the event loop to a stream without ever blocking. It
+// backlog passes changes from its Source to a stream without ever blocking. It
 // closes events at the first one that is missed.
 type backlog struct {
-	events chan api.Event
+	events chan *api.Event
 	closed bool
 }
 
-func (b *backlog) add(e api.Event) {
+func (b *backlog) add(e *api.Event) {
 	switch {
 	case b.closed:
 	case e.Kind == api.EventStale || len(b.events) == cap(b.events):

@@ -17,8 +17,9 @@ import (
 type watched struct {
 	*pipeServer
 	status      atomic.Pointer[api.Status]
-	notify      atomic.Pointer[func(api.Event)] // of the latest subscriber
+	notify      atomic.Pointer[func(*api.Event)] // of the latest subscriber
 	subscribers atomic.Int32
+	checks      atomic.Int32 // of the status
 	revoked     atomic.Bool
 }
 
@@ -26,8 +27,11 @@ func serveWatched(t *testing.T) *watched {
 	w := &watched{}
 	w.status.Store(new(clusterStatus("uuu")))
 	source := (&fakeSource{}).source()
-	source.Status = func(context.Context) (api.Status, error) { return *w.status.Load(), nil }
-	source.Watch = func(_ context.Context, _ Query, notify func(api.Event)) ([]api.Lock, func(), error) {
+	source.Status = func(context.Context) (api.Status, error) {
+		w.checks.Add(1)
+		return *w.status.Load(), nil
+	}
+	source.Watch = func(_ context.Context, _ Query, notify func(*api.Event)) ([]api.Lock, func(), error) {
 		w.notify.Store(&notify)
 		w.subscribers.Add(1)
 		return nil, func() { w.subscribers.Add(-1) }, nil
@@ -59,7 +63,7 @@ func (w *watched) expect(events *json.Decoder, kind string) (e api.Event) {
 }
 
 func (w *watched) grant(token uint64) {
-	(*w.notify.Load())(api.Event{Kind: api.EventGranted, Holder: api.Lock{Token: token}})
+	(*w.notify.Load())(&api.Event{Kind: api.EventGranted, Key: "k", Holder: api.Lock{Token: token}})
 }
 
 func TestWatchSaysWhenItIsStale(t *testing.T) {
@@ -74,7 +78,7 @@ func TestWatchSaysWhenItIsStale(t *testing.T) {
 			time.AfterFunc(time.Minute, func() { w.status.Store(new(clusterStatus("uuu"))) })
 			w.expect(events, api.EventState)
 		}
-		(*w.notify.Load())(api.Event{Kind: api.EventStale})
+		(*w.notify.Load())(&api.Event{Kind: api.EventStale})
 		w.expect(events, api.EventState)
 		w.revoked.Store(true)
 		if err := events.Decode(new(api.Event)); err != io.EOF || w.subscribers.Load() != 0 {
@@ -109,7 +113,7 @@ func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
 		w := serveWatched(t)
 		oldest := w.dial()
 		w.get(oldest, "/healthz")
-		for range WatchersDefault {
+		for range watchersUnborrowed {
 			w.watch()
 		}
 		if r := w.get(w.dial(), "/locks/watch?key=k"); r.StatusCode != http.StatusTooManyRequests {
@@ -120,10 +124,28 @@ func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
 			w.get(w.dial(), "/healthz")
 		}
 		synctest.Wait()
-		if n := w.subscribers.Load(); n != WatchersDefault {
+		if n := w.subscribers.Load(); n != watchersUnborrowed {
 			t.Errorf("%d watchers are left", n)
 		}
 		time.Sleep(2 * stallTimeout)
 		w.watch() // there is room again
+	})
+}
+
+func TestStreamsShareTheirChecksOfTheStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := serveWatched(t)
+		for range watchersUnborrowed {
+			events := w.watch()
+			go events.Decode(new(api.Event)) // it reads the heartbeats
+			time.Sleep(watchHeartbeat / watchersUnborrowed)
+		}
+		before := w.checks.Load()
+		time.Sleep(watchHeartbeat)
+		if checks := w.checks.Load() - before; checks == 0 || checks > int32(watchHeartbeat/freshnessLife) {
+			t.Errorf("%d checks in one heartbeat", checks)
+		}
+		w.revoked.Store(true)
+		time.Sleep(2 * watchHeartbeat)
 	})
 }

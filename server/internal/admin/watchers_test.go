@@ -1,31 +1,32 @@
 package admin
 
 import (
+	"maps"
 	"testing"
 )
 
-// lender has so many descriptors left.
-type lender int
+// lender has so many descriptors, and has lent some.
+type lender struct{ all, lent int }
 
 func (l *lender) BorrowDescriptor() bool {
-	if *l == 0 {
+	if l.lent == l.all {
 		return false
 	}
-	*l--
+	l.lent++
 	return true
 }
 
-func (l *lender) ReturnDescriptor() { *l++ }
+func (l *lender) ReturnDescriptor()      { l.lent-- }
+func (l *lender) DescriptorsToLend() int { return l.all }
 
-func TestWatchersAreBoundedByTheirLimitAndByDescriptors(t *testing.T) {
-	for _, c := range []struct{ max, descriptors, want int }{
-		{2, 5, 2}, {WatchersDefault + 3, 5, WatchersDefault + 3}, {WatchersDefault + 9, 5, WatchersDefault + 5},
-	} {
-		spare := lender(c.descriptors)
-		w := &watchers{max: c.max, spare: &spare}
+func TestWatchersAreBoundedByTheirLimitAndByHalfOfTheDescriptors(t *testing.T) {
+	const free = watchersUnborrowed
+	for _, c := range []struct{ max, lentToOthers, want int }{{2, 0, 2}, {free + 3, 0, free + 3}, {free + 9, 0, free + 5}, {free + 9, 8, free + 2}} {
+		spare := lender{all: 10, lent: c.lentToOthers}
+		w := newWatchers(c.max, &spare)
 		var leaves []func()
 		fill := func(mayUseReserve bool) int {
-			for leave, ok := w.admit(mayUseReserve); ok; leave, ok = w.admit(mayUseReserve) {
+			for leave, ok := w.admit("", mayUseReserve, nil); ok; leave, ok = w.admit("", mayUseReserve, nil) {
 				leaves = append(leaves, leave)
 			}
 			return len(leaves)
@@ -37,9 +38,34 @@ func TestWatchersAreBoundedByTheirLimitAndByDescriptors(t *testing.T) {
 			for _, leave := range leaves {
 				leave()
 			}
-			if leaves = nil; int(spare) != c.descriptors {
-				t.Errorf("%+v: %d descriptors are left", c, spare)
+			if leaves = nil; spare.lent != c.lentToOthers {
+				t.Errorf("%+v: %d descriptors are lent", c, spare.lent)
 			}
+		}
+	}
+}
+
+func TestEachNameCanGetAnEqualShareOfTheWatchers(t *testing.T) {
+	const share = watchersUnborrowed
+	for _, most := range []int{3 * share, WatchersDefault} { // the second runs out of descriptors first
+		spare := lender{all: 4 * share}
+		w, open := newWatchers(most, &spare), map[string]int{}
+		var leaves []func()
+		for _, name := range []string{"a", "b", "c", "a"} {
+			end := func() { open[name]-- }
+			for leave, ok := w.admit(name, false, end); ok; leave, ok = w.admit(name, false, end) {
+				open[name]++
+				leaves = append(leaves, leave)
+			}
+		}
+		if want := map[string]int{"a": share, "b": share, "c": share}; !maps.Equal(open, want) {
+			t.Errorf("limit %d: the names have %v", most, open)
+		}
+		for _, leave := range leaves {
+			leave()
+		}
+		if spare.lent != 0 || w.ordinary != 0 || len(w.byName) != 0 {
+			t.Errorf("limit %d: %d descriptors and %d places are left in use", most, spare.lent, w.ordinary)
 		}
 	}
 }

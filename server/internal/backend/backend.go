@@ -46,6 +46,7 @@ type Backend struct {
 	started  time.Time
 	monitor  *admin.Monitor
 	quotaLog quotaLog
+	feeds    feeds
 	attached atomic.Pointer[Replica] // read only by replica
 	stopping atomic.Bool
 
@@ -61,7 +62,7 @@ type Replica struct {
 
 // New returns a Backend that answers "starting" until Attach.
 func New(cfg Config) *Backend {
-	b := &Backend{cfg: cfg, started: time.Now()}
+	b := &Backend{cfg: cfg, started: time.Now(), feeds: feeds{}}
 	b.monitor = admin.NewMonitor(b.status)
 	return b
 }

@@ -286,8 +286,8 @@ func TestAWatchReadsManyHoldersWhileTheyChange(t *testing.T) {
 	for _, limit := range []int{api.RowsMax, visitLocks + 5} {
 		m := newMemoryNode(t)
 		m.share("k", readers)
-		events := 0
-		w := &subscription{query: admin.Query{Key: "k", Limit: limit}, notify: func(api.Event) { events++ }}
+		events := make(chan *api.Event, 8)
+		w := &subscription{query: admin.Query{Key: "k", Limit: limit}, feeds: feeds{}, notify: func(e *api.Event) { events <- e }}
 		w.visit(m.Node)
 		if len(w.read) != visitLocks {
 			t.Fatalf("the first visit read %d holders", len(w.read))
@@ -300,9 +300,16 @@ func TestAWatchReadsManyHoldersWhileTheyChange(t *testing.T) {
 		for !w.done {
 			w.visit(m.Node)
 		}
+		m.share("k", 1)
+		for range 7 {
+			<-events
+		}
+		if last := <-events; last.Holder.Token != readers+3 {
+			t.Errorf("limit %d: the eighth event is %+v", limit, last)
+		}
 		got := w.holders()
-		if !slices.Equal(tokensOf(got), tokenRange(1, uint64(min(readers, limit)))) || got[len(got)-1].Holders != readers || events != 7 {
-			t.Errorf("limit %d: %d holders up to %+v, and %d events", limit, len(got), got[len(got)-1], events)
+		if !slices.Equal(tokensOf(got), tokenRange(1, uint64(min(readers, limit)))) || got[len(got)-1].Holders != readers {
+			t.Errorf("limit %d: %d holders up to %+v", limit, len(got), got[len(got)-1])
 		}
 	}
 }

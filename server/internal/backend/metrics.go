@@ -28,6 +28,8 @@ func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
 		{"ticketd_releases_total", c.Releases},
 		{"ticketd_keeps_total", c.Keeps},
 		{"ticketd_inspects_total", c.Inspects},
+		{"ticketd_watches_total", c.Watches},
+		{"ticketd_watches_refused_total", c.WatchesRefused},
 		{"ticketd_not_held_total", c.NotHeld},
 		{"ticketd_grants_given_back_total", c.GivenBack},
 		{"ticketd_expires_total", c.Expires},

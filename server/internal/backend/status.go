@@ -182,6 +182,7 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 		Keys:       n.Keys,
 		Reserved:   n.Reserved,
 		Waiters:    n.Waiters,
+		Watches:    n.Watches,
 		Conns:      n.Conns,
 		LastToken:  n.LastToken,
 		WaitsTotal: n.Waits,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 
 	"ticketing/internal/api"
 	"ticketing/lock"
@@ -12,9 +13,9 @@ import (
 )
 
 // watch subscribes to the changes of a key, and returns its holders as of that moment.
-func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error) {
-	w := &subscription{query: q, notify: notify}
-	stop = func() { b.later(w.close) }
+func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(*api.Event)) (holders []api.Lock, stop func(), err error) {
+	w := &subscription{query: q, feeds: b.feeds, notify: notify}
+	stop = sync.OnceFunc(func() { b.later(w.close) })
 	for !w.done {
 		if err := b.inSlice(ctx, w.visit); err != nil {
 			stop()
@@ -29,12 +30,14 @@ func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(api.Even
 // from their last event, so that no change is missed or reported twice.
 type subscription struct {
 	query  admin.Query
-	notify func(api.Event)
+	feeds  feeds
+	notify func(*api.Event)
 
 	// Set by the first visit.
-	cancel    func()
-	since     lock.Time
-	lastToken uint64
+	leave      func() // the feed
+	endReading func()
+	since      lock.Time
+	lastToken  uint64
 
 	nextToken  uint64
 	read, gone []api.Lock
@@ -44,8 +47,9 @@ type subscription struct {
 // visit runs on the loop.
 func (w *subscription) visit(n *node.Node) {
 	table := n.Table()
-	if w.cancel == nil {
-		w.cancel, w.since, w.lastToken = table.Watch(w.query.Key, w.changed), n.LogTime(), table.LastToken()
+	if w.leave == nil {
+		w.leave, w.endReading = w.feeds.subscribe(table, w.query.Key, w.notify), table.Watch(w.query.Key, w.changed)
+		w.since, w.lastToken = n.LogTime(), table.LastToken()
 	}
 	left := visitLocks
 	table.HoldersFrom(w.query.Key, w.nextToken, func(h *lock.LockInfo) bool {
@@ -59,21 +63,25 @@ func (w *subscription) visit(n *node.Node) {
 		w.read = append(w.read, show(h, w.since))
 		return true
 	})
-	w.done = left >= 0
+	if w.done = left >= 0; w.done {
+		w.endReading()
+	}
 }
 
-// changed runs on the loop.
+// changed runs on the loop, until all holders are read.
 func (w *subscription) changed(c lock.Change) {
-	if token := c.Holder.Token; !w.done && c.Ended != 0 && w.nextToken <= token && token <= w.lastToken {
+	if token := c.Holder.Token; c.Ended != 0 && w.nextToken <= token && token <= w.lastToken {
 		w.gone = append(w.gone, show(&c.Holder, w.since))
 	}
-	w.notify(showChange(&c))
 }
 
 // close runs on the loop.
 func (w *subscription) close() {
-	if w.cancel != nil {
-		w.cancel()
+	if w.leave == nil {
+		return
+	}
+	if w.leave(); !w.done {
+		w.endReading()
 	}
 }
 
@@ -85,14 +93,4 @@ func (w *subscription) holders() []api.Lock {
 		all[i].Holders, all[i].Waiters = w.read[0].Holders, w.read[0].Waiters
 	}
 	return all[:min(len(all), w.query.Limit)]
-}
-
-func showChange(c *lock.Change) api.Event {
-	switch {
-	case c.Reset:
-		return api.Event{Kind: api.EventStale}
-	case c.Ended != 0:
-		return api.Event{Kind: api.EventEnded, Holder: show(&c.Holder, c.At), Reason: c.Ended.String()}
-	}
-	return api.Event{Kind: api.EventGranted, Holder: show(&c.Holder, c.At)}
 }

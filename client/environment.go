@@ -3,8 +3,6 @@ package client
 import (
 	"cmp"
 	"fmt"
-	"net/url"
-	"strings"
 
 	"ticketing/internal/clientenv"
 )
@@ -48,7 +46,6 @@ func WithSecretsDir(dir string) Option {
 // fallback supplies the settings that the options have left open.
 type fallback struct {
 	source, dir string // the secrets folder, and what has named it
-	https       bool   // set by fill
 
 	// These come from the environment.
 	noTLS  bool     // the folder must not turn TLS on
@@ -66,7 +63,6 @@ func (f *fallback) fill(k *keyring, addrs []string) ([]string, error) {
 		k.secretFile = absolute(folder.SecretFile)
 	}
 	hasCA := folder.CAFile != ""
-	f.https = hasCA || k.tls != nil
 	hasAuthorities := k.caFile != "" || k.tls != nil && k.tls.RootCAs != nil
 	if hasCA && !hasAuthorities && (k.tls != nil || !f.noTLS) {
 		k.trust(cmp.Or(f.caFile, folder.CAFile))
@@ -78,19 +74,4 @@ func (f *fallback) fill(k *keyring, addrs []string) ([]string, error) {
 		return folder.Addrs, nil
 	}
 	return f.addrs, nil
-}
-
-// httpURL completes an HTTP address that names no scheme. With TLS or a secrets folder that means HTTPS, because
-// a request in clear would give its secret away before it is refused.
-func (f *fallback) httpURL(addr string, hasSecret bool) (string, error) {
-	plain, err := url.Parse("http://" + addr)
-	switch {
-	case strings.Contains(addr, "://"):
-		return addr, nil
-	case f.https:
-		return "https://" + addr, nil
-	case hasSecret && err == nil && !clientenv.IsLocal(plain.Hostname()):
-		return "", invalid("WithHTTP %s: %v", addr, clientenv.ErrInClear)
-	}
-	return "http://" + addr, nil
 }

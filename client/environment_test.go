@@ -1,14 +1,10 @@
 package client
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -57,54 +53,4 @@ func TestASecretsFolderSuppliesWhatNothingElseSets(t *testing.T) {
 	if c, err := New(nil, WithSecretsDir(dir)); err != nil || len(c.pool.addresses()) != 2 {
 		t.Errorf("New does not take the folder's addresses: %v", err)
 	}
-}
-
-func TestWithASecretsFolderLeaderAsksOverHTTPS(t *testing.T) {
-	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "[]") }))
-	defer s.Close()
-	dir := t.TempDir()
-	writeFile(t, filepath.Join(dir, "ca.crt"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})))
-	c, err := New([]string{"a:1"}, WithSecretsDir(dir), WithHTTP([]string{s.Listener.Addr().String()}, nil))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if _, err := c.Leader(t.Context(), "role"); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestASecretGoesToAnotherMachineInClearOnlyWithHTTPWritten(t *testing.T) {
-	for _, tc := range []struct {
-		addr, want     string
-		tls, hasSecret bool
-	}{
-		{"a:1", "only if you write http://", false, true},
-		{"a:1", "http://a:1", false, false},
-		{"a:1", "https://a:1", true, true},
-		{"http://a:1", "http://a:1", true, true},
-		{"[::1]:1/prefix", "http://[::1]:1/prefix", false, true},
-	} {
-		var options []Option
-		if tc.tls {
-			options = append(options, WithTLS(nil))
-		}
-		c, err := New([]string{"a:2"}, options...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := fmt.Sprint(c.fallback.httpURL(tc.addr, tc.hasSecret)); !strings.Contains(got, tc.want) {
-			t.Errorf("%+v: %s", tc, got)
-		}
-		c.Close()
-	}
-}
-
-func TestLeaderSendsNoSecretInClearToAnotherMachine(t *testing.T) {
-	c, err := New([]string{"a:1"}, WithHTTP([]string{"locks.test:5280"}, []byte("secret")))
-	wantErrors(t, err)
-	defer c.Close()
-	c.lookup = func(context.Context, string) ([]string, error) { return nil, errRefused } // so no failure reaches a network
-	_, err = c.Leader(t.Context(), "role")
-	wantErrors(t, err, ErrArgument)
 }

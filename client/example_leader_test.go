@@ -13,7 +13,7 @@ import (
 // process that has waited longest takes over.
 func ExampleClient_Elect() {
 	ctx := context.Background()
-	c, err := client.Dial(ctx, servers(), client.WithHTTP([]string{common.running().HTTP}, nil))
+	c, err := client.Dial(ctx, servers())
 	if err != nil {
 		log.Fatal(err)
 	}

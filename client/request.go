@@ -9,7 +9,7 @@ import (
 
 // request is what the client asks of a server.
 type request struct {
-	op      proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpAskTime, OpRenewHolder or OpFindHolder
+	op      proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw, OpInspect, OpWatch, OpAskTime, OpRenewHolder or OpFindHolder
 	keys    []string      // sorted
 	id      uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
 	lease   time.Duration // acquire, renewal
@@ -37,6 +37,8 @@ type request struct {
 	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 
 	holderID string // in the form of a key; empty if there is none
+
+	seen *proto.Seen // of a watch, which also has a timeout and a wait
 
 	// The rest is for acquires.
 	timeout time.Duration // the caller's whole wait; 0 tries once
@@ -89,6 +91,10 @@ func (r *request) isOnSpare() bool { return r.purpose >= probingSpare }
 // a ping and a caller's release of noToken.
 func (r *request) isProbeToServer() bool { return r.op == proto.OpRelease && r.id == noToken }
 
+// needsProbe reports whether a probe follows r while it waits. A watch is answered in time anyway, and a probe would
+// cost the servers a log entry.
+func (r *request) needsProbe() bool { return r.wait > 0 && r.op != proto.OpWatch }
+
 // isForHeldLock reports whether r is a renewal or a release.
 func (r *request) isForHeldLock() bool {
 	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && r.hasEffect() || r.findsByHolder()
@@ -113,7 +119,7 @@ func (c *Client) nowFor(r *request) time.Duration {
 // replyKey is the number that an answer echoes of its request. Requests with the same replyKey
 // and the same key, such as a renewal and a release of one lock, are answered in order.
 type replyKey struct {
-	op uint64 // a proto.Op; renewals and delayed releases count as OpRelease, and all job requests as OpAcquire
+	op uint64 // a proto.Op; renewals and delayed releases count as OpRelease, watches as OpInspect, and all job requests as OpAcquire
 	id uint64
 }
 
@@ -140,6 +146,8 @@ func (f *serverFrame) answers(r *request) bool {
 		return r.op == proto.OpAcquire || r.findsByHolder()
 	case proto.ReplyReleased:
 		return r.op == proto.OpRelease || r.op == proto.OpReleaseLater
+	case proto.ReplyWatched:
+		return r.op == proto.OpWatch
 	case proto.ReplyKept:
 		return r.op == proto.OpKeep
 	case proto.ReplyNotHeld:

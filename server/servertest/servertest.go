@@ -108,8 +108,7 @@ func start(t testing.TB, cfg server.Config) *Servers {
 // Addrs returns the addresses for client.Dial. Those of stopped members stay in the list.
 func (s *Servers) Addrs() []string { return slices.Clone(s.addrs) }
 
-// HTTPAddrs returns the addresses (host:port) of the HTTP API, as client.WithHTTP takes them,
-// in the order of Addrs.
+// HTTPAddrs returns the addresses (host:port) of the HTTP API, in the order of Addrs.
 func (s *Servers) HTTPAddrs() []string { return slices.Clone(s.httpAddrs) }
 
 // ForceRelease takes key from all its holders, as an operator's "ticket force-release" would,

@@ -39,7 +39,7 @@ func eachSize(t *testing.T, test func(t *testing.T, s *servertest.Servers, size 
 
 func dial(t *testing.T, s *servertest.Servers) *client.Client {
 	t.Helper()
-	c, err := client.Dial(t.Context(), s.Addrs(), client.WithHTTP(s.HTTPAddrs(), nil))
+	c, err := client.Dial(t.Context(), s.Addrs())
 	if err != nil {
 		t.Fatal(err)
 	}

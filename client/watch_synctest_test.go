@@ -1,0 +1,302 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/proto"
+)
+
+// withWatches is withEnv for servers that accept watches, except for those whose addresses begin with "old".
+func withWatches(t *testing.T, addrs []string, test func(t *testing.T, env *testEnv)) {
+	withEnv(t, addrs, func(t *testing.T, env *testEnv) {
+		env.offer(func(addr string) proto.Capabilities {
+			return proto.Capabilities{Stamps: true, Relays: true, Watches: !strings.HasPrefix(addr, "old")}
+		})
+		test(t, env)
+	})
+}
+
+// nextWatch reads a request, and fails unless it is a watch. It returns false once the client has closed the connection.
+func (s *session) nextWatch() (w proto.WatchRequest, ok bool) {
+	ok = s.frame(func(b []byte) (int, error) {
+		n, reason := proto.ParseWatchRequest(bytes.TrimLeft(b, "\n"), &w)
+		if reason != "" {
+			return 0, errors.New(string(reason))
+		}
+		return n, nil
+	})
+	return w, ok
+}
+
+func (s *session) wantWatch(seen proto.Seen) proto.WatchRequest {
+	s.t.Helper()
+	w, ok := s.nextWatch()
+	if !ok || w.Seen != seen {
+		s.t.Errorf("server: the watch has seen %+v (connection open: %v), want %+v", w.Seen, ok, seen)
+	}
+	return w
+}
+
+func (s *session) show(w proto.WatchRequest, state proto.Seen) {
+	found := proto.Refusal{Obstacle: state.State, Holders: state.Holders}
+	if state.Holders > 0 {
+		found.RemainingMillis, found.Address, found.Note = 1000, []byte("h:1"), fmt.Append(nil, "web-", state.Token)
+	}
+	s.send(proto.AppendWatched(nil, w.Number, state.Token, w.Key, &found))
+}
+
+// keepShowing is a leader whose key stays in one state.
+func keepShowing(state proto.Seen) func(*session) {
+	return func(s *session) {
+		for w, ok := s.nextWatch(); ok; w, ok = s.nextWatch() {
+			if w.Seen == state {
+				pass(watchWait)
+			}
+			s.show(w, state)
+		}
+	}
+}
+
+func heldWith(token uint64) proto.Seen {
+	return proto.Seen{State: proto.ObstacleHeld, Holders: 1, Token: token}
+}
+
+// watchFor returns what a watch yields in d, each with its time.
+func (env *testEnv) watchFor(d time.Duration) string {
+	ctx, cancel := context.WithCancel(env.t.Context())
+	defer time.AfterFunc(d, cancel).Stop()
+	var got []string
+	for s, err := range env.client.Watch(ctx, "k") {
+		text := "free"
+		switch {
+		case err != nil:
+			text = err.Error()
+		case errors.Is(s.ContactLost, errNoWatches):
+			text = "too old"
+		case errors.Is(s.ContactLost, ErrBusy):
+			text = "busy"
+		case errors.Is(s.ContactLost, ErrUnavailable):
+			text = "lost"
+		case s.Holder != nil:
+			text = fmt.Sprintf("%s of %d", s.Holder.Note, s.Holders)
+		case !s.Free():
+			text = "unknown"
+		}
+		if s.Done {
+			text += " done"
+		}
+		if s.WaitingPeriod {
+			text += " in a waiting period"
+		}
+		if err != context.Canceled {
+			got = append(got, fmt.Sprint(env.elapsed().Truncate(time.Second), " ", text))
+		}
+	}
+	return strings.Join(got, ", ")
+}
+
+func (env *testEnv) wantWatched(d time.Duration, want string) {
+	env.t.Helper()
+	if got := env.watchFor(d); got != want {
+		env.t.Errorf("the watch yields %q, want %q", got, want)
+	}
+}
+
+func TestAWatchYieldsEachNewStateAndSendsItBack(t *testing.T) {
+	withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			seen := unseen
+			for _, state := range []proto.Seen{
+				{}, {}, heldWith(5), {State: proto.ObstacleDone, Holders: 1, Token: 5}, {State: 99, Holders: 2, Token: 6},
+				{State: proto.ObstacleWaitingPeriod, Holders: 2, Token: 6}, {State: proto.ObstacleWaitingPeriod}, {State: proto.ObstacleDenied},
+			} {
+				w := s.wantWatch(seen)
+				pass(time.Second)
+				s.show(w, state)
+				seen = state
+			}
+			s.wantEnd()
+		})
+		env.wantWatched(time.Minute, "1s free, 3s web-5 of 1, 4s web-5 of 1 done, 5s web-6 of 2, 6s web-6 of 2 in a waiting period, "+
+			"7s unknown in a waiting period, 8s permission denied")
+	})
+}
+
+// The server fails at any frame that is no watch.
+func TestNoProbeFollowsWatches(t *testing.T) {
+	withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			for w, ok := s.nextWatch(); ok; w, ok = s.nextWatch() {
+				s.running(func() {
+					if w.Seen != unseen {
+						pass(watchWait)
+					}
+					s.show(w, heldWith(5))
+				})
+			}
+		})
+		var watchers sync.WaitGroup
+		for range 2 * keysPerProbe {
+			watchers.Go(func() { env.wantWatched(35*time.Second, "0s web-5 of 1") })
+		}
+		watchers.Wait()
+	})
+}
+
+func TestAWatchReportsASilentServerAfter13SecondsAndMovesOn(t *testing.T) {
+	withWatches(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			s.show(s.wantWatch(unseen), heldWith(5))
+			s.wantWatch(heldWith(5))
+			env.serve("a:1", nil)
+			env.serve("b:1", keepShowing(heldWith(5)))
+			s.swallow()
+		})
+		env.wantWatched(time.Minute, "0s web-5 of 1, 13s lost, 14s web-5 of 1")
+	})
+}
+
+func TestAWatchReportsAnOutageOnce(t *testing.T) {
+	withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		time.AfterFunc(time.Minute, func() { env.serve("a:1", keepShowing(heldWith(5))) })
+		got := env.watchFor(2 * time.Minute)
+		if !slices.Contains([]string{"6s lost, 1m0s web-5 of 1", "6s lost, 1m1s web-5 of 1", "6s lost, 1m2s web-5 of 1"}, got) {
+			t.Errorf("the watch yields %q", got)
+		}
+	})
+}
+
+func TestAChangeOfLeaderIsNoLossOfContact(t *testing.T) {
+	withWatches(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			s.show(s.wantWatch(unseen), heldWith(5))
+			s.wantWatch(heldWith(5))
+			env.serve("a:1", nil)
+			pass(9 * time.Second)
+			env.serve("b:1", keepShowing(heldWith(5)))
+			s.send(proto.AppendMoved(nil, "b:1"))
+		})
+		env.wantWatched(time.Minute, "0s web-5 of 1")
+	})
+}
+
+// All that the client sends may be lost while the answers to its earlier watches still arrive.
+func TestTheAnswersToWatchesHideNoCutFromOtherCalls(t *testing.T) {
+	withWatches(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			s.show(s.wantWatch(unseen), heldWith(5))
+			w := s.wantWatch(heldWith(5))
+			env.serve("a:1", nil)
+			pass(8 * time.Second)
+			env.serve("b:1", func(s *session) { s.frame(func([]byte) (int, error) { return 0, nil }) })
+			s.running(func() { s.frame(func([]byte) (int, error) { return 0, nil }) })
+			pass(2 * time.Second)
+			s.show(w, heldWith(5))
+			<-env.over
+		})
+		go env.watchFor(20 * time.Second)
+		pass(8 * time.Second)
+		cn := env.client.pool.current.Load()
+		go env.client.Ping(t.Context())
+		pass(answerTime)
+		if synctest.Wait(); cn.isUsable() {
+			t.Error("the connection is still trusted, although the answer to a ping is late")
+		}
+	})
+}
+
+func TestAWatchWithoutRoomSaysSoAndAsksAgain(t *testing.T) {
+	withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			for range 3 {
+				s.show(s.wantWatch(unseen), proto.Seen{State: proto.ObstacleBusy})
+			}
+			keepShowing(proto.Seen{})(s)
+		})
+		env.wantWatched(time.Minute, "0s busy, 3s free")
+	})
+}
+
+func TestAWatchOutlastsALeaderThatIsTooOld(t *testing.T) {
+	withWatches(t, []string{"old:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("old:1", func(s *session) {
+			for range 2 {
+				s.send(inspected(s.want(proto.OpInspect), proto.Inspection{}))
+			}
+			env.serve("old:1", nil)
+			s.want(proto.OpInspect)
+			env.serve("b:1", keepShowing(heldWith(5)))
+			s.send(proto.AppendMoved(nil, "b:1"))
+		})
+		env.wantWatched(time.Minute, "0s too old, 20s web-5 of 1")
+	})
+}
+
+func TestARelayToALeaderWithoutWatchesGetsNone(t *testing.T) {
+	relay := &call{request: request{op: proto.OpRelease, keys: []string{"k"}, purpose: requestingRelay}}
+	watch := &call{request: request{op: proto.OpWatch, keys: []string{"k"}, seen: &unseen}}
+	c := new(codec)
+	if b, _ := c.append(nil, relay); string(b) != "Y\x00k\n" {
+		t.Errorf("a follower without watches gets %q", b)
+	}
+	c.watches.Store(true)
+	if b, _ := c.append(nil, relay); string(b) != "Y\x02k\n" {
+		t.Errorf("a follower with watches gets %q", b)
+	}
+	var f serverFrame
+	if _, ok := c.parse(proto.AppendError(nil, proto.NoWatches), &f); !ok || f.fatal != nil {
+		t.Errorf("the frame ends the connection: %v", f.fatal)
+	}
+	if b, _ := c.append(nil, watch); proto.Op(b[0]) != proto.OpInspect {
+		t.Errorf("the leader gets %q", b)
+	}
+}
+
+func TestAWatchEndsWithItsLastError(t *testing.T) {
+	for want, end := range map[error]func(*Client, context.CancelFunc){
+		context.Canceled: func(_ *Client, cancel context.CancelFunc) { cancel() },
+		ErrClosed:        func(c *Client, _ context.CancelFunc) { c.Close() },
+	} {
+		for _, state := range []proto.Seen{{}, {State: proto.ObstacleBusy}} { // it waits for an answer, or pauses
+			withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+				env.serve("a:1", keepShowing(state))
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				time.AfterFunc(watchPause/2, func() { end(env.client, cancel) })
+				var errs []error
+				for _, err := range env.client.Watch(ctx, "k") {
+					errs = append(errs, err)
+				}
+				if len(errs) != 2 || errs[0] != nil || !errors.Is(errs[1], want) || env.elapsed() != watchPause/2 {
+					t.Errorf("got %v after %v, want %v", errs, env.elapsed(), want)
+				}
+			})
+		}
+	}
+}
+
+func TestLeaderLeavesOutAHolderWhoseLeaseHasEnded(t *testing.T) {
+	withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			s.show(s.wantWatch(unseen), heldWith(5))
+			w := s.wantWatch(unseen)
+			s.send(proto.AppendWatched(nil, w.Number, 5, w.Key, &proto.Refusal{Obstacle: proto.ObstacleHeld, Holders: 1}))
+			s.wantEnd()
+		})
+		if got, err := env.client.Leader(t.Context(), "k"); err != nil || got == nil || *got != (Holder{Token: 5, Note: "web-5", Address: "h:1"}) {
+			t.Errorf("got %+v and %v", got, err)
+		}
+		if got, err := env.client.Leader(t.Context(), "k"); got != nil || err != nil {
+			t.Errorf("got %+v and %v", got, err)
+		}
+	})
+}

@@ -17,6 +17,11 @@ const (
 	goneGetsNoKey Property = "gone-gets-no-key" // no key is granted to a call whose disconnect has been applied
 	inOrder       Property = "in-order"         // no waiter is passed by one that reached the leader later
 	noLongPause   Property = "no-long-pause"    // no caller pauses for long, or fails, while a way is open and its keys are free
+
+	watcherSeesTruth Property = "watcher-sees-truth" // a watcher is told only holders that its key has had
+	watcherMovesOn   Property = "watcher-moves-on"   // it never goes back to an earlier one
+	watcherKeepsUp   Property = "watcher-keeps-up"   // it arrives at the present one while a way is open
+	watcherIsWarned  Property = "watcher-is-warned"  // otherwise it is told that contact is lost
 )
 
 // Excuse is a fault of the run that releases a client from a property. It never is a symptom, and the manual states each.

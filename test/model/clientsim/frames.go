@@ -60,6 +60,11 @@ func describeRequest(b []byte) (words string, n int) {
 		n, _ = proto.ParseRelayRequest(b, new(proto.RelayRequest))
 		return "a request for a relay", n
 	}
+	if proto.Op(b[0]) == proto.OpWatch {
+		var w proto.WatchRequest
+		n, _ = proto.ParseWatchRequest(b, &w)
+		return fmt.Sprintf("a watch of %s after token %d", w.Key, w.Seen.Token), n
+	}
 	var r proto.Request
 	n, _ = proto.ParseStampRequest(b, &r)
 	switch {
@@ -84,7 +89,7 @@ func describeRequest(b []byte) (words string, n int) {
 func shortNumber(request uint64) string { return fmt.Sprintf("#%04x", uint16(request)) }
 
 func parseReply(b []byte) (r proto.Reply, n int) {
-	n, _ = proto.ParseStampReply(b, &r, new(proto.Inspection), new(proto.Receipt))
+	n, _ = proto.ParseWatchReply(b, &r, new(proto.Inspection), new(proto.Receipt))
 	return r, n
 }
 

@@ -61,6 +61,7 @@ type judge struct {
 	lastCalls   map[int]*call // by the number of their user
 	open        []*call       // acquires that have not returned
 	holding     []*call
+	watches     []*watch
 	lastTokens  map[string]uint64      // by key
 	connections map[string]*connection // by name
 	replay      replay
@@ -196,6 +197,9 @@ func (j *judge) sample() {
 	}
 	for _, g := range j.table.grants {
 		j.judgeGrant(g)
+	}
+	for _, w := range j.watches {
+		j.judgeWatch(w)
 	}
 }
 

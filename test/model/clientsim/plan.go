@@ -14,6 +14,7 @@ const (
 	userStream
 	worldStream
 	outageStream
+	watcherStream
 )
 
 // Plan is all that a seed decides before its run begins.
@@ -41,6 +42,7 @@ func Draw(seed uint64) *Plan {
 	p.drawFaults(r, calm)
 	p.drawOutage(rand.New(rand.NewPCG(seed, outageStream)), calm)
 	p.drawUsers(r, calm)
+	p.drawWatchers(rand.New(rand.NewPCG(seed, watcherStream)))
 	return p
 }
 

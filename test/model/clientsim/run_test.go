@@ -256,3 +256,10 @@ func TestOnlyAnAbsenceThatIsNotLateExcusesAPassedWaiter(t *testing.T) {
 		})
 	}
 }
+
+func TestAWatcherFollowsItsKeyThroughACut(t *testing.T) {
+	run := Play(t, planOf([]fault{{kind: blackOut, at: 10 * second, lasts: 30 * second, client: clientMachine(0)}}, watcher, waiter, waiter, waiter))
+	if !regexp.MustCompile(`(?s)watcher1 sees token.*watcher1 has lost contact.*watcher1 sees token`).MatchString(run.Trace()) || len(run.Findings) > 0 {
+		t.Errorf("found %v:\n%s", kindsOf(run), run.Trace())
+	}
+}

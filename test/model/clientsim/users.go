@@ -20,6 +20,7 @@ const (
 	waiter    role = "waiter"    // shares keys with others, and takes one or a set
 	laggard   role = "laggard"   // a waiter whose work may outlast its fixed lease
 	job       role = "job"       // a waiter with a holder ID
+	watcher   role = "watcher"   // follows a shared key, and takes none; see watchers.go
 )
 
 var allRoles = []role{holder, holder, framework, visitor, visitor, waiter, waiter, waiter, waiter, laggard, job}
@@ -60,6 +61,10 @@ func (u user) abandons() bool { return u.seed%2 == 0 }
 
 // work makes calls until the users' time is over, or the process is killed.
 func (u user) work(p *process) {
+	if u.role == watcher {
+		u.watch(p)
+		return
+	}
 	w := p.host.w
 	r := rand.New(rand.NewPCG(u.seed, userStream))
 	manners := pick(r, allManners, []manner{pick(r, allManners...)}, []manner{pick(r, allManners...)})

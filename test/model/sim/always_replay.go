@@ -33,6 +33,7 @@ func (a *alwaysReplay) applied(sim *Simulation, h *host, e *consensus.Chosen) {
 		a.slots = append(a.slots, a.replay(sim, e))
 		if e.Effective {
 			sim.checks.waits.replayed(sim, e)
+			sim.checks.watched.replayed(sim)
 		}
 		sim.checks.holders.applied(sim)
 	}

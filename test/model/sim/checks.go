@@ -40,6 +40,7 @@ type checks struct {
 	superseded  alwaysSuperseded
 	quotas      alwaysQuotas
 	inspected   alwaysInspected
+	watched     alwaysWatched
 	waits       alwaysWaits
 	forgotten   alwaysForgotten
 }
@@ -61,6 +62,7 @@ func (c *checks) newLog() {
 	c.replay = alwaysReplay{conns: map[consensus.Ballot]map[lock.Conn]*session{}, model: lockmodel.New(lock.TimeoutsPerEntry)}
 	c.replay.model.Watch = c.step
 	c.waits = alwaysWaits{looks: map[consensus.Ballot]look{}, datedFrom: map[consensus.Ballot]consensus.Slot{}}
+	c.watched = alwaysWatched{trails: map[*watcher]*trail{}}
 	c.tokens.forgetSeeds()
 }
 

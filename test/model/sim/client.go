@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/model/history"
 )
@@ -15,9 +16,10 @@ type client struct {
 	id      int
 	session *session
 	tasks   []*task
-	target  int     // host to try next
-	rate    float64 // of its clock
-	wire3   bool    // it speaks wire 3
+	watcher *watcher // may be nil
+	target  int      // host to try next
+	rate    float64  // of its clock
+	wire3   bool     // it speaks wire 3
 	owners  uint64
 
 	extended, persistent bool // see SharingParams
@@ -43,6 +45,10 @@ func (c *client) start() {
 	}
 	if c.sim.params.InspectEvery != 0 {
 		c.sim.after(c.sim.reduction.Idle, c.keepInspecting)
+	}
+	if c.sim.params.Watches.Pause != 0 && !c.wire3 {
+		c.watcher = &watcher{c: c}
+		c.sim.after(c.sim.reduction.Idle, c.watcher.tick)
 	}
 }
 
@@ -256,6 +262,8 @@ func (c *client) reply(s *session, r *reply) {
 		c.trace("hear", "%v", *r)
 	case s.wire3:
 		c.reply3(s, r)
+	case r.Op == proto.ReplyWatched:
+		c.watcher.answered(s, r.frame)
 	case r.Op == 'E' && len(s.refusals) > 0 && string(s.refusals[0]) == r.Text:
 		s.refusals = s.refusals[1:]
 		c.sim.checks.stats.Refusals++

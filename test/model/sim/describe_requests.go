@@ -120,6 +120,8 @@ func (r reply) String() string {
 		if r.HasPlace {
 			meaning += fmt.Sprint(", place ", r.Place)
 		}
+	case 'F':
+		meaning = fmt.Sprint("watched, ", token(r.Token))
 	case 'C':
 		meaning = fmt.Sprint("log time ", r.Token)
 	case 'E':

@@ -34,6 +34,9 @@ const (
 	checkKnownOutcomes Check = "known-outcomes"
 	checkListings      Check = "listings"
 	checkInspects      Check = "inspects"
+	checkWatchStates   Check = "watch-states"
+	checkWatchOrder    Check = "watch-order"
+	checkWatchEnd      Check = "watch-end"
 	checkDeposed       Check = "deposed-leader"
 	checkNoEffect      Check = "no-effect"
 	checkMatched       Check = "matched-answers"
@@ -74,7 +77,7 @@ var Checks = append([]Check{
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkAway, checkDeadGrants, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
-	checkMatched, checkWaits, checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
+	checkWatchStates, checkWatchOrder, checkWatchEnd, checkMatched, checkWaits, checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }, loadChecks...)
 
 var loadChecks = []Check{

@@ -22,6 +22,7 @@ var features = []feature{
 	{"overload", 0.12, drawOverload},
 	{"quota", 0.12, drawQuota},
 	{"inspects", 0.2, drawInspects},
+	{"watchers", 0.2, drawWatchers},
 	{"routine renewals", 0.1, drawRenewals},
 	// Only a standalone server in memory runs without these two.
 	{"deferred acquires", 0.9, drawWaiterDelay},

@@ -142,6 +142,7 @@ func (h *host) config(empty bool) node.Config {
 	cfg := node.Config{
 		Settings:           s,
 		PingInterval:       consensus.MonotonicTime(p.PingInterval),
+		MaxWatches:         p.Watches.Max,
 		MaxInflight:        p.MaxInflight[r.IntN(len(p.MaxInflight))],
 		SnapshotChunkBytes: p.SnapshotChunkBytes,
 		WindowBytes:        p.Overload.WindowBytes,

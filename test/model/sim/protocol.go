@@ -48,7 +48,7 @@ func (s *session) parse(b []byte) (reply, int) {
 // isOutcome reports whether r is a decision of the log, or a B, which an edge can also give.
 func (s *session) isOutcome(r *reply) bool {
 	switch r.Op {
-	case 0, 'M', 'L', 'I', 'C':
+	case 0, 'M', 'L', 'I', 'C', 'F':
 		return false
 	case 'E':
 		return s.wire3 && r.Code == wire3.GroupMismatch

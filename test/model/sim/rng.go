@@ -31,6 +31,7 @@ const (
 	streamAbsences
 	streamWaits
 	streamForgetting
+	streamWatches
 )
 
 func newRNG(seed, name uint64) rng {

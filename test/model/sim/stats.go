@@ -39,6 +39,9 @@ type Stats struct {
 
 	Inspects, InspectsOfHeldKeys int // that were answered
 
+	WatchesChanged, WatchesOfSharedKeys int // answers with a new state; of these, with several holders
+	WatchesUnchanged, WatchesRefused    int
+
 	PoolGrants, LargePoolGrants int // of fewer keys than were named; of these, to pools of more than 16
 	PoolsWaited                 int // grants of a pool after a wait in the log
 	GrantsByID                  int // to acquires with a holder ID

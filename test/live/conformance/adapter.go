@@ -42,6 +42,7 @@ type command struct {
 type event struct {
 	Event       string            `json:"event"`
 	Version     int               `json:"version"`
+	Can         []ability         `json:"can"`
 	Cannot      map[string]string `json:"cannot"`
 	StopsEarly  float64           `json:"stops_early"`
 	Call        int               `json:"call"`
@@ -63,6 +64,13 @@ type event struct {
 	Key     string `json:"key"`
 	Holders int    `json:"holders"`
 	Waiters int    `json:"waiters"`
+
+	// The rest of a watcher's state.
+	Note          string `json:"note"`
+	Free          bool   `json:"free"`
+	Done          bool   `json:"done"`
+	WaitingPeriod bool   `json:"waiting_period"`
+	ContactLost   bool   `json:"contact_lost"`
 
 	// The answers to the calls with a holder ID.
 	Receipt  *receipt `json:"receipt"`

@@ -42,6 +42,7 @@ var everydayCalls = []group{
 	{"A handle", slices.Concat(fixedLeases, aHandle)},
 	{"By token", byToken},
 	{"Who holds it", whoHoldsIt},
+	{followsAKey, followingAKey},
 	{"Not behind itself", notBehindItself},
 	{"Time to stop", timeToStop},
 	{"Fails fast", failsFast},
@@ -123,6 +124,8 @@ const (
 	hasHolderIDs       ability = "holder_ids"
 	hasAtLeast         ability = "at_least"
 	hasTLS             ability = "tls"
+	// canWatch is the one ability that an adapter lacks unless it declares it.
+	canWatch ability = "watch"
 )
 
 func needs(abilities ...ability) []ability { return abilities }

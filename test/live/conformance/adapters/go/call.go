@@ -53,6 +53,8 @@ func (c *call) run(ctx context.Context) {
 		err = c.throttle(ctx)
 	case "inspect":
 		answer, err = c.inspect(ctx)
+	case "watch":
+		err = c.watch(ctx)
 	case "ping":
 		err = c.client.Ping(ctx)
 	case "renew_token", "release_token":
@@ -133,6 +135,23 @@ func (c *call) inspect(ctx context.Context) (adapter.Fields, error) {
 		answer["holder"] = holder(found.Note, found.HeldFor)
 	}
 	return answer, nil
+}
+
+func (c *call) watch(ctx context.Context) error {
+	for s, err := range c.client.Watch(ctx, c.Keys[0]) {
+		if err != nil {
+			return err
+		}
+		state := adapter.Fields{"free": s.Free(), "holders": s.Holders, "done": s.Done, "waiting_period": s.WaitingPeriod}
+		if s.Holder != nil {
+			state["token"], state["note"] = strconv.FormatUint(s.Holder.Token, 10), s.Holder.Note
+		}
+		if s.ContactLost != nil {
+			state["contact_lost"], state["message"] = true, s.ContactLost.Error()
+		}
+		c.emit("state", state)
+	}
+	return nil
 }
 
 func (c *call) byToken(ctx context.Context) error {

@@ -74,7 +74,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	adapter.Emit("ready", adapter.Fields{"version": adapter.Version, "cannot": cannot, "stops_early": 1.0 / 6})
+	adapter.Emit("ready", adapter.Fields{"version": adapter.Version, "can": []string{"watch"}, "cannot": cannot, "stops_early": 1.0 / 6})
 
 	calls := map[int]*call{}
 	for {
@@ -84,7 +84,7 @@ func main() {
 			return
 		}
 		switch line.Do {
-		case "call", "acquire", "hold_many", "throttle", "inspect", "ping", "renew_token", "release_token", "acquire_as", "renew_as", "release_as":
+		case "call", "acquire", "hold_many", "throttle", "inspect", "watch", "ping", "renew_token", "release_token", "acquire_as", "renew_as", "release_as":
 			ctx, cancel := context.WithCancel(context.Background())
 			calls[line.Call] = newCall(c, line)
 			calls[line.Call].cancel = cancel

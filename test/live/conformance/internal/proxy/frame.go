@@ -19,6 +19,7 @@ const (
 	ReleaseLater Kind = "release later"
 	Withdraw     Kind = "withdraw"
 	Inspect      Kind = "inspect"
+	Watch        Kind = "watch"
 	RenewByID    Kind = "renew by ID"
 	FindByID     Kind = "find by ID"
 )
@@ -33,6 +34,7 @@ const (
 	NotHeld   Kind = "not held"
 	Withdrawn Kind = "withdrawn"
 	Inspected Kind = "inspected"
+	Watched   Kind = "watched"
 	Found     Kind = "found"
 	Redirect  Kind = "redirect" // also the refusal of a relay
 	Relayed   Kind = "relayed"  // from here on, a follower passes the connection on to the leader

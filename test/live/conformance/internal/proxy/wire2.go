@@ -27,7 +27,7 @@ var replyKinds = map[byte]Kind{
 	proto.ReplyAcquired: Granted, proto.ReplyTimedOut: Refused, proto.ReplyRefused: Refused,
 	proto.ReplyKept: Renewed, proto.ReplyReleased: Released, proto.ReplyNotHeld: NotHeld,
 	proto.ReplyWithdrawn: Withdrawn, proto.ReplyMoved: Redirect, proto.ReplyLeader: Redirect,
-	proto.ReplyInspected: Inspected,
+	proto.ReplyInspected: Inspected, proto.ReplyWatched: Watched,
 }
 
 // wire2 is the codec of the lock protocol.
@@ -66,6 +66,8 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 		return Frame{}, err
 	} else if proto.Op(op[0]) == proto.OpRelay {
 		return w.readRelayRequest(in)
+	} else if proto.Op(op[0]) == proto.OpWatch {
+		return readWatch(in)
 	}
 	var r proto.Request
 	raw, err := readFrame(in, func(b []byte) (int, bool) {
@@ -82,6 +84,15 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 		Lease: time.Duration(r.Lease)*time.Second + time.Duration(r.LeaseMillis)*time.Millisecond,
 		Delay: time.Duration(r.DelayMillis) * time.Millisecond,
 	}, err
+}
+
+func readWatch(in *bufio.Reader) (Frame, error) {
+	var r proto.WatchRequest
+	raw, err := readFrame(in, func(b []byte) (int, bool) {
+		n, reason := proto.ParseWatchRequest(b, &r)
+		return n, reason != proto.BadFrame
+	})
+	return Frame{Kind: Watch, Text: string(r.Key), Token: r.Seen.Token, Keys: 1, bytes: raw}, err
 }
 
 func (w *wire2) readRelayRequest(in *bufio.Reader) (Frame, error) {
@@ -114,7 +125,7 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	}
 	var r proto.Reply
 	raw, err := readFrame(in, func(b []byte) (int, bool) {
-		return proto.ParseJobReply(b, &r, new(proto.Inspection), new(proto.Receipt))
+		return proto.ParseWatchReply(b, &r, new(proto.Inspection), new(proto.Receipt))
 	})
 	f := Frame{Kind: kindOf(replyKinds, r.Op), Text: string(r.Text), Token: r.Token, bytes: raw}
 	if kind, known := w.receipts.Load(r.Owner); known && r.Op == proto.ReplyReceipt {
@@ -159,6 +170,9 @@ func (w *wire2) nonceFor(own []byte) []byte {
 	case w.fresh || w.limit != 0:
 		random, _, _ := bytes.Cut(own, []byte("."))
 		return slices.Concat(random, []byte(w.nonceSuffix(&proto.Challenge{Nonce: own})))
+	case config.HidesWatches:
+		random, letters, _ := bytes.Cut(own, []byte("."))
+		return fmt.Appendf(nil, "%s.%s", random, bytes.Replace(letters, []byte("w"), nil, 1))
 	case len(config.Fronts) > 1 && !config.ShowsStandalone:
 		return standaloneID.ReplaceAll(own, []byte("$1"))
 	}

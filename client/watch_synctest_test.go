@@ -25,8 +25,11 @@ func withWatches(t *testing.T, addrs []string, test func(t *testing.T, env *test
 	})
 }
 
-// nextWatch reads a request, and fails unless it is a watch. It returns false once the client has closed the connection.
+// nextWatch answers probes, and fails unless the next other request is a watch. It returns false once the client has closed the connection.
 func (s *session) nextWatch() (w proto.WatchRequest, ok bool) {
+	for b, err := s.in.Peek(1); err == nil && proto.Op(b[0]) == proto.OpRelease; b, err = s.in.Peek(1) {
+		s.send(notHeld(s.want(proto.OpRelease)))
+	}
 	ok = s.frame(func(b []byte) (int, error) {
 		n, reason := proto.ParseWatchRequest(bytes.TrimLeft(b, "\n"), &w)
 		if reason != "" {
@@ -152,17 +155,19 @@ func TestNoProbeFollowsWatches(t *testing.T) {
 	})
 }
 
-func TestAWatchReportsASilentServerAfter13SecondsAndMovesOn(t *testing.T) {
-	withWatches(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
-		env.serve("a:1", func(s *session) {
-			s.show(s.wantWatch(unseen), heldWith(5))
-			s.wantWatch(heldWith(5))
-			env.serve("a:1", nil)
-			env.serve("b:1", keepShowing(heldWith(5)))
-			s.swallow()
+func TestAWatchReportsASilentServerAfter13SecondsUnlessAnotherLeads(t *testing.T) {
+	for want, other := range map[string]func(*session){"0s web-5 of 1, 13s lost": nil, "0s web-5 of 1": keepShowing(heldWith(5))} {
+		withWatches(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", func(s *session) {
+				s.show(s.wantWatch(unseen), heldWith(5))
+				s.wantWatch(heldWith(5))
+				env.serve("a:1", nil)
+				env.serve("b:1", other)
+				s.swallow()
+			})
+			env.wantWatched(time.Minute, want)
 		})
-		env.wantWatched(time.Minute, "0s web-5 of 1, 13s lost, 14s web-5 of 1")
-	})
+	}
 }
 
 func TestAWatchReportsAnOutageOnce(t *testing.T) {
@@ -271,7 +276,12 @@ func TestAWatchEndsWithItsLastError(t *testing.T) {
 				env.serve("a:1", keepShowing(state))
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				time.AfterFunc(watchPause/2, func() { end(env.client, cancel) })
+				var ending sync.WaitGroup
+				defer ending.Wait()
+				ending.Go(func() {
+					pass(watchPause / 2)
+					end(env.client, cancel)
+				})
 				var errs []error
 				for _, err := range env.client.Watch(ctx, "k") {
 					errs = append(errs, err)

@@ -1,5 +1,5 @@
 // Package proto encodes and parses wire 2, the client protocol, and its extensions, as
-// docs/PROTOCOL.md describes them. It does no I/O, keeps no state and is safe for
+// docs/reference/PROTOCOL.md describes them. It does no I/O, keeps no state and is safe for
 // concurrent use.
 //
 // A parser takes a buffer with any part of a stream. It returns the length of the first

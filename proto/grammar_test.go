@@ -9,7 +9,7 @@ import (
 	"ticketing/proto"
 )
 
-// The protocol of docs/PROTOCOL.md as regular expressions: the oracle for all generated
+// The protocol of docs/reference/PROTOCOL.md as regular expressions: the oracle for all generated
 // input. A frame with a bad key still matches, and is validated afterwards.
 
 // grammar is one direction.

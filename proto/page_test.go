@@ -12,11 +12,11 @@ import (
 	"ticketing/proto"
 )
 
-// People write clients from docs/PROTOCOL.md, so it is checked against the code.
+// People write clients from docs/reference/PROTOCOL.md, so it is checked against the code.
 
 func readPage(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/PROTOCOL.md")
+	page, err := os.ReadFile("../docs/reference/PROTOCOL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ type example struct {
 func documentedExamples(t *testing.T) []example {
 	t.Helper()
 	var all []example
-	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/internals/*.md", "../../jepsen/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/reference/*.md", "../../docs/internals/*.md", "../../jepsen/*.md"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)

@@ -48,7 +48,7 @@ func run(args []string, stdout, rawStderr io.Writer, cfg server.Config) int {
 	return exitCode(command.Run(), stderr)
 }
 
-// newParser defines the command line, from which the help, the man page and docs/FLAGS.md are made.
+// newParser defines the command line, from which the help, the man page and docs/reference/FLAGS.md are made.
 func newParser(further ...kong.Option) *kong.Kong {
 	options := []kong.Option{
 		kong.Name("ticketd"),

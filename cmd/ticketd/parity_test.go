@@ -115,7 +115,7 @@ var differences = []struct {
 
 // The documented differences match the list above, and no scenario has another.
 func TestDifferencesAreThoseOfTheDocuments(t *testing.T) {
-	const document, heading = "../../docs/internals/RARE-CASES.md", "\n## Differences from a standalone server\n"
+	const document, heading = "../../docs/reference/RARE-CASES.md", "\n## Differences from a standalone server\n"
 	b, err := os.ReadFile(document)
 	if err != nil {
 		t.Fatal(err)

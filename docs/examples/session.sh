@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Acquires and releases a lock over wire 2 (docs/PROTOCOL.md), and prints the responses.
+# Acquires and releases a lock over wire 2 (docs/reference/PROTOCOL.md), and prints the responses.
 # It needs a server without a secret, such as the one that "make run" starts.
 # Usage: bash session.sh
 exec 3<>/dev/tcp/127.0.0.1/5225

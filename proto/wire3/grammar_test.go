@@ -10,7 +10,7 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// A second, naive implementation of docs/internals/WIRE3.md: the oracle for all generated input.
+// A second, naive implementation of docs/reference/WIRE3.md: the oracle for all generated input.
 
 // shape is the body of one frame: fixed bytes, and room for keys behind them.
 type shape struct{ fixed, keys int }

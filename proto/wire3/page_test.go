@@ -11,11 +11,11 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// People write clients from docs/internals/WIRE3.md, so it is checked against the code.
+// People write clients from docs/reference/WIRE3.md, so it is checked against the code.
 
 func readPage(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/internals/WIRE3.md")
+	page, err := os.ReadFile("../../docs/reference/WIRE3.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ LINES = [line for name in ("frames.txt", "jobs.txt") for line in (TESTDATA / nam
 VECTORS = [bytes.fromhex(line.split("|")[1]) for line in LINES if line.startswith("s ")]
 CERTIFICATE = ssl.DER_cert_to_PEM_cert(ssl.create_default_context().get_ca_certs(binary_form=True)[0]).encode()
 
-# The responses of docs/PROTOCOL.md, stated once more.
+# The responses of docs/reference/PROTOCOL.md, stated once more.
 RESPONSE = re.compile(
     rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|(I)(.{29})([^\n]*)"
     rb"|(G)(.{23})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*)|(Y)()([^\n ][^\n]*))\n",

@@ -1,4 +1,4 @@
-// Maps names to keys, as "Names" in docs/PROTOCOL.md defines it. All clients must agree, or they would not exclude each other.
+// Maps names to keys, as "Names" in docs/reference/PROTOCOL.md defines it. All clients must agree, or they would not exclude each other.
 
 import { createHash } from "node:crypto";
 import { inspect } from "node:util";

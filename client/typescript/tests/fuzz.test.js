@@ -51,7 +51,7 @@ function read(data, piece) {
   return { frames, refused: false };
 }
 
-// The replies of docs/PROTOCOL.md, stated once more.
+// The replies of docs/reference/PROTOCOL.md, stated once more.
 const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLEY])[^\n]*\n)/s;
 
 /** Checks what REPLY cannot state. */

@@ -66,7 +66,7 @@ func withSecretFiles(m *machine) {
 	}
 }
 
-// forSecretFiles makes the changes of "Single files" in docs/internals/ACCESS.md.
+// forSecretFiles makes the changes of "Single files" in docs/reference/ACCESS.md.
 var forSecretFiles = strings.NewReplacer(
 	"TICKET_SECRETS_DIR=ticketd-secrets/@operators",
 	"TICKET_ADDR="+sharedName+":5225 TICKET_HTTP=http://"+sharedName+":5280 TICKET_ADMIN_TOKEN_FILE=/etc/ticketd/admin",

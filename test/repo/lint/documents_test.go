@@ -57,7 +57,7 @@ func checkLinks(t *tree) []string {
 }
 
 var (
-	applicationPage = regexp.MustCompile(`^((client/\w+/)?README|docs/(CONCEPTS|LOCKING|GO|PYTHON|TYPESCRIPT|JAVA|SHEDLOCK|SPRING|REDIS-PY|THIRD-PARTY-CLIENTS|HTTP|CLI|FENCING|RECIPES|CLIENTS|MIGRATION|COMPARISON|PROTOCOL))\.md$`)
+	applicationPage = regexp.MustCompile(`^((client/\w+/)?README|docs/(CONCEPTS|LOCKING|GO|PYTHON|TYPESCRIPT|JAVA|SHEDLOCK|SPRING|REDIS-PY|THIRD-PARTY-CLIENTS|HTTP|CLI|FENCING|RECIPES|CLIENTS|MIGRATION|COMPARISON|reference/PROTOCOL))\.md$`)
 	// A hash is short or full, and has a digit and a letter. The bytes of example frames have even lengths below 40.
 	rulesOrHash = regexp.MustCompile(`\b([Rr]ules\s\d|[0-9a-f]{7}|[0-9a-f]{40})\b`)
 )

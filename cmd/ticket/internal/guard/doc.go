@@ -9,5 +9,5 @@
 // group and reports the signals that the group receives.
 //
 // machine.go makes the guard's decisions, guard.go carries them out, and job.go is
-// ticket's side. docs/CLI.md and docs/internals/SUPERVISION.md describe the behaviour.
+// ticket's side. docs/CLI.md and docs/reference/SUPERVISION.md describe the behaviour.
 package guard

@@ -6,7 +6,7 @@ import java.util.HexFormat;
 import java.util.Objects;
 
 /**
- * Maps the names of locks to keys, as docs/PROTOCOL.md describes. Applications call {@link Client#keyFor}. The mapping must never
+ * Maps the names of locks to keys, as docs/reference/PROTOCOL.md describes. Applications call {@link Client#keyFor}. The mapping must never
  * change, or two versions of an application, or two languages, would hold the same lock at once.
  */
 public final class Names {

@@ -50,7 +50,7 @@ class FuzzTest {
         }
     }
 
-    /** The replies of docs/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
+    /** The replies of docs/reference/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
     private static final Pattern REPLY = Pattern.compile(
             "(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE]|Y[^\n ])[^\n]*)\n)");
     private static final List<String> RELAY_REPLIES = List.of("Y127.0.0.1:5226\n", "Y[::1]:9 the leader has no room\n");

@@ -60,7 +60,7 @@ func TestJudgeTheDocumentedExample(t *testing.T) {
 		{history, `{"error":"lost a file"}`, "\ninconclusive", 2},
 		{history, `{"counts":[{"name":"grants","value":5,"least":2}]}`, "\nvacuous\n", 2},
 		{"", `{}`, "\nvacuous\n", 2},
-		{history + `{"clint":1}`, `{}`, `ops.jsonl:3: unknown field "clint"`, 2},
+		{history + `{"clint":1}`, `{}`, `unknown object member name "clint"`, 2},
 	} {
 		dir := t.TempDir()
 		write(t, dir+"/ops.jsonl", c.ops)

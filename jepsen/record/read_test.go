@@ -44,7 +44,7 @@ func TestARunComesBackAsItWasWritten(t *testing.T) {
 
 const grant = `{"client":1,"conn":1,"kind":"acquire","key":"k","lease":5,"call":10,"return":20,"outcome":"A","token":"7"}`
 
-func wantRejected(t *testing.T, file, text, want string) {
+func wantRejected(t *testing.T, file, text, line, want string) {
 	t.Helper()
 	dir, files := t.TempDir(), map[string]string{"ops.jsonl": grant}
 	files[file] = text
@@ -53,23 +53,23 @@ func wantRejected(t *testing.T, file, text, want string) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := record.Read(dir); err == nil || !strings.Contains(err.Error(), file+":"+want) {
+	if _, err := record.Read(dir); err == nil || !strings.Contains(err.Error(), file+":"+line) || !strings.Contains(err.Error(), want) {
 		t.Errorf("%s\ngot %v, want %s", text, err, want)
 	}
 }
 
 func TestMalformedRequests(t *testing.T) {
 	for _, c := range [][3]string{
-		{`"outcome"`, `"result"`, `unknown field "result"`},
-		{`"outcome"`, `"Outcome"`, `unknown field "Outcome"`},
-		{`"call":10`, `"call":10,"call":11`, `field "call" is repeated`},
+		{`"outcome"`, `"result"`, `unknown object member name "result"`},
+		{`"outcome"`, `"Outcome"`, `unknown object member name "Outcome"`},
+		{`"call":10`, `"call":10,"call":11`, `duplicate object member name "call"`},
 		{`"call":10,`, ``, `field "call" is missing`},
-		{`10`, `null`, `field "call": must not be null`},
-		{`10`, `1.5`, `field "call": 1.5 is not`},
+		{`10`, `null`, `"/call": must not be null`},
+		{`10`, `1.5`, `1.5 into Go int64 within "/call"`},
 		{`10`, `30`, `"return" is before "call"`},
 		{`10`, `-1`, `"call" is -1`},
 		{`20`, `1700000000000000000`, `"return" is 17`},
-		{`"7"`, `7`, `field "token": must be`},
+		{`"7"`, `7`, `"/token": write it as a string`},
 		{`"A"`, `"T"`, `"token" is required`},
 		{`,"token":"7"`, ``, `"token" is required`},
 		{`"A"`, `"R"`, `"outcome" is "R"`},
@@ -91,18 +91,18 @@ func TestMalformedRequests(t *testing.T) {
 		{`"A","token":"7"`, `"conflict"`, `"outcome" is "conflict", which requires`},
 		{`:5`, `:5,"request":"1","take":1`, `"got" is required`},
 		{`:5`, `:5,"pinned":true`, `"got", "remaining_ms" and "pinned"`},
-		{`:5`, `:65536`, `field "lease"`},
+		{`:5`, `:65536`, `"/lease": value out of range`},
 		{`:1`, `:-1`, `"client"`},
 		{`"key":"k",`, ``, `exactly one of`},
 		{`"key":"k"`, `"set":[]`, `"set" must`},
 		{`"key":"k"`, `"set":["b","a"]`, `"set" must`},
 		{`"key":"k"`, `"set":["a","a"]`, `"set" must`},
-		{`"k"`, "\"\xff\"", `not valid UTF-8`},
-		{`}`, ``, `unexpected end`},
+		{`"k"`, "\"\xff\"", `invalid UTF-8 within "/key"`},
+		{`}`, ``, `unexpected EOF`},
 		{`}`, `}{}`, `invalid character`},
-		{grant, `null`, `must be a JSON object`},
+		{grant, `null`, `must not be null`},
 	} {
-		wantRejected(t, "ops.jsonl", grant+"\n"+strings.Replace(grant, c[0], c[1], 1), "2: "+c[2])
+		wantRejected(t, "ops.jsonl", grant+"\n"+strings.Replace(grant, c[0], c[1], 1), "2: ", c[2])
 	}
 }
 
@@ -112,13 +112,13 @@ func TestMalformedOptionalFiles(t *testing.T) {
 		`{"nodes":-1}`:                                             `"nodes"`,
 		`{"started":"today"}`:                                      `"started"`,
 		`{"verdicts":[{"result":"fine"}]}`:                         `"result"`,
-		`{"events":[{"kind":"calm","to":1}]}`:                      `field "events": item 1: unknown field "to"`,
+		`{"events":[{"kind":"calm","to":1}]}`:                      `unknown object member name "to" within "/events/0"`,
 		`{"events":[` + calm + `,` + calm + `]}`:                   `event 2: calm phases`,
 		`{"events":[{"kind":"exit","from":1,"until":1}]}`:          `event 1: "nodes"`,
 		`{"events":[{"kind":"x","from":1,"until":1,"nodes":[1]}]}`: `event 1: node 1`,
 	} {
-		wantRejected(t, "run.json", text, " "+want)
+		wantRejected(t, "run.json", text, " ", want)
 	}
-	wantRejected(t, "facts.jsonl", `{"at":1,"client":1,"key":"k","kind":"write","token":"1","value":1}`, `1: "kind"`)
-	wantRejected(t, "logs.jsonl", `{"at":1,"node":0,"text":""}`, "1: node 0")
+	wantRejected(t, "facts.jsonl", `{"at":1,"client":1,"key":"k","kind":"write","token":"1","value":1}`, "1: ", `"kind"`)
+	wantRejected(t, "logs.jsonl", `{"at":1,"node":0,"text":""}`, "1: ", "node 0")
 }

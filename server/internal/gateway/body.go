@@ -2,7 +2,8 @@ package gateway
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -10,9 +11,7 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
-	"unicode/utf8"
 )
 
 const formType = "application/x-www-form-urlencoded"
@@ -60,23 +59,21 @@ func parseBody(contentType string, body []byte) (values url.Values, err error) {
 }
 
 func parseJSON(body []byte) (url.Values, error) {
-	if !utf8.Valid(body) { // the decoder would turn different keys into the same
-		return nil, errors.New("invalid UTF-8")
-	}
-	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
-		return nil, errors.New("expected {")
-	}
-	fields, err := objectFields(body)
-	if err != nil {
+	var fields map[string]jsontext.Value
+	if err := json.Unmarshal(body, &fields, jsontext.AllowInvalidUTF8(true)); err != nil { // each value is checked below
 		return nil, err
+	}
+	if fields == nil {
+		return nil, errors.New("it is null")
 	}
 	values := url.Values{}
 	for name, raw := range fields {
-		// A note is only shown, and JavaScript leaves half a pair when it shortens one.
-		if name != "note" && hasLoneSurrogate(raw) {
-			return nil, fmt.Errorf("%.40q contains half of a surrogate pair, which is not a character", name)
+		// Broken Unicode would turn different keys into the same. But a note is only shown, and JavaScript leaves
+		// half of a surrogate pair when it shortens one.
+		if name != "note" && !raw.IsValid() {
+			return nil, fmt.Errorf("%.40q contains invalid UTF-8, or half of a surrogate pair", name)
 		}
-		if items, isList := listParameters[name]; isList && raw[0] == '[' {
+		if items, isList := listParameters[name]; isList && raw.Kind() == '[' {
 			var list []string
 			if json.Unmarshal(raw, &list) != nil || slices.Contains(list, "") { // null is decoded as ""
 				return nil, fmt.Errorf("%q must be an array of %s", name, items)
@@ -84,8 +81,8 @@ func parseJSON(body []byte) (url.Values, error) {
 			values[name] = list
 			continue
 		}
-		text := string(raw) // a number keeps all its digits
-		switch raw[0] {
+		text := []byte(raw) // a number keeps all its digits
+		switch raw.Kind() {
 		case '{', '[':
 			return nil, fmt.Errorf("%.40q must be a string, a number or a boolean", name)
 		case 'n': // null
@@ -94,42 +91,11 @@ func parseJSON(body []byte) (url.Values, error) {
 			}
 			continue
 		case '"':
-			_ = json.Unmarshal(raw, &text) // validated by objectFields
+			text, _ = jsontext.AppendUnquote(nil, raw) // fails only for such a note, and replaces what is broken
 		}
-		values.Set(name, text)
+		values.Set(name, string(text))
 	}
 	return values, nil
-}
-
-// objectFields refuses a name with two different values, of which json.Unmarshal would keep the last.
-func objectFields(object []byte) (map[string]json.RawMessage, error) {
-	if err := json.Unmarshal(object, new(json.RawMessage)); err != nil {
-		return nil, err
-	}
-	// The syntax has been checked, so the decoder cannot fail.
-	decoder, fields := json.NewDecoder(bytes.NewReader(object)), map[string]json.RawMessage{}
-	_, _ = decoder.Token() // the opening brace
-	for decoder.More() {
-		token, _ := decoder.Token()
-		name := token.(string)
-		var value json.RawMessage
-		_ = decoder.Decode(&value)
-		if earlier := fields[name]; earlier != nil && !bytes.Equal(earlier, value) {
-			return nil, fmt.Errorf("%.40q is given more than once", name)
-		}
-		fields[name] = value
-	}
-	return fields, nil
-}
-
-// jsonEscape matches one escape in a JSON string: a surrogate pair, or else half of one,
-// which it captures, or else any other.
-var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
-
-// hasLoneSurrogate reports whether JSON has an escape such as \udc80 without its
-// other half. The decoder turns each into U+FFFD, and so different keys into the same.
-func hasLoneSurrogate(quoted []byte) bool {
-	return bytes.IndexByte(quoted, '\\') >= 0 && slices.ContainsFunc(jsonEscape.FindAllSubmatch(quoted, -1), func(match [][]byte) bool { return match[1] != nil })
 }
 
 // parseMultipart does not use ReadForm, which skips a part whose name it cannot read.

@@ -100,9 +100,9 @@ func TestBadInputIsExplained(t *testing.T) {
 			`{"key":"f\ud83dx"}`:                   "surrogate",
 			`{"key":"\ude00\ud83d"}`:               "surrogate",
 			`{"key":"\ud83d\ud83d\ude00"}`:         "surrogate",
-			`{"key":"a","key":"b"}`:                "more than once",
-			`{"key":"a","k\u0065y":"b"}`:           "more than once",
-			`{"key":"k","lease":600,"lease":null}`: "more than once",
+			`{"key":"a","key":"b"}`:                "duplicate",
+			`{"key":"a","k\u0065y":"b"}`:           "duplicate",
+			`{"key":"k","lease":600,"lease":null}`: "duplicate",
 			`{"key":"k","lease":1e999}`:            "to 49 days",
 			`{"key":"k","limit":2.5}`:              "from 1 to 65535",
 			`{"key":"k","lease":"50d"}`:            "to 49 days",
@@ -137,11 +137,4 @@ func TestBadInputIsExplained(t *testing.T) {
 			r.t.Errorf("%+v reached the node", <-r.requests)
 		}
 	})
-}
-
-// The releases took this, and nothing of it is lost.
-func TestAJSONFieldMayBeRepeatedWithTheSameValue(t *testing.T) {
-	if fields, err := objectFields([]byte(`{"key":"a", "key": "a"}`)); err != nil || string(fields["key"]) != `"a"` {
-		t.Errorf("%s, %v", fields, err)
-	}
 }

@@ -36,7 +36,7 @@ func ProxyReason(r *http.Request) string {
 	for _, header := range []string{"Forwarded", "X-Forwarded-For", "X-Real-IP"} {
 		if len(r.Header.Values(header)) > 0 {
 			return "this request has come through a proxy (" + header + "), and without secrets the server is only for its own machine: " +
-				`set --auth-token-file, or pass --insecure (upgrade step "Give a server behind a reverse proxy a secret" in CHANGELOG.md)`
+				"set --auth-token-file, or pass --insecure"
 		}
 	}
 	return ""

@@ -56,6 +56,38 @@ func checkLinks(t *tree) []string {
 	})
 }
 
+// checkLinksToInternals: a user finds all that they need in the guide and the reference.
+func checkLinksToInternals(t *tree) []string {
+	isInternal := func(name string) bool { return strings.HasPrefix(name+"/", "docs/internals/") }
+	return eachMatch(t, mdLink, func(file string, g []string) string {
+		isForUsers := strings.HasPrefix(file, "docs/") && !isInternal(file) && file != "docs/README.md"
+		to, _, _ := strings.Cut(g[0], "#")
+		if isForUsers && isInternal(path.Join(path.Dir(file), to)) {
+			return "a page for users links to " + g[0]
+		}
+		return ""
+	})
+}
+
+func TestLinksToInternalsRule(t *testing.T) {
+	for page, link := range map[string]string{
+		"docs/A.md":            "internals/B.md#c",
+		"docs/B.md":            "internals",
+		"docs/reference/A.md":  "../internals/B.md",
+		"docs/examples/a/A.md": "../../../docs/internals/",
+	} {
+		wantFinding(t, checkLinksToInternals, page, "[b]("+link+")", "links to "+link)
+	}
+	for page, link := range map[string]string{
+		"docs/A.md":           "reference/B.md#internals",
+		"docs/README.md":      "internals/B.md",
+		"docs/internals/A.md": "B.md",
+		"CONTRIBUTING.md":     "docs/internals/B.md",
+	} {
+		wantNoFinding(t, checkLinksToInternals, page, "[b]("+link+")")
+	}
+}
+
 var (
 	applicationPage = regexp.MustCompile(`^((client/\w+/)?README|docs/(CONCEPTS|LOCKING|GO|PYTHON|TYPESCRIPT|JAVA|SHEDLOCK|SPRING|REDIS-PY|THIRD-PARTY-CLIENTS|HTTP|CLI|FENCING|RECIPES|CLIENTS|MIGRATION|COMPARISON|reference/PROTOCOL))\.md$`)
 	// A hash is short or full, and has a digit and a letter. The bytes of example frames have even lengths below 40.

@@ -29,6 +29,8 @@ var rules = []struct {
 	{"tests skip only through test/kit/need", checkSkips, "State what the test needs with test/kit/need."},
 	{"packages are documented", checkPackageDocs, `Begin one file with "// Package NAME ..." or "// Command NAME ...".`},
 	{"links in documents lead somewhere", checkLinks, "Correct the link. For a new file, run git add first."},
+	{"pages for users do not link to the internals", checkLinksToInternals,
+		"If a user needs the fact, move it to the guide or to docs/reference. Otherwise drop the link."},
 	{"pages for application developers name releases", checkReleaseNames, "Name the release, as in \"release 1.9.0\"."},
 	{"documents named in code exist", checkDocumentsInCode, "Correct the path in the comment. For a new file, run git add first."},
 	{"functions named in documents exist", checkNamedFunctions, "Use the current name. For a new file, run git add first."},

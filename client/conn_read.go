@@ -14,6 +14,9 @@ import (
 // than all else that the client does, because Go also wakes a second thread for it. So after a
 // streak of such calls the reader stands aside, and the caller reads its own answers. The reader
 // comes back when there is a second call, and when no caller has begun to read for a whole loneGap.
+//
+// That needs TCP on Linux, with or without TLS. A caller whose context can end pays two allocations for each request,
+// because context.AfterFunc must be able to interrupt its read.
 
 // readerRole says who may read the socket.
 type readerRole uint8

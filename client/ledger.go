@@ -12,6 +12,10 @@ import (
 // ledger finds the Client's own locks by key. Few calls need that, so an acquire only appends to a
 // list, and a release does nothing. The list is pruned when it has doubled, and indexed on demand.
 //
+// It serves two rare events: a call that has waited for long looks for its own Client's locks, and a release by token
+// lets the grant's connection become idle. A lock that the ledger has dropped causes no warning, and keeps its
+// connection open.
+//
 // Its mu comes before that of a lock.
 type ledger struct {
 	mu      sync.Mutex

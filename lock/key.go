@@ -34,6 +34,10 @@ import "ticketing/lock/internal/container"
 // Only insertGrant and endGrant link and unlink a grant as a whole, and insertWaiter and
 // removeWaiter a waiter. The invariants on the fields hold between commands; a build with
 // the tag "invariants" checks them.
+//
+// A plain lock is a grant of 56 bytes, a key record of 8, the key's bytes and a slot in the index. A call ID or a
+// holder ID is stored in the profile, so a grant that has one shares its profile with no other, and is indexed at each
+// of its keys.
 
 type (
 	keyID        uint32

@@ -122,6 +122,9 @@ func (t *Table) UsageByUser(from, most int, f func(User, Usage)) (next int) {
 
 // EachGrantTime calls f with the name and the time of each grant that is not done, in steps like those of
 // UsageByUser. It reads no keys and allocates nothing, so it is far cheaper than a Scan.
+//
+// A scrape needs it for a name whose oldest lock is not among the 2,048 oldest of all. An index by name would spare it
+// that, but would make every lock larger and every acquire slower.
 func (t *Table) EachGrantTime(from, most int, f func(name string, granted Time)) (next int) {
 	return t.grants.Walk(from, most, func(g *grant) {
 		if p := t.profiles.At(g.profile); !p.done {

@@ -68,6 +68,9 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 	case len(r.Remove) == 0 && n.leftLately(wanted):
 		// Requests that contradict each other could otherwise undo each other's changes for ever,
 		// each before the last has seen its own done. It is enough if one side waits, so a removal never does.
+		//
+		// The wait ends any circle of changes that takes less than stepTimeouts. A slower one can go on until one of its
+		// commands times out.
 		return Progress{WaitingFor: "the request whose change this one would undo to end"}, nil
 	case !slices.Contains(wanted, own) && list.Voters() > 1:
 		// The others would hang up on a leader that is removed or moved, and clients would wait for an election.

@@ -13,6 +13,9 @@ type renewals struct {
 	// hurried says until when the renewals of a connection do not wait, because it has just had one answered.
 	// Its caller may be renewing many locks one after the other, and would pay the gap for each. Of the two
 	// generations, the older is dropped at dropAt, when all its times have passed.
+	//
+	// Renewals that follow each other on one connection within the gap, such as the HTTP gateway's, therefore share no
+	// entries.
 	hurried [2]map[lock.Conn]consensus.MonotonicTime
 	dropAt  consensus.MonotonicTime
 }

@@ -19,6 +19,8 @@ import (
 // Under overload, Expires must not crowd out the renewals, which would cause more of them. So a slice
 // then has at most as many bytes as the other commands (turns.go) that were proposed since the last
 // slice, plus a quarter of an entry. Renewals never wait for a slice.
+//
+// A new term must not wait for a slice of an earlier one. That may never be applied, and no key would expire again.
 type expiryThrottle struct {
 	entry int // the bytes of a full entry
 

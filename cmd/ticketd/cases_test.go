@@ -10,7 +10,7 @@ import (
 	"ticketing/test/kit/rawclient"
 )
 
-// Other products' bugs with waiters and their connections (docs/internals/FAILURE-MODES.md), tested on
+// Other products' bugs with waiters and their connections (test/repo/lint/cases_test.go), tested on
 // real sockets. TestParity runs most of them.
 
 // queue is a held key with its waiting connections, in order.

@@ -18,9 +18,9 @@ import (
 // Exit codes.
 const (
 	exitFine   = 0
-	exitUnsafe = 1 // a safety property was violated
-	exitStuck  = 2 // no progress after healing, or an exploration that does not end
-	exitUsage  = 3
+	exitUnsafe = 1 // a safety property was violated, a run panicked, or --canary missed a bug
+	exitStuck  = 2 // no progress after healing, or a history check or an exploration that does not end
+	exitUsage  = 3 // invalid flags, a filter that matches nothing, or a timeline that cannot be written
 )
 
 // shrinkTries limits the simulations that --shrink runs.

@@ -15,6 +15,9 @@ const fullEntryBytes = 256 << 10
 
 // slowestEntryBound is how many times as long as the slowest entry of rules 4 one of later rules may take. The slowest
 // takes about 1.5 times as long, and a tenth more is within the noise.
+//
+// The slowest of rules 4 hands a million keys to waiting sets, in about 0.9 s. The slowest of all withdraws waiters
+// behind large pools.
 const slowestEntryBound = 1.65
 
 // A virtual machine can lose a third of its speed at any moment, so a whole entry is seldom undisturbed. Each is

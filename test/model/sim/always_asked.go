@@ -10,6 +10,9 @@ import (
 // alwaysAsked checks each list against the one before it. It differs only by what an open or
 // interrupted command has asked for, and by promotions, so what is done stays done. And when a
 // command is told that it is done, it is.
+//
+// Only a learner that answers at its address may be promoted, and only to an odd number of voters or in place of a lost
+// one. The voters that stay must be a majority of one of the two lists.
 type alwaysAsked struct {
 	wishes []wish
 }

@@ -11,6 +11,8 @@ import (
 // alwaysHolders checks the locks that clients rely on: by their own clocks, counted from
 // when they sent the request. These locks respect each other's limits and places, and the
 // log still has them. All locks with one holder ID are one holder.
+//
+// A client that has released a valid lock with a delay relies on it until the delay is over.
 type alwaysHolders struct {
 	locks    []*heldLock
 	released map[jobAtKey]uint64 // the highest token that anybody has tried to release

@@ -10,6 +10,8 @@ import (
 
 // alwaysNoGhosts checks that a finished call leaves nothing behind but the grant that its
 // client knows of, or one that another call has pinned. It reads the listings of the node that answered, as an operator would.
+//
+// A try that has reached the log after a later one is exempt.
 type alwaysNoGhosts struct {
 	highestTry map[uint64]int // in the log, by request number
 	// overtaken requests had a try arrive after a later one or the withdrawal. The server

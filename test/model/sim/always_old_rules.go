@@ -10,6 +10,9 @@ import (
 // alwaysOldRules: nothing of the new rules is written until every member has had the
 // new program for the upgrade delay. The first entry of a log needs no delay. With Params.SwitchAtOnce,
 // lock.OldestLedVersion comes before them, exactly when the new program first leads.
+//
+// With --stay-on-version, the new rules never come. No member list is written before rules 4, and no wait, waiver or
+// period that may be waived before rules 8.
 type alwaysOldRules struct {
 	newSince map[consensus.NodeID]Time // when each member first ran the new program
 	newest   uint32                    // of the rules that have been written

@@ -10,6 +10,8 @@ import (
 
 // alwaysWaits checks that nobody waits for nothing: each wait in the log has a cause, and is no longer than that calls for.
 // Whether a wait is missing shows only when locks are really forgotten, and then as a second holder.
+//
+// A leader that has lately followed a live one must find no gap, whatever its clock, and doubt no copy.
 type alwaysWaits struct {
 	looks map[consensus.Ballot]look // of the leaders that have proposed a wait
 	// datedFrom is the slot in which each leader has first logged its clock.

@@ -11,6 +11,10 @@ import (
 
 // client runs concurrent tasks over one connection. It waits, renews, forgets to release,
 // gives up, vanishes and retries.
+//
+// A client is of one of four kinds. One like the Go client repeats a lost request with a higher try, or withdraws it
+// (call.go). One like the third-party clients sends only A, R and K, and soon asks again with the same owner. A
+// careless one backs off, and may use a new owner. One of wire 3 asks for keys and key sets, and simply asks again.
 type client struct {
 	sim     *Simulation
 	id      int

@@ -12,6 +12,8 @@ import (
 // A return puts other states in the place of those that have just served: snapshots of the disks, or the stores that
 // were in use before. The log then has a second future, which the checkers of the log can't follow. So from the first
 // return on the run is forked, and only what clients are told is judged, until a recovery begins a new log.
+//
+// The checks that go on are limits, tokens, holders, protocol, late-answers, known-outcomes, digests and recovery.
 
 // savedStore is what a machine's data directory had at some moment.
 type savedStore struct {

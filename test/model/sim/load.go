@@ -21,6 +21,11 @@ import (
 //     load_conn.go.
 //   - What holds for all clients: load_shares.go says how long a request may take, and load_order.go which
 //     requests it may overtake.
+//
+// The bound on leases alone decides which holders are judged, and no control run is made without the other clients.
+// Such a run could only excuse a loss, such as one from a window that is too small even for the holder alone. A run
+// cannot judge a lease that outlasts runEntriesMax, such as that of a holder whose own name floods the server. A
+// setback in how fast the window grows is within these margins, so load_window_test.go has a script for that.
 
 const (
 	// longLease outlasts every run with load.

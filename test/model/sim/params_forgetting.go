@@ -18,6 +18,19 @@ type ForgetParams struct {
 const realDrift = 500e-6
 
 // drawForgetting keeps a run within what docs/internals/WAITING-PERIOD.md guarantees, and close to its limits.
+//
+// These are the limits:
+//
+//   - A state is at least as old as the period after a gap, unless all members know that they are copies. All go back
+//     at one instant, and nothing that is sent later reaches those that are away.
+//   - A lease is at most that period, or --grant-after in a run in which all stores always know.
+//   - The clocks differ and step by a sixth of that period, less their drift.
+//   - The switch to rules 8 is chosen before the first snapshot. The members and their stores do not change from then
+//     on.
+//   - A member that was away is restarted if it has --grant-after 0, or if it is a leader that a majority of the states
+//     would still follow.
+//   - Nobody relies on a lock that had ended at the return, and that a renewal finds again.
+//   - If the snapshots are of different moments, the operator recovers the cluster (forgetting_uneven.go).
 func drawForgetting(r rng, p *Params) {
 	w, f := &p.Waits, &p.Forgetting
 	w.GrantAfter = oneOf(r, []Time{6, 6, 6, 6, 6, 9, 9, 30, 30, 36}) * second // no other lease is longer

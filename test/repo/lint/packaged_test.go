@@ -26,7 +26,7 @@ func TestThePackagedManual(t *testing.T) {
 	for _, c := range []struct{ page, want string }{
 		{"README.md", "](docs/CONCEPTS.md"},
 		{"docs/ANSIBLE.md", " (`deploy/ansible/playbook.yaml`)"},
-		{"docs/internals/PACKAGES.md", "| `server/servertest` |"},
+		{"docs/internals/ARCHITECTURE.md", "| `consensus` |"},
 	} {
 		if !strings.Contains(string(manual.files[c.page]), c.want) {
 			t.Errorf("%s lacks %q", c.page, c.want)

@@ -20,9 +20,10 @@ export {
 } from "./errors.js";
 export { type Covering, covering, fence, fenced, type PgClient, type PgPool, type PgPoolClient } from "./fence.js";
 export type { Handle, Held, Named, Renewable } from "./held.js";
+export type { KeyState, NewestHolder } from "./keystate.js";
 export type { Logger } from "./log.js";
 export { keyFor } from "./names.js";
 export type { LockEvent } from "./observer.js";
-export type { AcquireAsOptions, ClientOptions, Keys, LockOptions, ReleaseAsOptions, RenewAsOptions } from "./options.js";
+export type { AcquireAsOptions, ClientOptions, Keys, LockOptions, ReleaseAsOptions, RenewAsOptions, WatchOptions } from "./options.js";
 export type { Inspection } from "./queries.js";
 export type { Receipt } from "./receipt.js";

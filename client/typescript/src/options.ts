@@ -82,6 +82,12 @@ export interface LockOptions {
   take?: number | undefined;
 }
 
+/** What `watch` takes. */
+export interface WatchOptions {
+  /** Ends the loop, which throws the signal's reason. */
+  signal?: AbortSignal | undefined;
+}
+
 /** What `releaseAs` takes. */
 export interface ReleaseAsOptions {
   /** Ends the call with its reason. The request may have taken effect all the same. */

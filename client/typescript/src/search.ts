@@ -90,7 +90,8 @@ export class Search {
     this.beganAt ??= time;
     this.waitingSince ??= time;
     const logAt = this.waitingSince + QUIET_SEARCH_TIME;
-    if (time >= logAt && this.alarms.keepsAlive) {
+    // A watch tells its reader instead.
+    if (time >= logAt && this.alarms.keepsAlive && this.waiting.values().some(({ operation }) => operation !== "watch")) {
       this.log.trouble("cannot use the lock server; trying again", this.cluster.unavailable());
     }
     const callerWaits = this.callerWaits();

@@ -8,6 +8,8 @@ export const ASK_AFTER = 1000;
 export const FIXED_LEASE_WAIT_MAX = 250;
 export const PERIOD_PAUSE_MIN = 100;
 export const PERIOD_PAUSE_MAX = 5000;
+export const WATCH_WAIT = 10_000;
+export const WATCH_PAUSE = 1000;
 
 export const BACKOFF_MIN = 20;
 export const BACKOFF_MAX = 1000;

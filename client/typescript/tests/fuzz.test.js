@@ -9,14 +9,15 @@ const { rootCertificates } = require("node:tls");
 const fc = require("fast-check");
 const { ProtocolError } = require("ticketlock");
 const { Credentials } = require("../dist/credentials.js");
+const { stateIn } = require("../dist/keystate.js");
 const { parseServers } = require("../dist/servers.js");
-const { answerChallenge, MAX_REPLY_BYTES, readReply, Reply } = require("../dist/wire.js");
+const { answerChallenge, MAX_REPLY_BYTES, readReply, Reply, writeRequest } = require("../dist/wire.js");
 
 const { FUZZ_RUNS, TEST_SEED } = process.env;
 fc.configureGlobal({ numRuns: Number(FUZZ_RUNS ?? 200), seed: Number(TEST_SEED ?? (FUZZ_RUNS ? Date.now() : 1)) });
 
 // Bytes are strings in Latin-1 here.
-const vectors = ["frames.txt", "jobs.txt"]
+const vectors = ["frames.txt", "jobs.txt", "watches.txt"]
   .flatMap((file) => readFileSync(join(__dirname, "../../../proto/testdata", file), "utf8").split("\n"))
   .filter((line) => line.startsWith("s "))
   .map((line) => Buffer.from(line.split("|")[1].replaceAll(" ", ""), "hex").toString("latin1"));
@@ -52,7 +53,7 @@ function read(data, piece) {
 }
 
 // The replies of docs/reference/PROTOCOL.md, stated once more.
-const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLEY])[^\n]*\n)/s;
+const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:F.{33}|G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLEY])[^\n]*\n)/s;
 
 /** Checks what REPLY cannot state. */
 function isValid(reply) {
@@ -95,6 +96,33 @@ test("replies are read as the protocol says, however they are split", () => {
     }
     const left = REPLY.exec(text.slice(at));
     assert.ok(!left || !isValid(left[0]), "a valid reply was left");
+  });
+});
+
+test("the answer to a watch gives a state as the protocol says, and the next watch repeats its three values", () => {
+  const unknownStates = ["\x63\0\0\0\x02", "\x06\0\0\0\0"].map((state) => `F${"\0".repeat(8)}${state}${"\n".repeat(20)}k -\n`);
+  fuzz([...vectors.filter((vector) => vector.startsWith("F")), ...unknownStates], (text) => {
+    const data = Buffer.from(text, "latin1");
+    let at = 0;
+    for (const frame of read(data, data.length + 1).frames) {
+      const bytes = data.subarray(at, (at = frame.end));
+      if (frame.reply === Reply.Watched) {
+        const [state, holders, token] = [bytes[9], bytes.readUInt32BE(10), bytes.readBigUInt64BE(26)];
+        const [, address = "-", note = ""] = /^[^ ]*(?: ([^ ]*)(?: (.*))?)?\n$/s.exec(bytes.toString("utf8", 34));
+        assert.deepEqual(stateIn(frame), {
+          holder: holders > 0 ? { token, note, address: address === "-" ? "" : address } : undefined,
+          holders,
+          free: holders === 0 && state !== 5,
+          done: holders > 0 && state === 2,
+          waitingPeriod: state === 5,
+          contactLost: undefined,
+        });
+        const out = Buffer.alloc(24);
+        const terms = { keys: ["k"], seen: { state: frame.state, holders, token: frame.token } };
+        writeRequest(out, 0, { operation: "watch", id: frame.id, terms, wait: 1, mayWatch: true });
+        assert.deepEqual(out, Buffer.concat([bytes.subarray(0, 14), bytes.subarray(26, 34), Buffer.from("k\n")]));
+      }
+    }
   });
 });
 

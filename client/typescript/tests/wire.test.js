@@ -1,14 +1,15 @@
-// The vectors of proto/testdata/frames.txt and jobs.txt.
+// The vectors of proto/testdata/frames.txt, jobs.txt and watches.txt.
 const assert = require("node:assert/strict");
 const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { ProtocolError } = require("ticketlock");
-const { answerChallenge, MAX_RECEIPT_BYTES, readReply, Reply, writeRequest } = require("../dist/wire.js");
+const { answerChallenge, canAnswer, MAX_RECEIPT_BYTES, readReply, Reply, writeRequest } = require("../dist/wire.js");
 
+const linesOf = (file) => readFileSync(join(__dirname, "../../../proto/testdata", file), "utf8").split("\n");
+const watchLines = linesOf("watches.txt").map((line) => line.replace(/^s /, "s watched, ")); // frames.txt has an "s busy" too
 const vectors = new Map(
-  ["frames.txt", "jobs.txt"]
-    .flatMap((file) => readFileSync(join(__dirname, "../../../proto/testdata", file), "utf8").split("\n"))
+  [...linesOf("frames.txt"), ...linesOf("jobs.txt"), ...watchLines]
     .filter((line) => /^[cs] /.test(line))
     .map((line) => line.split("|"))
     .map(([name, hex]) => [name.trim(), Buffer.from(hex.replaceAll(" ", ""), "hex")]),
@@ -18,6 +19,7 @@ const NEWLINES = 0x0a0a0a0a0a0a0a0an;
 const OWNER = 0x1122334455667788n;
 const set = { wait: 5000, lease: 50, limit: 3, tries: 1, keys: ["k", "l"], note: "a b" };
 const tooShort = { wait: 0, lease: 49, limit: 0 };
+const watch = { keys: ["a"], mayWatch: true, wait: 10_000, seen: { state: 1, holders: 10, token: 2570n } };
 
 // Each is the operation, the ID, and the other fields.
 const requests = {
@@ -41,12 +43,17 @@ const requests = {
   "c pool and holder": ["acquire", 7n, { wait: Infinity, holderId: "j1", keys: ["a", "b"], take: 1, note: "j1" }],
   "c renew by holder": ["renew by ID", 7n, { holderId: "j1", keys: ["a", "b"] }],
   "c find by holder": ["find by ID", 7n, { holderId: "j1", keys: ["a"] }],
+  "c first watch": ["watch", 7n, { ...watch, wait: 0 }],
+  "c watch free": ["watch", 7n, { ...watch, seen: { state: 0, holders: 0, token: 0n } }],
+  "c watch held": ["watch", 7n, watch],
 };
 
 const holder = { note: "", address: "", heldMs: 0, remainingMs: 0, done: false, count: 1 };
 const refused = { reply: Reply.Refused, id: 7n, text: "k" };
 const inspected = { ...refused, reply: Reply.Inspected };
 const receipt = { reply: Reply.Receipt, token: 42n, id: 7n };
+const watched = { reply: Reply.Watched, id: 7n, text: "a" };
+const newest = { ...holder, heldMs: 1500, remainingMs: 30_000 };
 const reasons = ["auth_failed", "no_leader", "not_active", "bad_frame", "bad_key", "bad_lease"];
 const replies = {
   "s acquired": { reply: Reply.Acquired, token: 0x0001020304050607n, id: OWNER },
@@ -82,6 +89,14 @@ const replies = {
   "s superseded": { ...refused, text: "a", holderObstacle: "superseded" },
   "s holder conflict": { ...refused, text: "a", holderObstacle: "conflict" },
   "s nothing held": { ...refused, text: "a", holderObstacle: "nothing held" },
+  "s watched, free": watched,
+  "s watched, held": { ...watched, state: 1, token: 2570n, holder: { ...newest, count: 10, address: "h:1", note: "x y" } },
+  "s watched, done": { ...watched, state: 2, token: 2570n, holder: { ...newest, done: true, note: "x y" } },
+  "s watched, waiting period": {
+    ...watched, state: 5, token: 2570n, holder: { ...newest, address: "h:1" }, period: { remainingMs: 30_000, reason: "" },
+  },
+  "s watched, denied": { ...watched, state: 4, denied: true },
+  "s watched, busy": { ...watched, state: 9 },
   ...Object.fromEntries(reasons.map((text) => [`s ${text}`, { reply: Reply.Error, text }])),
 };
 
@@ -108,17 +123,18 @@ test("replies are read, but only once they are complete", () => {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
     const empty = { id: 0n, token: 0n, place: 0, text: "", refusal: "", denied: false, period: undefined, holder: undefined, waiters: 0 };
-    assert.deepEqual(readReply(data, 1, data.length), { ...empty, receipt: undefined, holderObstacle: undefined, ...fields, end }, name);
+    assert.deepEqual(readReply(data, 1, data.length), { ...empty, state: 0, receipt: undefined, holderObstacle: undefined, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
     }
   }
 });
 
-test("a request for a relay says whether it wants the reserve", () => {
-  for (const [wantsReserve, bytes] of [[false, "Y\x00k\n"], [true, "Y\x01k\n"]]) {
+test("a request for a relay says whether it wants the reserve, and whether it may watch", () => {
+  const flags = [[false, false, "Y\x00k\n"], [true, false, "Y\x01k\n"], [false, true, "Y\x02k\n"], [true, true, "Y\x03k\n"]];
+  for (const [wantsReserve, mayWatch, bytes] of flags) {
     const out = Buffer.alloc(100);
-    const end = writeRequest(out, 0, { operation: "relay", id: 1n, terms: { keys: ["k", "l"], note: "a" }, wantsReserve });
+    const end = writeRequest(out, 0, { operation: "relay", id: 1n, terms: { keys: ["k", "l"], note: "a" }, wantsReserve, mayWatch });
     assert.equal(out.toString("latin1", 0, end), bytes);
   }
 });
@@ -126,6 +142,19 @@ test("a request for a relay says whether it wants the reserve", () => {
 test("only the letter r offers a relay", () => {
   const offers = (nonce) => answerChallenge(`sha256 ${nonce}`, Buffer.alloc(0)).offersRelay;
   assert.deepEqual(["n.ijr.d.q", "n.ijrm60000.d.q", "r.ij.d.q"].filter(offers), ["n.ijr.d.q", "n.ijrm60000.d.q"]);
+});
+
+test("only the letter w offers watches, and without it a watch is an inspect", () => {
+  const offers = (nonce) => answerChallenge(`sha256 ${nonce}`, Buffer.alloc(0)).offersWatch;
+  assert.deepEqual(["n.ijsw.d.q", "n.ijs.d.q", "w.ij.d.q"].filter(offers), ["n.ijsw.d.q"]);
+  const out = Buffer.alloc(100);
+  const end = writeRequest(out, 0, { operation: "watch", id: 7n, terms: { ...watch, keys: ["k"] }, wait: 10_000, mayWatch: false });
+  assert.deepEqual(out.subarray(0, end), vectors.get("c inspect"));
+});
+
+test("the answer to a watch answers no inspect", () => {
+  const answers = (reply, operation) => canAnswer({ reply }, { operation, terms: { keys: ["k"] } });
+  assert.deepEqual([answers(Reply.Watched, "watch"), answers(Reply.Inspected, "watch"), answers(Reply.Watched, "inspect")], [true, true, false]);
 });
 
 test("an unknown state with holders counts as held", () => {

@@ -1,7 +1,7 @@
 // An application's TypeScript. It is compiled against the package's declarations, and package.test.js runs it.
 import assert from "node:assert/strict";
 import { Client, fenced, type Held, type Inspection, keyFor, type LockEvent, LockLostError, type LossReason, type PgPoolClient } from "ticketlock";
-import type { Handle, Keys, LockOptions, Receipt, Renewable, Work } from "ticketlock";
+import type { Handle, Keys, KeyState, LockOptions, Receipt, Renewable, Work } from "ticketlock";
 import { TestServer } from "ticketlock/testing";
 
 await using server = await TestServer.start();
@@ -33,6 +33,16 @@ await client.withLock("report", { renew: false }, async (held) => {
   // @ts-expect-error Only a handle can be detached.
   assert.throws(() => held.detach(), TypeError);
 });
+
+{
+  await using held = await client.acquire("leader", { note: "web-1" });
+  await using states = client.watch("leader", { signal: AbortSignal.timeout(60_000) });
+  for await (const state of states) {
+    state satisfies KeyState;
+    assert.equal(state.holder?.token satisfies bigint | undefined, held.token);
+    break;
+  }
+}
 
 // With a take, the names are sure to be there.
 const gpus = ["gpu 0", "gpu 1"];

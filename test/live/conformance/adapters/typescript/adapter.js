@@ -83,6 +83,11 @@ class Call {
         const { holder, ...counts } = await client.inspect(keys[0]);
         return { ...counts, holder: describeHolder(holder) };
       }
+      case "watch":
+        for await (const state of client.watch(keys[0], { signal })) {
+          this.emit("state", describeState(state));
+        }
+        throw new Error("the watch has ended without an error");
       case "ping":
         return client.ping();
       case "renew_token":
@@ -201,6 +206,11 @@ function describeReceipt({ token, keys, names, place, remainingMs, enteredAgain 
   return { receipt: { token: String(token), keys, names, place, remaining_ms: remainingMs, entered_again: enteredAgain } };
 }
 
+function describeState({ holder, holders, free, done, waitingPeriod, contactLost }) {
+  const lost = contactLost && { contact_lost: true, message: contactLost.message };
+  return { free, holders, done, waiting_period: waitingPeriod, token: holder?.token.toString(), note: holder?.note, ...lost };
+}
+
 function describeHolder(holder) {
   return holder && { note: holder.note, held_ms: holder.heldMs };
 }
@@ -249,4 +259,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 9, stops_early: 1 / 6, cannot: CANNOT });
+emit("ready", { version: 9, stops_early: 1 / 6, can: ["watch"], cannot: CANNOT });

@@ -1,4 +1,4 @@
-"""How a name becomes a key (docs/reference/PROTOCOL.md). All clients do it alike, or they would not exclude each other."""
+"""How a name becomes a key (docs/reference/PROTOCOL.md). All clients must do it alike to exclude each other."""
 
 import hashlib
 import re

@@ -70,6 +70,16 @@ class Programs(ServerCase):
         """)
         self.assertEqual(self.finish(program), "")
 
+    def test_threads_that_make_their_first_calls_at_once_leave_no_socket_open(self):
+        program = self.script("""
+            from ticketlock import _keeper
+            both, socket_pair = threading.Barrier(2), _keeper.socket_pair
+            _keeper.socket_pair = lambda: (both.wait(), socket_pair())[1]
+            threading.Thread(target=ping).start()
+            ping()
+        """)
+        self.assertEqual(self.finish(program), "")
+
     def test_a_lock_at_exit_after_an_idle_time(self):
         program = self.script("""
             import atexit, time, ticketlock._router

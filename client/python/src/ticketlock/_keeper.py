@@ -129,7 +129,7 @@ class Keeper:
         self._inodes.pop(sock, None)
 
     def disown(self) -> None:
-        """Close a forked child's copies of the sockets, or the server would not notice the parent's death."""
+        """Close the sockets. If a forked child kept its copies, the server would not notice the parent's death."""
         for sock, inode in self._inodes.copy().items():
             with contextlib.suppress(OSError):
                 # After a fork from C this runs late, when the number may belong to another file.
@@ -224,7 +224,10 @@ def current_keeper() -> Keeper:
     if not _hooked and sys.platform != "win32":
         os.register_at_fork(after_in_child=_forget_ancestors)
         _hooked = True
-    return _keepers.setdefault(os.getpid(), Keeper())
+    keeper = _keepers.setdefault(os.getpid(), new := Keeper())
+    if keeper is not new:  # another thread has made one at the same time
+        new.disown()
+    return keeper
 
 
 def _forget_ancestors() -> None:

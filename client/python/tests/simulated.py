@@ -20,10 +20,11 @@ import ticketlock
 from ticketlock._system import READABLE, WRITABLE, look_up
 
 A, B, C = "192.0.2.1", "192.0.2.2", "192.0.2.3"
-HEADER_SIZES = {"X": 21, "S": 23, "U": 13, "P": 12, "D": 12, "R": 8, "W": 8, "Y": 1}
+HEADER_SIZES = {"X": 21, "S": 23, "U": 13, "P": 12, "D": 12, "R": 8, "W": 8, "Y": 1, "I": 8, "F": 21}
 PROBE_TOKEN = (1).to_bytes(8)
 FULL = b"too_many_connections\n"
 RIVAL = b"rival's!", b""  # a holder's token and request number
+FREE = bytes(13)  # the state, holders and token of a key, as a watch has them
 TRIP = 0.001
 TURNS_MAX = 100  # at one instant; any more are a busy loop
 
@@ -45,6 +46,7 @@ class Member:
         self.refuses_secret = False
         self.rejection = b""  # the line that it sends in place of its usual challenge
         self.offers_relays, self.relays = True, "granted"  # or "reserved" or "refused"
+        self.offers_watches = True
         self.connect_time = self.handshake_time = self.work_time = self.answer_time = self.stalled_until = 0
         self.max_lease_ms = None
         self.store = b""  # the ID with which a standalone server greets
@@ -80,6 +82,7 @@ class Link:
 
     def greet(self):
         letters = b"ijsr" if self.member.offers_relays else b"ijs"
+        letters += b"w" if self.member.offers_watches else b""
         letters += b"a" + self.member.store if self.member.store else b""
         letters += b"m%d" % self.member.max_lease_ms if self.member.max_lease_ms else b""
         self.say(self.member.rejection or b"sha256 nonce.%b.d.q\n" % letters)
@@ -199,6 +202,7 @@ class World:
         self.links, self.frames, self.warnings = [], [], []
         self.counts = collections.Counter()  # by event and member
         self.holders, self.queues = {}, collections.defaultdict(list)  # by key
+        self.states, self._watches = {}, []  # watches see only what show has set
         self.granted_at = {}  # the member, by token
         self._decided = set()  # request numbers
         self._events, self._numbers = [], itertools.count(2)
@@ -239,10 +243,12 @@ class World:
 
     def relay(self, link, header, key):
         leader, relays = link.member.leader, link.member.relays
-        is_allowed = relays == "granted" or (relays == "reserved" and header == b"\1")
+        is_allowed = relays == "granted" or (relays == "reserved" and header[0] & 1)
         if is_allowed and self.leads(leader) and not self.members[leader].is_dead:
             link.relayed_to = leader
             link.answer(b"Y%b\n" % self.name_of_leader(link))
+            if header[0] & 2 and not self.members[leader].offers_watches:
+                link.answer(b"Eno_watches\n")
             self.decide(link, "Y", header, key)
         else:
             link.answer(b"Y%b it is Monday\n" % self.name_of_leader(link))
@@ -257,6 +263,11 @@ class World:
             link.answer(b"G" + next(self._numbers).to_bytes(8) + header[8:16] + header[4:8] + b"\xff\xff\1k\n")
         elif op == "X":
             self.acquire(link, header[8:16], key, int.from_bytes(header[:4]) / 1000)
+        elif op == "I":
+            link.answer(b"I" + header + self.states.get(key, FREE)[:1] + bytes(20) + key + b"\n")
+        elif op == "F":
+            self._watches.append(watch := (link, header, key))
+            self.after(10 if header[8:] == self.states.get(key, FREE) else 0, lambda: self.answer_watch(watch))
         elif op == "W":
             self.drop_waiters(key, lambda waiter: waiter[1] == header)
             link.answer(b"W" + header + key + b"\n")
@@ -271,6 +282,19 @@ class World:
             link.answer(answer + header[:8] + key + b"\n")
             if answer == b"R":
                 self.free(key)
+
+    def show(self, state, holders=0, token=0, key=b"k"):
+        self.states[key] = bytes([state]) + holders.to_bytes(4) + token.to_bytes(8)
+        for watch in [each for each in self._watches if each[2] == key and each[1][8:] != self.states[key]]:
+            self.answer_watch(watch)
+
+    def answer_watch(self, watch):
+        if watch in self._watches:
+            self._watches.remove(watch)
+            link, header, key = watch
+            seen = self.states.get(key, FREE)
+            holder = b" h:1 web-%d" % token if (token := int.from_bytes(seen[5:])) else b""
+            link.answer(b"F" + header[:8] + seen[:5] + bytes(12) + seen[5:] + key + holder + b"\n")
 
     def acquire(self, link, number, key, wait):
         def end_wait():
@@ -317,7 +341,9 @@ class World:
                 self.redirect_waiters(link)
 
     def redirect_waiters(self, link):
-        if sum(self.drop_waiters(key, lambda waiter: waiter[0] is link) for key in self.queues):
+        watches, self._watches = self._watches, [each for each in self._watches if each[0] is not link]
+        waiters = sum(self.drop_waiters(key, lambda waiter: waiter[0] is link) for key in self.queues)
+        if waiters or watches != self._watches:
             link.say(b"M%b\n" % self.name_of_leader(link))
 
     def cut(self, ip=None):

@@ -6,23 +6,25 @@ import os
 import pathlib
 import re
 import ssl
+import struct
 import tempfile
 import unittest
 
 from hypothesis import HealthCheck, given, seed, settings
 from hypothesis import strategies as st
 
-from ticketlock import _connection, _settings, _wire
+from ticketlock import _connection, _settings, _watch, _wire
 
 RUNS = os.environ.get("FUZZ_RUNS")
 TESTDATA = pathlib.Path(__file__).parents[3] / "proto/testdata"
-LINES = [line for name in ("frames.txt", "jobs.txt") for line in (TESTDATA / name).read_text().splitlines()]
+FILES = "frames.txt", "jobs.txt", "watches.txt"
+LINES = [line for name in FILES for line in (TESTDATA / name).read_text().splitlines()]
 VECTORS = [bytes.fromhex(line.split("|")[1]) for line in LINES if line.startswith("s ")]
 CERTIFICATE = ssl.DER_cert_to_PEM_cert(ssl.create_default_context().get_ca_certs(binary_form=True)[0]).encode()
 
 # The responses of docs/reference/PROTOCOL.md, stated once more.
 RESPONSE = re.compile(
-    rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|(I)(.{29})([^\n]*)"
+    rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|(I)(.{29})([^\n]*)|(F)(.{33})([^\n]*)"
     rb"|(G)(.{23})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*)|(Y)()([^\n ][^\n]*))\n",
     re.S,
 )
@@ -109,7 +111,7 @@ class Fuzz(unittest.TestCase):
             self.assertEqual([bytes([response.op]), response.header, response.text], parts)
             if response.op == _wire.ACQUIRED:
                 self.assertGreaterEqual(response.place, 0)
-            if response.op in (_wire.HELD, _wire.INSPECTED):
+            if response.op in (_wire.HELD, _wire.INSPECTED, _wire.WATCHED):
                 self.assertNotIn(" ", response.holder.address)
             data = data[match.end() :]
         if match := RESPONSE.match(data):
@@ -137,6 +139,18 @@ class Fuzz(unittest.TestCase):
     @fuzz(damaged([*VECTORS, *RELAY_REPLIES, LARGEST_RECEIPT, receipt("z ä 주".encode())]), st.integers(1, 40))
     def test_responses(self, data, piece):
         self.check_responses(data, piece)
+
+    @fuzz(damaged([vector for vector in VECTORS if vector.startswith(b"F")]), st.integers(1, 40))
+    def test_watched_states(self, data, piece):
+        self.check_responses(data, piece)
+        for response in read(data, piece)[0]:
+            if response.op == _wire.WATCHED:
+                number, code, holders, _, _, token = struct.unpack(">8sBIQIQ", response.header)
+                state = _watch._state_in(response, "a")
+                self.assertEqual((state.holders, state.token), (holders, token if holders else None))
+                self.assertEqual((state.holder is None, state.free), (not holders, not holders and code != 5))
+                next_watch = b"F" + struct.pack(">8sBIQ", number, code, holders, token) + b"a\n"
+                self.assertEqual(_wire.watch(b"a", number, response.seen)[1], next_watch)
 
     @fuzz(damaged([b"sha256 aB3dEf_g.ijsr.d.q", b"too_many_connections", b"HTTP/1.1 400 Bad Request\r"]))
     def test_greeting(self, greeting):

@@ -83,6 +83,36 @@ class Green(ServerCase):
         """
         self.expect(code, "True True True\n")
 
+    def test_a_watch_blocks_only_its_greenlet_and_outlasts_a_timeout(self):
+        code = """
+            states = watch(key)
+            print(next(states).free)
+            try:
+                with Timeout(0.01): next(states)
+            except Timeout:
+                reader = spawn(next, states)
+            with lock(key) as held:
+                print((getattr(reader, "get", None) or reader.wait)().token == held.token)
+                spawn(states.close)
+                print(list(states))
+        """
+        self.expect(code, "True\nTrue\n[]\n")
+
+    def test_a_greenlet_goes_on_watching_in_a_forked_child(self):
+        code = """
+            states = watch(key)
+            next(states)
+            reader = spawn(next, states)
+            sleep(0)
+            if child := os.fork():
+                os.waitpid(child, 0)
+            else:
+                with lock(key) as held:
+                    print((getattr(reader, "get", None) or reader.wait)().token == held.token, flush=True)
+                os._exit(0)
+        """
+        self.expect(code, "True\n")
+
     def test_a_timeout_at_any_moment_undoes_an_acquire_with_a_holder_id(self):
         code = """
             for step in range(100):

@@ -241,6 +241,57 @@ class Programs(ServerCase):
             """)
             self.assertGreater(int(self.finish(program, patience=300)), 70)  # it computes for long
 
+    def test_a_watch_does_not_keep_the_process_alive(self):
+        program = self.script("""
+            import time
+            states = watch(key)
+            next(states)
+            threading.Thread(target=list, args=[states], daemon=True).start()
+            while not states._poll:
+                time.sleep(0.01)
+        """)
+        self.assertEqual(self.finish(program), "")
+
+    def test_a_signal_interrupts_a_watch_or_its_handler_closes_it(self):
+        program = self.script("""
+            import time
+            def signal_the_reader():
+                while not states._poll:
+                    time.sleep(0.01)
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+
+            for handler in signal.default_int_handler, lambda *_: states.close():
+                signal.signal(signal.SIGINT, handler)
+                states = watch(key)
+                next(states)
+                try:
+                    threading.Thread(target=signal_the_reader).start()
+                    print(list(states))
+                except KeyboardInterrupt:
+                    with lock(key) as held:
+                        print(next(states).token == held.token)
+        """)
+        self.assertEqual(self.finish(program), "True\n[]\n")
+
+    def test_a_forked_child_can_read_or_close_a_watch_and_leaves_its_parents_alone(self):
+        program = self.script("""
+            states = watch(key)
+            next(states)
+            states._open_poll()  # as another thread that is waiting has done
+            if not os.fork():
+                states.close()
+                print(list(states), flush=True)
+                os._exit(0)
+            os.wait()
+            if not os.fork():
+                held = acquire(key, note="child")
+                print(next(states).token == held.token, flush=True)
+                os._exit(0)
+            os.wait()
+            print(next(states).holder.note)
+        """)
+        self.assertEqual(self.finish(program), "[]\nTrue\nchild\n")
+
     def test_forked_child_has_its_own_locks(self):
         program = self.script("""
             import gc

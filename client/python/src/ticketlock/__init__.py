@@ -75,11 +75,13 @@ from ._functions import (
     renew_async,
     try_acquire,
     try_acquire_async,
+    watch,
 )
 from ._functions import inspect as inspect
 from ._lock import Lock, current_lock
 from ._names import key_for
 from ._receipt import Receipt
+from ._watch import KeyState, Watch
 
 # With -X lazy_imports=all, the renewing thread would import modules as it first needs them. If the process had no free
 # descriptor by then, no lease would be renewed.
@@ -103,6 +105,7 @@ __all__ = [
     "Holder",
     "HolderConflict",
     "Inspection",
+    "KeyState",
     "LeaseTooLong",
     "Lock",
     "LockError",
@@ -113,6 +116,7 @@ __all__ = [
     "Superseded",
     "Unavailable",
     "WaitingPeriod",
+    "Watch",
     "acquire",
     "acquire_as",
     "acquire_as_async",
@@ -135,4 +139,5 @@ __all__ = [
     "set_default_client",
     "try_acquire",
     "try_acquire_async",
+    "watch",
 ]

@@ -128,8 +128,7 @@ class Doubts:
                 if suspected and connection.deposed:  # an answer from before the election may yet end the doubt
                     self._router.probe(connection, ANSWER_TIME_MIN)
                 return connection.reset_at
-            if any(connection.calls()):  # otherwise it stays: closing it could free keys
-                connection.close(_OUTDONE)
+            self._leave(connection)
             return math.inf
         missed_at = connection.heard_at + KEEP_ALIVE_MISSED
         if suspected:
@@ -149,6 +148,16 @@ class Doubts:
         if needed:
             self.probe = new_probe(wire.probe(self._router.probe_key))
             self._router.submit(self.probe)
+
+    def _leave(self, connection: Connection) -> None:
+        """Have the calls repeated elsewhere. Closing the connection could free keys, and watches move without that."""
+        calls = list(connection.calls())
+        repeats = [call.repeat_watch for call in calls if call.repeat_watch]
+        if len(repeats) < len(calls):
+            connection.close(_OUTDONE)
+            return
+        for repeat in repeats:
+            repeat()
 
     def _begin(self, connection: Connection, time: float) -> None:
         connection.in_doubt, connection.doubt_at = True, time

@@ -10,6 +10,7 @@ from ._errors import Inspection
 from ._lock import Lock
 from ._receipt import Receipt
 from ._router import Router
+from ._watch import Watch
 
 
 def lock(
@@ -157,6 +158,11 @@ def inspect(name: str, *, client: Client | None = None) -> Inspection:
 async def inspect_async(name: str, *, client: Client | None = None) -> Inspection:
     """Like inspect, for asyncio."""
     return await (client or default_client()).inspect_async(name)
+
+
+def watch(name: str, *, client: Client | None = None) -> Watch:
+    """Yield who holds a key, and then each change, in a `for` or `async for` loop. See Client.watch."""
+    return (client or default_client()).watch(name)
 
 
 def ping(*, client: Client | None = None) -> None:

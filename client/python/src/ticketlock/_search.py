@@ -102,7 +102,8 @@ class Search:
         """Note that a request waits for the search."""
         self.is_on = True
         self._pace.add(request)
-        if self._warn_at is None and request.origin in (Origin.CALLER, Origin.RENEWAL):
+        # A watch tells its caller of an outage, and would warn again for each of its searches.
+        if self._warn_at is None and request.origin in (Origin.CALLER, Origin.RENEWAL) and not request.is_watch:
             self._warn_at = time + QUIET_SEARCH_TIME
 
     def choose(self, connections: list[Connection], waiting: Iterable[Request], time: float) -> Choice | None:
@@ -251,6 +252,10 @@ class Search:
         return not self._directory.errors() and all(
             each in self._failures and self._failures[each].misconfigured for each in self._directory.endpoints()
         )
+
+    def finds_no_lock_server(self) -> bool:
+        """Report whether every address speaks another protocol."""
+        return bool(self._failures) and self.is_hopeless() and not any(why.untrusted for why in self._failures.values())
 
     def deserves_warning(self, time: float) -> bool:
         """Report, once for each outage, that it lasts long."""

@@ -18,6 +18,7 @@ from events import (
     options_of,
     send,
     send_ended,
+    send_state,
     send_working,
     throttle_options,
 )
@@ -45,6 +46,7 @@ class Call:
         self._asked = command
         self._cancellation = cancellation
         self._sleep = sleep
+        self._states: ticketlock.Watch | None = None
         calls[self.number] = self
 
     def tell(self, command: Command) -> None:
@@ -52,6 +54,8 @@ class Call:
             inner = command["inner"]  # the warning goes by the thread that has acquired, and the refusal by the block
             Call(inner, self._cancellation, self._sleep, self.acquirer if "wait_ms" in inner else operator.call)
         self._commands.put(command)
+        if self._states:  # the only command for a watch is "cancel"
+            self._states.close()
 
     def run(self) -> None:
         error, answer = None, {}
@@ -78,6 +82,8 @@ class Call:
                 gc.collect()
             case "inspect":
                 return describe(ticketlock.inspect(*keys))
+            case "watch":
+                self._watch()
             case "ping":
                 ticketlock.ping()
             case "renew_token":
@@ -91,6 +97,14 @@ class Call:
             case "release_as":
                 return {"released": self._call_as_holder(ticketlock.release_as)}
         return None
+
+    def _watch(self) -> None:
+        self._states = ticketlock.watch(*self.keys)
+        if not self._commands.empty():
+            self._states.close()
+        for state in self._states:
+            send_state(self.number, state)
+        raise self._cancellation  # only close() ends the loop without an error
 
     def _call_as_holder(self, function: Callable[..., Any]) -> Any:
         return self.acquirer(lambda: function(self._asked.get("holder_id", ""), *self.keys, **options_of(self._asked)))

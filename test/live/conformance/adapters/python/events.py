@@ -14,7 +14,7 @@ Command = dict[str, Any]
 
 CALLS = (
     *("call", "hold_many", "acquire", "throttle", "inspect", "ping", "renew_token", "release_token"),
-    *("acquire_as", "renew_as", "release_as"),
+    *("acquire_as", "renew_as", "release_as", "watch"),
 )
 ERRORS = {
     ticketlock.LockTimeout: "held",
@@ -49,7 +49,7 @@ def get_ready(sleep: Callable[[float], object] = time.sleep) -> None:
         options["leader_timeout"] = int(timeout) / 1000
     if options:  # otherwise the first call makes the default client
         ticketlock.set_default_client(ticketlock.Client(**options))
-    send("ready", version=9, stops_early=1 / 6)
+    send("ready", version=9, stops_early=1 / 6, can=["watch"])
 
 
 def options_of(command: Command) -> Command:
@@ -87,6 +87,15 @@ def send_working(asked: Command, held: ticketlock.Lock) -> None:
         send("working", call=asked["call"])
     else:
         send("working", call=asked["call"], token=str(held.token), place=held.place, keys=held.keys, names=held.names)
+
+
+def send_state(call: int, state: ticketlock.KeyState) -> None:
+    fields: Command = {"free": state.free, "holders": state.holders, "waiting_period": state.waiting_period}
+    if state.holder:
+        fields |= {"token": str(state.token), "note": state.holder.note, "done": state.holder.done}
+    if state.contact_lost:
+        fields |= {"contact_lost": True, "message": str(state.contact_lost)}
+    send("state", call=call, **fields)
 
 
 def send_ended(call: int, error: BaseException | None, cancellation: type[BaseException], **answer: object) -> None:

@@ -21,6 +21,7 @@ from events import (
     options_of,
     send,
     send_ended,
+    send_state,
     send_working,
     throttle_options,
 )
@@ -60,6 +61,9 @@ async def carry_out(asked: Command) -> Command | None:
             gc.collect()
         case "inspect":
             return describe(await ticketlock.inspect_async(*keys))
+        case "watch":
+            async for state in ticketlock.watch(*keys):
+                send_state(asked["call"], state)
         case "ping":
             await ticketlock.ping_async()
         case "renew_token":

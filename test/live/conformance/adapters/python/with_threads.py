@@ -1,6 +1,6 @@
 """The adapter for threads. Each call has a thread, and a caller cancels with Ctrl-C.
 
-Only the main thread gets KeyboardInterrupt, so it does a call's acquiring whenever it can.
+Only the main thread gets KeyboardInterrupt, so it does a call's acquiring whenever it can. A watch is closed instead.
 """
 
 import functools
@@ -53,7 +53,7 @@ def read_commands() -> None:
         if command["do"] == "block_log":
             log.block()
         elif command["do"] in CALLS:
-            acquirer = on_main_thread if suits_main_thread(command) else operator.call
+            acquirer = on_main_thread if command["do"] != "watch" and suits_main_thread(command) else operator.call
             threading.Thread(target=Call(command, KeyboardInterrupt, acquirer=acquirer).run).start()
         elif command["do"] == "cancel" and is_waiting_on_main_thread(calls[command["call"]]):
             signal.pthread_kill(main_thread, signal.SIGINT)

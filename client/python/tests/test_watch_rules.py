@@ -278,6 +278,17 @@ class Cluster(WatchCase):
         self.assertTrue(link.is_open)
         self.assertHeld(hold)
 
+    def test_one_that_is_closed_during_the_grace_causes_no_reset_either(self):
+        hold, states, link = self.hold_and_watch()
+        link.deaf = True
+        self.wait(3)
+        self.assertLess(self.world.sent("F")[-1].time - self.began, 1)
+        self.assertTrue(any(each.in_doubt and each.reset_at < math.inf for each in self.router.connections))
+        states.close()
+        self.wait(12)
+        self.assertTrue(link.is_open)
+        self.assertHeld(hold)
+
     def test_a_waiter_beside_it_still_gets_its_connection_reset(self):
         _, states, link = self.hold_and_watch()
         waiter = self.queue_up()

@@ -71,6 +71,7 @@ func (d *image) hasListAfter(slot consensus.Slot) bool {
 }
 
 // returnAsFormerMember starts h on its old store. As with a copy, nobody may take its messages.
+// Former members never meet each other, because nothing could stop a quorum of them.
 func (h *host) returnAsFormerMember() {
 	if slices.Contains(h.sim.formerMembers, h) {
 		h.dead, h.onCopy = false, true

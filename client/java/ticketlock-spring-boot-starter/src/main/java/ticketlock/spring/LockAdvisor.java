@@ -119,10 +119,10 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
         var lock = new TransactionalLock(plan.method.requestFor(invocation.getArguments()), plan.method.shared,
                 plan.transaction.joinsCallers(), plan.transaction::manager);
         acquire(lock, invocation.getMethod());
-        CurrentLock call = CurrentLock.enter(lock.held(), plan.name);
+        CurrentLock call = new CurrentLock(lock.held(), plan.name);
         Object result;
         try {
-            result = invocation.proceed();
+            result = call.run(invocation::proceed);
             LockedMethod.refuseUnfinished(result, plan.name);
         } catch (Throwable e) {
             try {
@@ -131,8 +131,6 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
                 e.addSuppressed(lost);
             }
             throw e;
-        } finally {
-            call.leave();
         }
         try {
             lock.unlock();

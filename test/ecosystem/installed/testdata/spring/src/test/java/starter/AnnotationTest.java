@@ -2,10 +2,12 @@ package starter;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
@@ -122,6 +124,31 @@ class AnnotationTest extends WithServer {
             assertThat(isHeld("k")).isTrue();
             return null;
         }));
+    }
+
+    @Test
+    void aSubtaskRunsUnderNoLockOfItsParent() {
+        withJobs((jobs, client) -> jobs.under("parent", () -> {
+            Held parent = CurrentLock.held();
+            assertThat(inSubtask(() -> catchThrowable(CurrentLock::held))).isInstanceOf(IllegalStateException.class);
+            assertThat(inSubtask(() -> jobs.forPart(1))).isEqualTo(List.of("part/1"));
+            assertThat(CurrentLock.held()).isSameAs(parent);
+            return null;
+        }));
+    }
+
+    /** StructuredTaskScope is a preview, which only reflection may use without a flag. */
+    private static Object inSubtask(Callable<?> task) {
+        try {
+            Class<?> type = Class.forName("java.util.concurrent.StructuredTaskScope");
+            try (var scope = (AutoCloseable) type.getMethod("open").invoke(null)) {
+                var subtask = (Supplier<?>) type.getMethod("fork", Callable.class).invoke(scope, task);
+                type.getMethod("join").invoke(scope);
+                return subtask.get();
+            }
+        } catch (Exception e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     @Test

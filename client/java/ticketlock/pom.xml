@@ -17,6 +17,7 @@
   </properties>
 
   <dependencies>
+    <!-- From 1.10 on, jqwik's terms exclude coding agents, and each run prints instructions for them. -->
     <dependency>
       <groupId>net.jqwik</groupId>
       <artifactId>jqwik</artifactId>

@@ -51,7 +51,7 @@ func TestSpring(t *testing.T) {
 		moreServers                   []database.SpringServer
 		outage                        bool // it takes two minutes, and tests nothing that depends on Boot
 	}{
-		{"3.5.16", "6.10.0", "3.0.5", nil, false},
+		{"3.5.16", "6.10.0", "3.0.6", nil, false},
 		{"4.2.1", "7.12.0", "4.1.0", need.Size(nil, []database.SpringServer{database.MySQLForSpring}), true},
 	} {
 		t.Run("Boot "+with.boot, func(t *testing.T) {

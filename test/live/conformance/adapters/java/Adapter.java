@@ -39,6 +39,7 @@ final class Adapter extends Handler {
         cannot.addProperty("know_block", "the client cannot see the try statement around a Held");
         cannot.addProperty("know_nesting", "any thread may close a Held");
         ready.add("cannot", cannot);
+        ready.add("can", array(List.of("watch")));
         send(ready);
         adapter.serve(client);
     }
@@ -87,7 +88,7 @@ final class Adapter extends Handler {
             int call = command.has("call") ? command.get("call").getAsInt() : 0;
             switch (command.get("do").getAsString()) {
                 case "call", "acquire", "hold_many", "throttle", "inspect", "ping", "renew_token", "release_token",
-                        "acquire_as", "renew_as", "release_as" -> {
+                        "acquire_as", "renew_as", "release_as", "watch" -> {
                     calls.put(call, new Work(client, command));
                     calls.get(call).start();
                 }

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Collectors;
 import ticketlock.AuthenticationException;
@@ -13,6 +14,7 @@ import ticketlock.Held;
 import ticketlock.Holder;
 import ticketlock.HolderConflictException;
 import ticketlock.Inspection;
+import ticketlock.KeyState;
 import ticketlock.LockHeldException;
 import ticketlock.LockLostException;
 import ticketlock.LockRequest;
@@ -76,6 +78,7 @@ final class Work {
                 case "hold_many" -> holdMany(keys());
                 case "throttle" -> throttle();
                 case "inspect" -> inspect(ended);
+                case "watch" -> watch();
                 case "ping" -> client.ping();
                 case "renew_token" -> client.renew(keys(), token(), lease());
                 case "release_token" -> client.release(keys(), token());
@@ -162,6 +165,25 @@ final class Work {
         ended.addProperty("holders", inspection.holders());
         ended.addProperty("waiters", inspection.waiters());
         inspection.holder().ifPresent(holder -> addHolder(holder, ended));
+    }
+
+    private void watch() {
+        try (var watch = client.watch(keys().get(0))) {
+            for (KeyState state : watch) {
+                JsonObject event = event("state");
+                event.addProperty("free", state.isFree());
+                event.addProperty("holders", state.holders());
+                event.addProperty("done", state.done());
+                event.addProperty("waiting_period", state.waitingPeriod());
+                event.addProperty("contact_lost", state.contactLost().isPresent());
+                state.contactLost().ifPresent(reason -> event.addProperty("message", reason.getMessage()));
+                state.holder().ifPresent(holder -> {
+                    event.addProperty("token", Long.toUnsignedString(holder.token()));
+                    event.addProperty("note", holder.note());
+                });
+                Adapter.send(event);
+            }
+        }
     }
 
     private void holdMany(List<String> keys) throws InterruptedException, Failure {
@@ -291,7 +313,7 @@ final class Work {
             return "lost";
         } else if (error instanceof Failure) {
             return "work";
-        } else if (error instanceof InterruptedException) {
+        } else if (error instanceof InterruptedException || error instanceof CancellationException) {
             return "cancelled";
         } else if (error instanceof UnavailableException) {
             return "unavailable";

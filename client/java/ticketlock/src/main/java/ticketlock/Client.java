@@ -234,6 +234,16 @@ public final class Client implements AutoCloseable {
     }
 
     /**
+     * Returns the states of a lock's key for a for-each loop: the present one, and then each new one. Use it to find a leader and follow
+     * it, and never to decide to act as one. Nothing is sent until the loop begins.
+     *
+     * @throws IllegalArgumentException if {@link #keyFor} refuses the name
+     */
+    public Watch watch(String name) {
+        return new Watch(router, new Keys(name));
+    }
+
+    /**
      * Returns if a leader can be reached and accepts the secret, for a health check. It takes no lock, and needs no right to any key.
      *
      * @throws UnavailableException if no leader answered

@@ -91,6 +91,10 @@ final class Pool {
         return false;
     }
 
+    boolean hasCallerBesidesWatches() {
+        return router.hasCallerBesidesWatches();
+    }
+
     /** Returns why requests get no answer. */
     LockException whyUnanswered() {
         return secretRefused ? new AuthenticationException() : unavailable();

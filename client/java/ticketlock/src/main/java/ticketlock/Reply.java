@@ -4,9 +4,9 @@ package ticketlock;
  * One frame from a server.
  *
  * @param id the request number or token by which it names its request
- * @param token the token of a grant
+ * @param token the token of a grant, or of a watched key's newest holder
  * @param text the key, address or reason; in a receipt, all keys with spaces between them; for a relay, the address and any refusal
- * @param obstacle why an acquire was refused, or the state of an inspected key
+ * @param obstacle why an acquire was refused, or the state of an inspected or watched key
  * @param holder who was in its way or holds the key, or null
  * @param waiters how many wait for an inspected key
  * @param remainingMillis the rest of the holder's lease, or of the waiting period
@@ -23,6 +23,7 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     static final char TIMED_OUT = 'T';
     static final char REFUSED = 'H';
     static final char INSPECTED = 'I';
+    static final char WATCHED = 'F';
     static final char BUSY = 'B';
     static final char RELEASED = 'R';
     static final char NOT_HELD = 'N';
@@ -41,6 +42,7 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     static final int OBSTACLE_SUPERSEDED = 6;
     static final int OBSTACLE_HOLDER_CONFLICT = 7;
     static final int OBSTACLE_NOTHING_HELD = 8;
+    static final int OBSTACLE_BUSY = 9;
 
     /** Makes a frame that is no receipt, and describes no key. */
     Reply(char op, long id, long token, String text) {
@@ -50,6 +52,10 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     /** Returns the keys of a receipt. */
     Keys grantedKeys() {
         return new Keys(text.split(" ", -1));
+    }
+
+    int holders() {
+        return holder == null ? 0 : holder.holders();
     }
 
     /** Returns the place that a grant names, or 0. */
@@ -70,6 +76,7 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
             case RELEASE, RELEASE_LATER, PROBE, PING -> op == RELEASED || op == NOT_HELD;
             case WITHDRAW -> op == WITHDRAWN;
             case INSPECT -> op == INSPECTED;
+            case WATCH -> op == WATCHED || op == INSPECTED;
         };
     }
 

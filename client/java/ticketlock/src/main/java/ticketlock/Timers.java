@@ -11,6 +11,9 @@ final class Timers {
     static final long PERIOD_PAUSE_MIN = 100 * Limits.MILLISECOND;
     static final long PERIOD_PAUSE_MAX = 5 * Limits.SECOND;
 
+    static final long WATCH_WAIT = 10 * Limits.SECOND;
+    static final long WATCH_PAUSE = Limits.SECOND;
+
     static final long BACKOFF_MIN = 20 * Limits.MILLISECOND;
     static final long BACKOFF_MAX = Limits.SECOND;
     static final long DIAL_HEAD_START = 250 * Limits.MILLISECOND;

@@ -82,6 +82,7 @@ class ArgumentsTest {
                 new Holder(text, 1, text, "", Duration.ZERO, Duration.ZERO, false).toString());
         assertEquals("\"a\", " + quoted, new Keys(text, "a").toString());
         assertEquals(quoted + " has no holder; 2 waiting", new Inspection(text, 0, 2, Optional.empty()).toString());
+        assertEquals("token 1 of " + quoted, new KeyState.Holder(1, text, "").toString());
         assertEquals("END of " + quoted + ": LOST, waited 0 s, held 0 s",
                 new LockEvent(Kind.END, List.of(text), Outcome.LOST, Duration.ZERO, Duration.ZERO, Optional.empty()).toString());
         assertEquals("\"a b\\r\\n\\ud83d\"", Quoting.quote("a b\r\n" + (char) 0xD83D));

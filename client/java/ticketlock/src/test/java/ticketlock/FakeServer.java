@@ -19,7 +19,7 @@ import javax.net.ServerSocketFactory;
 final class FakeServer implements AutoCloseable {
     static final long TOKEN = 42;
     /** How the nonce of a member of today's cluster ends. See proto/handshake.go. */
-    static final String TODAY = ".ijsr.d.q";
+    static final String TODAY = ".ijsrw.d.q";
     /** The same for a member that has yet to apply its first log entry. */
     static final String BARE = "";
     private static final int DIGEST_LINE_BYTES = 44;
@@ -104,7 +104,7 @@ final class FakeServer implements AutoCloseable {
         char op = (char) got;
         ByteBuffer header = ByteBuffer.wrap(in.readNBytes(switch (op) {
             case 'S' -> 23;
-            case 'X' -> 21;
+            case 'X', 'F' -> 21;
             case 'U' -> 13;
             case 'P', 'D' -> 12;
             case 'O' -> 9;
@@ -201,6 +201,14 @@ final class FakeServer implements AutoCloseable {
         ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'I').putLong(request.id).put((byte) state);
         frame.putInt(holders).putLong(0).putInt(remainingMillis(state)).putInt(waiters);
         frame.put((request.key() + (holders > 0 ? " - a b\n" : "\n")).getBytes(UTF_8));
+        socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
+    /** Answers with an F whose holder has the address h:1 and the note web-TOKEN. */
+    void show(Frame watch, Request.Seen state) throws IOException {
+        ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'F').putLong(watch.id).put(state.state());
+        frame.putInt(state.holders()).putLong(0).putInt(0).putLong(state.token());
+        frame.put((watch.key() + (state.holders() > 0 ? " h:1 web-" + state.token() : "") + "\n").getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 

@@ -21,7 +21,10 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import ticketlock.Request.Kind;
+import ticketlock.Request.Seen;
 
 /** Checks the codec against the test vectors that the server is checked against. */
 class FramesTest {
@@ -29,11 +32,12 @@ class FramesTest {
 
     @BeforeAll
     static void readVectors() throws IOException {
-        for (String file : List.of("frames.txt", "jobs.txt")) {
+        for (String file : List.of("frames.txt", "jobs.txt", "watches.txt")) {
             for (String line : Files.readAllLines(Path.of("../../../proto/testdata", file))) {
                 if (!line.isBlank() && !line.startsWith("#")) {
                     String[] columns = line.split("\\|");
-                    VECTORS.put(columns[0].strip(), HexFormat.of().parseHex(columns[1].replace(" ", "")));
+                    String name = columns[0].strip() + (file.equals("watches.txt") ? ", F" : ""); // other files have these names too
+                    VECTORS.put(name, HexFormat.of().parseHex(columns[1].replace(" ", "")));
                 }
             }
         }
@@ -41,7 +45,7 @@ class FramesTest {
 
     private static void assertWrites(String name, Request request, long wait) {
         ByteBuffer out = ByteBuffer.allocate(Frames.REQUEST_BYTES_MAX);
-        Frames.write(out, request, wait, Limits.FOREVER);
+        Frames.write(out, request, wait, Limits.FOREVER, true);
         assertArrayEquals(VECTORS.get(name), Arrays.copyOf(out.array(), out.position()), name);
     }
 
@@ -97,6 +101,41 @@ class FramesTest {
         assertEquals(Reply.OBSTACLE_SUPERSEDED, read("s superseded").obstacle());
         assertEquals(Reply.OBSTACLE_HOLDER_CONFLICT, read("s holder conflict").obstacle());
         assertEquals(Reply.OBSTACLE_NOTHING_HELD, read("s nothing held").obstacle());
+    }
+
+    @Test
+    void writesWatches() {
+        assertWrites("c first watch, F", watch(Seen.NOTHING), 0);
+        assertWrites("c watch free, F", watch(new Seen((byte) 0, 0, 0)), 0);
+        assertWrites("c watch held, F", watch(new Seen((byte) 1, 10, 2570)), 0);
+    }
+
+    private static Request watch(Seen seen) {
+        Request watch = request(Kind.WATCH, 7, 0, "a");
+        watch.seen = seen;
+        return watch;
+    }
+
+    private static Reply watched(int state, int holders, String address, String note) {
+        Holder holder = new Holder("a", holders, note, address, Duration.ofMillis(1500), Duration.ofSeconds(30), state == 2);
+        return new Reply('F', 7, 2570, "a", state, holder, 0, 30_000, note, Reply.NO_PLACE, false);
+    }
+
+    @Test
+    void readsTheAnswersToWatches() {
+        assertEquals(watched(Reply.OBSTACLE_HELD, 10, "h:1", "x y"), read("s held, F"));
+        assertEquals(watched(Reply.OBSTACLE_DONE, 1, "", "x y"), read("s done, F"));
+        assertEquals(watched(Reply.OBSTACLE_WAITING_PERIOD, 1, "h:1", ""), read("s waiting period, F"));
+        Map.of("s free, F", 0, "s denied, F", Reply.OBSTACLE_DENIED, "s busy, F", Reply.OBSTACLE_BUSY).forEach((name, state) ->
+                assertEquals(new Reply('F', 7, 0, "a", state, null, 0, 0, "", Reply.NO_PLACE, false), read(name)));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false, 0", "true, false, 1", "false, true, 2", "true, true, 3"})
+    void writesTheFlagsOfARelay(boolean wantsReserve, boolean offersWatches, byte flags) {
+        ByteBuffer out = ByteBuffer.allocate(4);
+        Frames.write(out, Request.relay(new Keys("k"), wantsReserve), 0, Limits.FOREVER, offersWatches);
+        assertArrayEquals(new byte[] {'Y', flags, 'k', '\n'}, out.array());
     }
 
     @Test

@@ -52,7 +52,7 @@ class FuzzTest {
 
     /** The replies of docs/reference/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
     private static final Pattern REPLY = Pattern.compile(
-            "(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|[TBRNKW].{8}|[MLE]|Y[^\n ])[^\n]*)\n)");
+            "(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:G.{23}|H.{25}|I.{29}|F.{33}|[TBRNKW].{8}|[MLE]|Y[^\n ])[^\n]*)\n)");
     private static final List<String> RELAY_REPLIES = List.of("Y127.0.0.1:5226\n", "Y[::1]:9 the leader has no room\n");
 
     private record Patch(int at, int length, String text) {
@@ -82,8 +82,10 @@ class FuzzTest {
     }
 
     private static List<String> vectors() throws IOException {
-        List<String> lines = new ArrayList<>(Files.readAllLines(Path.of("../../../proto/testdata/frames.txt")));
-        lines.addAll(Files.readAllLines(Path.of("../../../proto/testdata/jobs.txt")));
+        List<String> lines = new ArrayList<>();
+        for (String file : List.of("frames.txt", "jobs.txt", "watches.txt")) {
+            lines.addAll(Files.readAllLines(Path.of("../../../proto/testdata", file)));
+        }
         return lines.stream().filter(line -> line.startsWith("s "))
                 .map(line -> new String(HexFormat.of().parseHex(line.split("\\|")[1].replace(" ", "")), ISO_8859_1)).toList();
     }
@@ -91,6 +93,11 @@ class FuzzTest {
     @Provide
     Arbitrary<String> replies() throws IOException {
         return Arbitraries.oneOf(damaged(vectors()), damaged(RELAY_REPLIES));
+    }
+
+    @Provide
+    Arbitrary<String> answersToWatches() throws IOException {
+        return damaged(vectors().stream().filter(frame -> frame.charAt(0) == Reply.WATCHED).toList());
     }
 
     @Provide
@@ -213,6 +220,24 @@ class FuzzTest {
         }
         boolean isValid = frame.lookingAt() && frame.group(1).length() <= Frames.REPLY_BYTES_MAX && hasValidKeys(frame.group(1));
         assertFalse(isValid, "a valid reply was left");
+    }
+
+    /** A server would answer at once, and again and again, a watch that has changed what it has seen. */
+    @Property
+    void sendsBackWhatAWatchHasSeen(@ForAll("answersToWatches") String data) {
+        readsRepliesAsTheProtocolSays(data);
+        Matcher frames = REPLY.matcher(data);
+        for (Reply reply : read(data, data.length()).replies) {
+            assertTrue(frames.find());
+            if (reply.op() == Reply.WATCHED) {
+                Request next = Request.watch(new Keys("k"), Request.Seen.of(reply), 0, 0);
+                next.id = reply.id();
+                ByteBuffer out = ByteBuffer.allocate(Frames.REQUEST_BYTES_MAX);
+                Frames.write(out, next, 0, Limits.FOREVER, true);
+                String frame = frames.group(1);
+                assertEquals(frame.substring(0, 14) + frame.substring(26, 34) + "k\n", ISO_8859_1.decode(out.flip()).toString());
+            }
+        }
     }
 
     @Property

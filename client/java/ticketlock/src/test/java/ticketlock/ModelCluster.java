@@ -269,7 +269,7 @@ final class ModelCluster {
             long waitMillis = Integer.toUnsignedLong(ByteBuffer.wrap(line.getBytes(ISO_8859_1)).getInt(1));
             return new Frame(op, line.substring(9, 17), key, waitMillis * Limits.MILLISECOND, false);
         }
-        return new Frame(op, op == 'Y' ? NO_TOKEN : line.substring(1, 9), key, 0, op == 'Y' && line.charAt(1) == 1);
+        return new Frame(op, op == 'Y' ? NO_TOKEN : line.substring(1, 9), key, 0, op == 'Y' && (line.charAt(1) & 1) != 0);
     }
 
     private static String bytes(long value) {

@@ -1,6 +1,7 @@
 package ticketlock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -39,6 +40,27 @@ class VirtualThreadsTest {
             }
             for (Future<?> call : calls) {
                 assertEquals(FakeServer.TOKEN, ((Held) call.get()).token());
+            }
+        }
+    }
+
+    @Test
+    void soDoWatchers() throws Exception {
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                FakeServer server = new FakeServer(); Client client = server.client().build(new Platform(new TestClock()))) {
+            List<Future<KeyState>> states = new ArrayList<>();
+            List<FakeServer.Frame> requests = new ArrayList<>();
+            for (int i = 0; i < CALLERS; i++) {
+                states.add(threads.submit(client.watch("k").iterator()::next));
+            }
+            while (requests.size() < CALLERS) {
+                requests.add(server.expect('F'));
+            }
+            for (FakeServer.Frame request : requests) {
+                server.show(request, new Request.Seen((byte) 0, 0, 0));
+            }
+            for (Future<KeyState> state : states) {
+                assertTrue(state.get().isFree());
             }
         }
     }

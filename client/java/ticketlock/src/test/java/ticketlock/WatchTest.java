@@ -1,0 +1,450 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.NoSuchElementException;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import ticketlock.FakeServer.Frame;
+import ticketlock.Request.Seen;
+
+/** The rule "Follows a key". */
+class WatchTest extends Scene {
+    private static final String WITHOUT_WATCHES = FakeServer.TODAY.replace("w", "");
+    private static final Seen FREE = seen(0, 0, 0);
+    private static final Seen BUSY = seen(Reply.OBSTACLE_BUSY, 0, 0);
+    private static final Seen FIVE = seen(Reply.OBSTACLE_HELD, 1, 5);
+    private static final Seen SIX = seen(Reply.OBSTACLE_HELD, 1, 6);
+
+    /** What a loop may be waiting for when something ends it. */
+    enum Wait { FOR_A_SERVER, FOR_A_CHANGE, FOR_THE_END_OF_A_PAUSE }
+
+    private Watch watch;
+    private Iterator<KeyState> states;
+
+    @BeforeEach
+    void beginWatch() {
+        watch = client.watch("k");
+        states = watch.iterator();
+    }
+
+    private static Seen seen(int state, int holders, long token) {
+        return new Seen((byte) state, holders, token);
+    }
+
+    private static Frame expectWatch(FakeServer server, Seen seen) throws Exception {
+        Frame frame = server.expect('F');
+        assertEquals(seen, new Seen(frame.header().get(8), frame.header().getInt(9), frame.header().getLong(13)));
+        return frame;
+    }
+
+    /** Returns once the call waits for a request, so that the clock moves only after it has been read. */
+    private <T> Caller<T> waiting(Callable<T> call) throws Exception {
+        Caller<T> caller = new Caller<>(call);
+        awaitRequestOf(caller);
+        return caller;
+    }
+
+    @SuppressWarnings("unchecked")
+    private void awaitRequestOf(Caller<?> caller) throws Exception {
+        Router router = router();
+        var field = Router.class.getDeclaredField("foreground");
+        field.setAccessible(true);
+        var requests = (Set<Request>) field.get(router);
+        await(() -> caller.isDone() || router.loop.getLocked(() -> requests.stream().anyMatch(each -> each.waiter == caller.thread)));
+    }
+
+    /** Runs the action when the call has made its request, and has yet to submit it. */
+    private <T> Caller<T> beforeSubmitting(Callable<T> call, Runnable action) throws Exception {
+        Loop loop = router().loop;
+        loop.lock();
+        try {
+            Caller<T> caller = new Caller<>(call);
+            await(() -> caller.thread.getState() == Thread.State.WAITING);
+            action.run();
+            return caller;
+        } finally {
+            loop.unlock();
+        }
+    }
+
+    private Caller<KeyState> next() throws Exception {
+        return waiting(states::next);
+    }
+
+    private KeyState show(FakeServer server, Seen last, Seen state) throws Exception {
+        Caller<KeyState> next = next();
+        server.show(expectWatch(server, last), state);
+        return next.get();
+    }
+
+    /** Lets this much time pass, and expects a request at its very end. */
+    private void passSilently(long time) throws Exception {
+        pass(time - 1);
+        a.expectNothing();
+        pass(1);
+    }
+
+    private static long tokenOf(Caller<KeyState> next) throws Exception {
+        return next.get().holder().orElseThrow().token();
+    }
+
+    private static void assertLost(KeyState state, Class<? extends LockException> type, String words) {
+        LockException reason = assertInstanceOf(type, state.contactLost().orElseThrow());
+        assertTrue(reason.getMessage().contains(words), reason.getMessage());
+        assertEquals(new KeyState(Optional.empty(), 0, false, false, Optional.of(reason)), state);
+        assertFalse(state.isFree());
+    }
+
+    @Test
+    void itYieldsEachNewStateAndSendsItBack() throws Exception {
+        List<String> texts = new ArrayList<>();
+        Seen last = Seen.NOTHING;
+        for (Seen state : List.of(FREE, FIVE, seen(Reply.OBSTACLE_DONE, 1, 5), seen(200, 2, 6), seen(Reply.OBSTACLE_WAITING_PERIOD, 2, 6),
+                seen(Reply.OBSTACLE_WAITING_PERIOD, 0, 0))) {
+            KeyState shown = show(a, last, state);
+            assertEquals(state == FREE, shown.isFree());
+            texts.add(shown.toString());
+            last = state;
+        }
+        assertEquals(List.of("free",
+                "held under token 5 of \"web-5\" from h:1",
+                "held under token 5 of \"web-5\" from h:1, which is done",
+                "held under token 6 of \"web-6\" from h:1 (the newest of 2 holders)",
+                "held under token 6 of \"web-6\" from h:1 (the newest of 2 holders), in a waiting period",
+                "no known holder, in a waiting period"), texts);
+        Caller<KeyState> next = next();
+        a.show(expectWatch(a, last), seen(Reply.OBSTACLE_DENIED, 0, 0));
+        assertTrue(next.failsWith(DeniedException.class).getMessage().contains("no right to read"));
+    }
+
+    @Test
+    void anIdleWatchYieldsNothingAndKeepsItsConnectionAndNoProbeFollowsIt() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        for (long time = 0; time < 2 * Timers.IDLE_TIME; time += Timers.WATCH_WAIT) {
+            Frame parked = expectWatch(a, FIVE);
+            pass(Timers.WATCH_WAIT);
+            a.show(parked, FIVE);
+        }
+        a.show(expectWatch(a, FIVE), SIX);
+        assertEquals(6, tokenOf(next));
+        assertEquals(1, count("dial"));
+    }
+
+    @Test
+    void aBurstOfWatchesGetsNoProbeAndHoldsBackNoRelease() throws Exception {
+        List<Iterator<KeyState>> all = new ArrayList<>();
+        for (int i = 0; i < 300; i++) {
+            states = watch.iterator();
+            show(a, Seen.NOTHING, FIVE);
+            all.add(states);
+        }
+        for (Iterator<KeyState> each : all) {
+            new Caller<>(each::hasNext);
+            expectWatch(a, FIVE);
+        }
+        pass(Timers.WATCH_WAIT);
+        a.expectNothing();
+        assertEquals(0, router().loop.getLocked(pool().current()::awaitedAtOnce));
+    }
+
+    @Test
+    void aSlowReaderSendsNothingAndThenGetsThePresentState() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        pass(60 * SECOND);
+        a.expectEnd();
+        a.hangUp();
+        assertEquals(6, show(a, Seen.NOTHING, SIX).holder().orElseThrow().token());
+    }
+
+    @Test
+    void aSilentServerIsReportedAfter13SecondsAndLeft() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = beforeSubmitting(states::next, () -> clock.now++); // a real clock moves meanwhile
+        expectWatch(a, FIVE);
+        passAlive(Timers.WATCH_WAIT + Timers.ANSWER_TIME - 1, a);
+        assertFalse(next.isDone());
+        pass(1);
+        assertLost(next.get(), UnavailableException.class, "stopped responding");
+
+        next = next();
+        expectDialAfter(Timers.WATCH_PAUSE);
+        FakeServer second = a.another();
+        second.show(expectWatch(second, Seen.NOTHING), FIVE);
+        assertEquals(5, tokenOf(next));
+    }
+
+    @Test
+    void anOutageIsReportedOnceAndAfterTheLeaderTimeoutAtTheStart() throws Exception {
+        hosts.remove(NAME);
+        Caller<KeyState> next = next();
+        pass(Timers.RETRY_TIME - 1);
+        assertFalse(next.isDone());
+        pass(1);
+        assertLost(next.get(), UnavailableException.class, "no server answered");
+
+        next = next();
+        for (int i = 0; i < 30; i++) {
+            pass(SECOND);
+            awaitRequestOf(next);
+        }
+        assertFalse(next.isDone());
+        assertEquals(List.of(), warningsWith("still waiting"));
+        setName(a);
+        pass(SECOND);
+        a.show(expectWatch(a, Seen.NOTHING), FIVE);
+        assertEquals(5, tokenOf(next));
+    }
+
+    @Test
+    void aChangeOfLeaderIsNoLossOfContactAndTheRepeatDoesNotWait() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        expectWatch(a, FIVE);
+        pass(9 * SECOND);
+        setName(a, b);
+        a.send("M" + b.ip().getHostAddress() + ":" + b.port() + "\n");
+        b.show(expectWatch(b, Seen.NOTHING), FIVE);
+        b.show(expectWatch(b, FIVE), SIX);
+        assertEquals(6, tokenOf(next));
+    }
+
+    @Test
+    void aRepeatKeepsTheDeadline() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        expectWatch(a, FIVE);
+        passAlive(11 * SECOND, a);
+        a.hangUp();
+        expectWatch(a, Seen.NOTHING);
+        pass(2 * SECOND - 1);
+        assertFalse(next.isDone());
+        pass(1);
+        assertLost(next.get(), UnavailableException.class, "no server answered");
+    }
+
+    /** All that the client sends may be lost while the answers to its earlier watches still arrive. */
+    @Test
+    void theAnswerToAWatchHidesNoCutFromOtherCalls() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        Frame parked = expectWatch(a, FIVE);
+        Caller.running(client::ping);
+        a.expect('R');
+        pass(2 * SECOND);
+        a.show(parked, SIX);
+        next.get();
+        expectDialAfter(Timers.ANSWER_TIME - 2 * SECOND);
+    }
+
+    /** A server may release the locks of a connection that is reset. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void itLeavesASuspectConnectionWhichIsResetOnlyForOtherRequests(boolean hasWaiter) throws Exception {
+        hold(request().lease(Duration.ofSeconds(18)), a);
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        Frame abandoned = expectWatch(a, FIVE);
+        pass(6 * SECOND);
+        a.expect('P');
+        if (hasWaiter) {
+            new Caller<>(request().waitAtMost(Duration.ofSeconds(1))::acquire);
+            a.expect('X');
+        }
+        pass(Timers.ANSWER_TIME);
+        FakeServer second = a.another();
+        for (int i = 0; i < 2; i++) {
+            Frame renewalOrProbe = second.next();
+            second.answer(renewalOrProbe, renewalOrProbe.op() == 'P' ? 'K' : 'N');
+        }
+        pass(Timers.ANSWER_TIME_AFTER_STALL - 1);
+        second.expectNothing();
+        pass(1);
+        if (hasWaiter) {
+            a.expectReset();
+            second.expect('P'); // after a reset, the client checks its lock
+        } else {
+            a.show(abandoned, seen(Reply.OBSTACLE_DONE, 1, 5));
+            settle();
+            assertEquals(2, router().loop.getLocked(pool()::connections).size());
+        }
+        second.show(expectWatch(second, Seen.NOTHING), SIX);
+        assertEquals(6, tokenOf(next));
+    }
+
+    @Test
+    void itLeavesAFrozenLeaderSoonAfterAnotherIsAnnounced() throws Exception {
+        setName(a, b);
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        expectWatch(a, FIVE);
+        pass(Timers.FIRST_SPARE_DELAY);
+        b.awaitConnection();
+        a.answer(a.expect('R'), 'N'); // a dial that succeeds causes a probe, as for any waiter
+        announce(b, b.ip().getHostAddress() + ":" + b.port());
+        a.expect('R');
+        pass(Timers.ANSWER_TIME_MIN);
+        b.answer(b.expect('R'), 'N');
+        b.show(expectWatch(b, Seen.NOTHING), SIX);
+        assertEquals(6, tokenOf(next));
+    }
+
+    @Test
+    void withoutRoomItSaysSoOnceAndAsksEachSecond() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        assertLost(show(a, FIVE, BUSY), BusyException.class, "--max-client-watches");
+        Caller<KeyState> next = next();
+        for (Seen answer : List.of(BUSY, BUSY, FIVE)) {
+            passSilently(Timers.WATCH_PAUSE);
+            a.show(expectWatch(a, Seen.NOTHING), answer);
+            settle();
+            awaitRequestOf(next);
+        }
+        assertEquals(5, tokenOf(next));
+        assertLost(show(a, FIVE, BUSY), BusyException.class, "no room");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, Reply.OBSTACLE_DENIED, Reply.OBSTACLE_WAITING_PERIOD})
+    void aLeaderThatIsTooOldIsAskedEachTenSecondsUntilItsConnectionEnds(int state) throws Exception {
+        a.nonceSuffix = WITHOUT_WATCHES;
+        Caller<KeyState> next = next();
+        a.describe(a.expect('I'), state, 0, 0);
+        assertLost(next.get(), UnavailableException.class, "too old");
+        next = next();
+        passSilently(Timers.WATCH_WAIT);
+        a.describe(a.expect('I'), state, 0, 0);
+        settle();
+        awaitRequestOf(next);
+        a.nonceSuffix = FakeServer.TODAY;
+        a.hangUp();
+        a.show(expectWatch(a, Seen.NOTHING), FIVE);
+        assertEquals(5, tokenOf(next));
+    }
+
+    @Test
+    void thatPauseIsSkippedIfTheConnectionHasEndedWhileTheReaderWasAway() throws Exception {
+        a.nonceSuffix = WITHOUT_WATCHES;
+        Caller<KeyState> next = next();
+        a.describe(a.expect('I'), 0, 0, 0);
+        next.get();
+        a.nonceSuffix = FakeServer.TODAY;
+        a.hangUp();
+        awaitConnections(0);
+        assertTrue(show(a, Seen.NOTHING, FREE).isFree());
+    }
+
+    @Test
+    void aRelayToALeaderThatIsTooOldGetsNoWatch() throws Exception {
+        Caller<Void> ping = Caller.running(client::ping);
+        Frame probe = a.expect('R');
+        a.send("Eno_watches\n");
+        a.answer(probe, 'N');
+        ping.get();
+        Caller<KeyState> next = next();
+        a.describe(a.expect('I'), 0, 0, 0);
+        assertLost(next.get(), UnavailableException.class, "too old");
+    }
+
+    @Test
+    void aRefusedSecretEndsIt() throws Exception {
+        Caller<KeyState> next = next();
+        a.expect('F');
+        a.send("Eauth_failed\n");
+        a.expectReset();
+        a.hangUp();
+        pass(Timers.BACKOFF_MAX);
+        a.awaitConnection();
+        next.failsWith(AuthenticationException.class);
+    }
+
+    @Test
+    void aProtocolErrorEndsIt() throws Exception {
+        Caller<KeyState> next = next();
+        a.describe(a.expect('F'), 0, 0, 0);
+        assertTrue(next.failsWith(LockException.class).getMessage().contains("matches no request"));
+    }
+
+    @Test
+    void aBadNameIsRefusedAtOnce() {
+        assertThrows(IllegalArgumentException.class, () -> client.watch(""));
+    }
+
+    private <T> Caller<T> waitingFor(Wait wait, Callable<T> call) throws Exception {
+        if (wait == Wait.FOR_A_SERVER) {
+            hosts.remove(NAME);
+        } else {
+            show(a, Seen.NOTHING, wait == Wait.FOR_A_CHANGE ? FIVE : BUSY);
+        }
+        return waiting(call);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void closingItEndsTheLoopWithoutAnException(Wait wait) throws Exception {
+        Caller<Boolean> hasNext = waitingFor(wait, states::hasNext);
+        watch.close();
+        assertFalse(hasNext.get());
+        assertThrows(NoSuchElementException.class, states::next);
+        assertFalse(watch.iterator().hasNext());
+    }
+
+    @Test
+    void closingItJustBeforeItsRequestIsSubmittedSendsNothing() throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        assertFalse(beforeSubmitting(states::hasNext, watch::close).get());
+        settle();
+        a.expectNothing();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void anInterruptThrowsAndIsKept(Wait wait) throws Exception {
+        Caller<Boolean> isInterrupted = waitingFor(wait, () -> {
+            assertThrows(CancellationException.class, states::hasNext);
+            return Thread.interrupted();
+        });
+        isInterrupted.thread.interrupt();
+        assertTrue(isInterrupted.get());
+    }
+
+    /** The clock stands still, so closing waits for no answer. */
+    @ParameterizedTest
+    @EnumSource
+    void closingTheClientThrows(Wait wait) throws Exception {
+        Caller<Boolean> hasNext = waitingFor(wait, states::hasNext);
+        client.close();
+        hasNext.failsWith(ClientClosedException.class);
+        assertThrows(ClientClosedException.class, states::hasNext);
+        watch.close();
+    }
+
+    @Test
+    void theAnswerToAClosedWatchIsDroppedAndIsNeverLate() throws Exception {
+        Caller<Boolean> hasNext = waitingFor(Wait.FOR_A_CHANGE, states::hasNext);
+        Frame parked = expectWatch(a, FIVE);
+        watch.close();
+        hasNext.get();
+        passAlive(15 * SECOND, a);
+        a.show(parked, SIX);
+        settle();
+        hold();
+        assertEquals(1, count("dial"));
+    }
+}

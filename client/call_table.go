@@ -53,6 +53,15 @@ func (t *callTable) take(f *serverFrame) *call {
 	return nil
 }
 
+// replace puts cl in the place of old, which is in the table and has the same echo.
+func (t *callTable) replace(old, cl *call) {
+	link := t.chain(old.echo)
+	for *link != old {
+		link = &(*link).next
+	}
+	*link, cl.next = cl, old.next
+}
+
 // oldestIsProbe reports whether a server takes the call that was sent first for a probe.
 func (t *callTable) oldestIsProbe() bool {
 	var oldest *call

@@ -26,7 +26,7 @@ type KeyState struct {
 	// WaitingPeriod says that the servers may have forgotten locks, so a holder that they do not know may be at work.
 	WaitingPeriod bool
 	// ContactLost says why the state is unknown, and the other fields are zero then. It matches ErrUnavailable,
-	// or ErrBusy if the server has no room for the watch.
+	// or ErrBusy if the server has no room for the watch. Beside the error that ends a watch, it is that error.
 	ContactLost error
 }
 
@@ -49,7 +49,7 @@ func (c *Client) Watch(ctx context.Context, name string) iter.Seq2[KeyState, err
 			err = c.watch(ctx, keys, func(s KeyState) bool { return yield(s, nil) })
 		}
 		if err != nil {
-			yield(KeyState{}, err)
+			yield(KeyState{ContactLost: err}, err) // a loop that ignores the error must not take the key for free
 		}
 	}
 }

@@ -219,6 +219,77 @@ func TestTheAnswersToWatchesHideNoCutFromOtherCalls(t *testing.T) {
 	})
 }
 
+// serveWatchesAndLocks is a leader that grants and renews everything, and whose watched key stays in one state.
+// Each answer that is ready is held up for as long as delay says.
+func (s *session) serveWatchesAndLocks(state proto.Seen, delay func() time.Duration) {
+	for b, err := s.in.Peek(1); err == nil; b, err = s.in.Peek(1) {
+		var answer func()
+		var wait time.Duration
+		if proto.Op(b[0]) == proto.OpWatch {
+			w, _ := s.nextWatch()
+			if answer = func() { s.show(w, state) }; w.Seen == state {
+				wait = watchWait
+			}
+		} else {
+			r, _ := s.next()
+			answer = func() {
+				s.send(map[proto.Op][]byte{opX: granted(r, 7), proto.OpRenew: kept(r), proto.OpRelease: notHeld(r), proto.OpRelay: notHeld(r)}[r.Op])
+			}
+		}
+		s.running(func() {
+			pass(wait)
+			pass(delay())
+			answer()
+		})
+	}
+}
+
+// Under --release-on-disconnect, the end of a connection frees the locks that were granted on it.
+func TestWatchesLeaveASuspectConnectionWithoutEndingIt(t *testing.T) {
+	const cutFrom, cutUntil = 9 * time.Second, 22 * time.Second
+	for name, c := range map[string]struct {
+		watchFor  time.Duration
+		want      string
+		alsoPings bool
+	}{
+		"they are repeated":            {watchFor: time.Minute, want: "8s web-5 of 1, 13s web-6 of 1"},
+		"they end within the grace":    {watchFor: 5*time.Second + answerTimeAfterStall/2, want: "8s web-5 of 1"},
+		"another request is stuck too": {watchFor: time.Minute, want: "8s web-5 of 1, 13s web-6 of 1", alsoPings: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+				env.serve("a:1", func(s *session) {
+					env.serve("a:1", func(s *session) { s.serveWatchesAndLocks(heldWith(6), func() time.Duration { return 0 }) })
+					s.serveWatchesAndLocks(heldWith(5), func() time.Duration {
+						if env.elapsed() < cutFrom {
+							return 0
+						}
+						return cutUntil - env.elapsed()
+					})
+				})
+				l, err := env.client.Acquire(t.Context(), "mine") // its renewal is late at 13 s
+				if err != nil {
+					t.Fatal(err)
+				}
+				first := env.client.pool.current.Load()
+				if c.alsoPings {
+					time.AfterFunc(11*time.Second, func() { env.client.Ping(t.Context()) })
+				}
+				pass(8 * time.Second)
+				var watchers sync.WaitGroup
+				for range 3 {
+					watchers.Go(func() { env.wantWatched(c.watchFor, c.want) })
+				}
+				watchers.Wait()
+				pass(cutUntil + time.Second - env.elapsed())
+				if isClosed(first.ended) != c.alsoPings || isLost(l) {
+					t.Errorf("the first connection has ended: %v; the lock is lost: %v", isClosed(first.ended), isLost(l))
+				}
+			})
+		})
+	}
+}
+
 func TestAWatchWithoutRoomSaysSoAndAsksAgain(t *testing.T) {
 	withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
@@ -283,8 +354,10 @@ func TestAWatchEndsWithItsLastError(t *testing.T) {
 					end(env.client, cancel)
 				})
 				var errs []error
-				for _, err := range env.client.Watch(ctx, "k") {
-					errs = append(errs, err)
+				for s, err := range env.client.Watch(ctx, "k") {
+					if errs = append(errs, err); err != nil && s.Free() {
+						t.Errorf("the key counts as free beside the error %v", err)
+					}
 				}
 				if len(errs) != 2 || errs[0] != nil || !errors.Is(errs[1], want) || env.elapsed() != watchPause/2 {
 					t.Errorf("got %v after %v, want %v", errs, env.elapsed(), want)

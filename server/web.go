@@ -94,7 +94,7 @@ func (w *web) listen() error {
 func (w *web) source() admin.Source {
 	src := w.backend.Source()
 	watch := src.Watch
-	src.Watch = func(ctx context.Context, q admin.Query, notify func(*api.Event)) ([]api.Lock, func(), error) {
+	src.Watch = func(ctx context.Context, q admin.Query, notify func(*admin.Change)) ([]api.Lock, func(), error) {
 		holders, stop, err := watch(ctx, q, notify)
 		if err != nil {
 			return nil, nil, err

@@ -53,6 +53,7 @@ func Handler(cfg Config) http.Handler {
 		source: cfg.Source, auth: newAuthMiddleware(&cfg), scans: make(chan struct{}, 1), lookups: make(chan struct{}, lookupsMax),
 		previews: make(chan struct{}, 1), bulk: make(chan struct{}, bulkReleasesMax),
 		slots: new(listSlots), watchers: newWatchers(cmp.Or(cfg.MaxWatchers, WatchersDefault), cfg.Spare),
+		turns: make(chan struct{}, streamTurns),
 	}
 	h.freshness.check = func() error { return h.checkFresh(context.Background(), answerTimeout) }
 	mux := http.NewServeMux()
@@ -134,6 +135,7 @@ type handler struct {
 	bulk      chan struct{} // and one for the releases themselves
 	slots     *listSlots
 	watchers  *watchers
+	turns     chan struct{} // see stream.awaitTurn
 	freshness freshness
 }
 

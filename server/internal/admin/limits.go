@@ -67,6 +67,8 @@ const (
 	// watchBacklog is how many events a watcher may fall behind before it skips to the
 	// current state.
 	watchBacklog = 256
+	// streamTurns is how many streams may wait for a processor in order to write.
+	streamTurns = 8
 	// watchHeartbeat is how often a stream checks the node's health and writes a line.
 	watchHeartbeat = time.Second
 	// freshnessLife is for how long one such check serves all streams.

@@ -40,7 +40,7 @@ func sourceOf(rows int) Source {
 	source.Story = func(context.Context, Query) (api.Story, error) {
 		return api.Story{Holders: make([]api.Holding, min(rows, 1)), Holds: make([]api.EndedLock, rows), Refusals: make([]api.Refusal, rows/2), MoreHolds: true}, nil
 	}
-	source.Watch = func(context.Context, Query, func(*api.Event)) ([]api.Lock, func(), error) {
+	source.Watch = func(context.Context, Query, func(*Change)) ([]api.Lock, func(), error) {
 		return locks(), func() {}, nil
 	}
 	return source

@@ -39,8 +39,8 @@ type Source struct {
 	// Usage says who uses the server, in the order of q.Sort, which is empty or one of api.UsageOrders.
 	Usage func(ctx context.Context, q Query) (api.Usage, error)
 	// Watch returns the holders of q.Key and, until stop, calls notify for each later
-	// change, one call at a time. The event is shared, and must not be changed. An EventStale means that changes were missed.
-	Watch func(ctx context.Context, q Query, notify func(*api.Event)) (holders []api.Lock, stop func(), err error)
+	// change, one call at a time. An EventStale means that changes were missed.
+	Watch func(ctx context.Context, q Query, notify func(*Change)) (holders []api.Lock, stop func(), err error)
 	// PreviewBulk says what ReleaseBulk would end. Only the leader answers.
 	PreviewBulk func(ctx context.Context, s Selection) (api.BulkPreview, error)
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"runtime"
+	"sync"
 	"time"
 
 	"ticketing/internal/api"
@@ -88,7 +90,7 @@ func (s *stream) follow(ctx context.Context) error {
 			if !open {
 				return nil
 			}
-			s.writeLine(jsonLine(e))
+			s.write(e.line(), changes.events)
 		case <-s.ticks:
 			s.heartbeat()
 			err = s.freshness.get(ctx)
@@ -104,7 +106,7 @@ func (s *stream) sendState(ctx context.Context) (changes *backlog, stop func(), 
 	release, err := s.slots.hold(s.r, answerTimeout, func() (rows int, err error) {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
-		changes = &backlog{events: make(chan *api.Event, watchBacklog)}
+		changes = &backlog{events: make(chan *Change, watchBacklog)}
 		holders, stop, err = s.source.Watch(ctx, s.query, changes.add)
 		return len(holders), err
 	}, func() {
@@ -121,22 +123,36 @@ func (s *stream) sendState(ctx context.Context) (changes *backlog, stop func(), 
 }
 
 // heartbeat lets the watcher tell a quiet key from a dead connection.
-func (s *stream) heartbeat() { s.writeLine(nil) }
+func (s *stream) heartbeat() { s.write([]byte{'\n'}, nil) }
 
 func (s *stream) send(e api.Event) {
 	e.Key = s.query.Key
-	s.writeLine(jsonLine(e))
+	s.write(append(jsonLine(e), '\n'), nil)
 }
 
-// writeLine ends the stream instead if its token or its right has been revoked.
-func (s *stream) writeLine(line []byte) {
+// write sends a line, and the changes that wait in more once the stream has its turn. It ends the stream instead if its
+// token or its right has been revoked.
+func (s *stream) write(line []byte, more <-chan *Change) {
+	s.awaitTurn()
 	if who, ok := s.auth.authenticate(s.r); !ok || who.check(credentials.Read, s.query.Key) != nil {
 		s.end()
 		return
 	}
-	if writeLine(s.w, line) != nil {
+	_, err := s.w.Write(line)
+	for left := len(more); left > 0 && err == nil; left-- {
+		_, err = s.w.Write((<-more).line())
+	}
+	if err != nil || http.NewResponseController(s.w).Flush() != nil {
 		s.end()
 	}
+}
+
+// awaitTurn keeps all but a few streams out of Go's run queue. One change can wake thousands, and behind all their
+// writes the event loop would miss its heartbeats. A turn ends before the write, which a slow reader can block.
+func (s *stream) awaitTurn() {
+	s.turns <- struct{}{}
+	runtime.Gosched()
+	<-s.turns
 }
 
 func setStreamHeaders(w http.ResponseWriter) {
@@ -160,14 +176,26 @@ func writeLine(w http.ResponseWriter, line []byte) error {
 	return http.NewResponseController(w).Flush()
 }
 
+// Change is an event that all streams of its key share, and that is encoded only once. It must not be modified.
+type Change struct {
+	api.Event
+	once    sync.Once
+	encoded []byte
+}
+
+func (c *Change) line() []byte {
+	c.once.Do(func() { c.encoded = append(jsonLine(c.Event), '\n') })
+	return c.encoded
+}
+
 // backlog passes changes from its Source to a stream without ever blocking. It
 // closes events at the first one that is missed.
 type backlog struct {
-	events chan *api.Event
+	events chan *Change
 	closed bool
 }
 
-func (b *backlog) add(e *api.Event) {
+func (b *backlog) add(e *Change) {
 	switch {
 	case b.closed:
 	case e.Kind == api.EventStale || len(b.events) == cap(b.events):

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,13 +18,16 @@ import (
 type watched struct {
 	*pipeServer
 	status      atomic.Pointer[api.Status]
-	notify      atomic.Pointer[func(*api.Event)] // of the latest subscriber
+	notify      atomic.Pointer[func(*Change)] // of the latest subscriber
 	subscribers atomic.Int32
 	checks      atomic.Int32 // of the status
+	writes      atomic.Int32 // a stream looks at the secrets before each
 	revoked     atomic.Bool
 }
 
-func serveWatched(t *testing.T) *watched {
+func serveWatched(t *testing.T) *watched { return serveWatchedWith(t, nil) }
+
+func serveWatchedWith(t *testing.T, spare WatchDescriptors) *watched {
 	w := &watched{}
 	w.status.Store(new(clusterStatus("uuu")))
 	source := (&fakeSource{}).source()
@@ -31,12 +35,13 @@ func serveWatched(t *testing.T) *watched {
 		w.checks.Add(1)
 		return *w.status.Load(), nil
 	}
-	source.Watch = func(_ context.Context, _ Query, notify func(*api.Event)) ([]api.Lock, func(), error) {
+	source.Watch = func(_ context.Context, _ Query, notify func(*Change)) ([]api.Lock, func(), error) {
 		w.notify.Store(&notify)
 		w.subscribers.Add(1)
 		return nil, func() { w.subscribers.Add(-1) }, nil
 	}
-	w.pipeServer = servePipes(t, Config{Source: source, Secrets: func() [][]byte {
+	w.pipeServer = servePipes(t, Config{Source: source, Spare: spare, Secrets: func() [][]byte {
+		w.writes.Add(1)
 		if w.revoked.Load() {
 			return [][]byte{[]byte("another")}
 		}
@@ -63,7 +68,7 @@ func (w *watched) expect(events *json.Decoder, kind string) (e api.Event) {
 }
 
 func (w *watched) grant(token uint64) {
-	(*w.notify.Load())(&api.Event{Kind: api.EventGranted, Key: "k", Holder: api.Lock{Token: token}})
+	(*w.notify.Load())(&Change{Event: api.Event{Kind: api.EventGranted, Key: "k", Holder: api.Lock{Token: token}}})
 }
 
 func TestWatchSaysWhenItIsStale(t *testing.T) {
@@ -78,7 +83,7 @@ func TestWatchSaysWhenItIsStale(t *testing.T) {
 			time.AfterFunc(time.Minute, func() { w.status.Store(new(clusterStatus("uuu"))) })
 			w.expect(events, api.EventState)
 		}
-		(*w.notify.Load())(&api.Event{Kind: api.EventStale})
+		(*w.notify.Load())(&Change{Event: api.Event{Kind: api.EventStale}})
 		w.expect(events, api.EventState)
 		w.revoked.Store(true)
 		if err := events.Decode(new(api.Event)); err != io.EOF || w.subscribers.Load() != 0 {
@@ -147,5 +152,53 @@ func TestStreamsShareTheirChecksOfTheStatus(t *testing.T) {
 		}
 		w.revoked.Store(true)
 		time.Sleep(2 * watchHeartbeat)
+	})
+}
+
+// The test's goroutine stands for the event loop, which misses its heartbeats if it must wait until all streams have written.
+func TestStreamsLetOthersRunWhileTheyWrite(t *testing.T) {
+	const streams = 1024
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		w := serveWatchedWith(t, &lender{all: 2 * streams})
+		var subscribers []func(*Change)
+		for range streams {
+			w.watch()
+			subscribers = append(subscribers, *w.notify.Load())
+		}
+		w.writes.Store(0)
+		for _, notify := range subscribers {
+			notify(&Change{Event: api.Event{Kind: api.EventGranted}})
+		}
+		turns := 0
+		for ; w.writes.Load() < streams; turns++ {
+			runtime.Gosched()
+		}
+		if turns < streams/32 {
+			t.Errorf("another goroutine has run only %d times while %d streams wrote", turns, streams)
+		}
+		time.Sleep(2 * stallTimeout)
+	})
+}
+
+func TestAStreamThatIsBehindCatchesUpInOneWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := serveWatched(t)
+		events := w.watch()
+		w.grant(0)
+		synctest.Wait() // that one is being written
+		w.writes.Store(0)
+		for token := range uint64(watchBacklog) {
+			w.grant(1 + token)
+		}
+		for token := range uint64(1 + watchBacklog) {
+			if e := w.expect(events, api.EventGranted); e.Holder.Token != token {
+				t.Fatalf("token %d, want %d", e.Holder.Token, token)
+			}
+		}
+		if writes := w.writes.Load(); writes != 1 {
+			t.Errorf("%d writes", writes)
+		}
+		time.Sleep(2 * stallTimeout)
 	})
 }

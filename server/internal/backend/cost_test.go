@@ -188,7 +188,7 @@ func readingJobs() []job {
 		{"list while its last locks end", usualTable, flat, listWhileItsLastLocksEnd},
 		{"watch", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			m := nodeWithReaders(b, n)
-			for s := (&subscription{query: admin.Query{Key: "k", Limit: api.RowsMax}, feeds: feeds{}, notify: func(*api.Event) {}}); !s.done; {
+			for s := (&subscription{query: admin.Query{Key: "k", Limit: api.RowsMax}, feeds: feeds{}, notify: func(*admin.Change) {}}); !s.done; {
 				w.time(func() { s.visit(m.Node) })
 			}
 		}},

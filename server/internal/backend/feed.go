@@ -8,6 +8,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
+	"ticketing/server/internal/admin"
 )
 
 // feedBacklog is how many changes a feed may fall behind before its subscribers are told that they have missed some.
@@ -27,13 +28,13 @@ type feed struct {
 }
 
 type subscriber struct {
-	notify  func(*api.Event)
+	notify  func(*admin.Change)
 	hasLeft atomic.Bool
 }
 
 // queuedChange is for those who had subscribed when it happened.
 type queuedChange struct {
-	event *api.Event
+	event *admin.Change
 	to    []*subscriber
 }
 
@@ -41,7 +42,7 @@ type queuedChange struct {
 type feeds map[string]*feed
 
 // subscribe has notify called for each later change of key. It and leave run on the loop.
-func (all feeds) subscribe(table node.TableReader, key string, notify func(*api.Event)) (leave func()) {
+func (all feeds) subscribe(table node.TableReader, key string, notify func(*admin.Change)) (leave func()) {
 	f := all[key]
 	if f == nil {
 		f = new(feed)
@@ -63,11 +64,11 @@ func (all feeds) subscribe(table node.TableReader, key string, notify func(*api.
 	}
 }
 
-func (f *feed) add(e *api.Event) {
+func (f *feed) add(e *admin.Change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.queue) == feedBacklog {
-		f.queue, e = nil, &api.Event{Kind: api.EventStale}
+		f.queue, e = nil, &admin.Change{Event: api.Event{Kind: api.EventStale}}
 	}
 	f.queue = append(f.queue, queuedChange{e, f.subscribers})
 	if !f.sending {
@@ -97,12 +98,12 @@ func (f *feed) take() (queue []queuedChange) {
 	return queue
 }
 
-func showChange(key string, c *lock.Change) *api.Event {
+func showChange(key string, c *lock.Change) *admin.Change {
 	switch {
 	case c.Reset:
-		return &api.Event{Kind: api.EventStale}
+		return &admin.Change{Event: api.Event{Kind: api.EventStale}}
 	case c.Ended != 0:
-		return &api.Event{Kind: api.EventEnded, Key: key, Holder: show(&c.Holder, c.At), Reason: c.Ended.String()}
+		return &admin.Change{Event: api.Event{Kind: api.EventEnded, Key: key, Holder: show(&c.Holder, c.At), Reason: c.Ended.String()}}
 	}
-	return &api.Event{Kind: api.EventGranted, Key: key, Holder: show(&c.Holder, c.At)}
+	return &admin.Change{Event: api.Event{Kind: api.EventGranted, Key: key, Holder: show(&c.Holder, c.At)}}
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"ticketing/internal/api"
+	"ticketing/server/internal/admin"
 )
 
 func TestEachSubscriberGetsTheChangesWhileItIsSubscribed(t *testing.T) {
@@ -15,7 +16,7 @@ func TestEachSubscriberGetsTheChangesWhileItIsSubscribed(t *testing.T) {
 		var got [count][]uint64
 		var leave [count]func()
 		for i := range count {
-			leave[i] = all.subscribe(m.Table(), "k", func(e *api.Event) { got[i] = append(got[i], e.Holder.Token) })
+			leave[i] = all.subscribe(m.Table(), "k", func(e *admin.Change) { got[i] = append(got[i], e.Holder.Token) })
 			m.share("k", 1)
 		}
 		for i := range count {
@@ -39,7 +40,7 @@ func TestTheLoopDoesNotWaitForSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, proceed := newMemoryNode(t), make(chan struct{})
 		var kinds []string
-		feeds{}.subscribe(m.Table(), "k", func(e *api.Event) {
+		feeds{}.subscribe(m.Table(), "k", func(e *admin.Change) {
 			<-proceed
 			kinds = append(kinds, e.Kind)
 		})

@@ -286,8 +286,8 @@ func TestAWatchReadsManyHoldersWhileTheyChange(t *testing.T) {
 	for _, limit := range []int{api.RowsMax, visitLocks + 5} {
 		m := newMemoryNode(t)
 		m.share("k", readers)
-		events := make(chan *api.Event, 8)
-		w := &subscription{query: admin.Query{Key: "k", Limit: limit}, feeds: feeds{}, notify: func(e *api.Event) { events <- e }}
+		events := make(chan *admin.Change, 8)
+		w := &subscription{query: admin.Query{Key: "k", Limit: limit}, feeds: feeds{}, notify: func(e *admin.Change) { events <- e }}
 		w.visit(m.Node)
 		if len(w.read) != visitLocks {
 			t.Fatalf("the first visit read %d holders", len(w.read))

@@ -13,7 +13,7 @@ import (
 )
 
 // watch subscribes to the changes of a key, and returns its holders as of that moment.
-func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(*api.Event)) (holders []api.Lock, stop func(), err error) {
+func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(*admin.Change)) (holders []api.Lock, stop func(), err error) {
 	w := &subscription{query: q, feeds: b.feeds, notify: notify}
 	stop = sync.OnceFunc(func() { b.later(w.close) })
 	for !w.done {
@@ -31,7 +31,7 @@ func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(*api.Eve
 type subscription struct {
 	query  admin.Query
 	feeds  feeds
-	notify func(*api.Event)
+	notify func(*admin.Change)
 
 	// Set by the first visit.
 	leave      func() // the feed

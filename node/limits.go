@@ -31,8 +31,10 @@ const (
 	// of watchTick, so that idle watchers share rounds.
 	watchWait = 10 * second
 	watchTick = second / 10
-	// watchesPerRound is how many changes a round reports, and how many ends of a wait.
-	watchesPerRound = 256
+	// watchesPerRound is how many answers of each kind a round gives to watches. Writing them delays other callers by about 1 ms.
+	watchesPerRound = 32
+	// watchGap is the lasting pace of the answers that report a change. With TLS, that takes about a ninth of a processor.
+	watchGap = second / 5000
 
 	// drainQueuesMax is for how long a draining node goes on deciding queued commands.
 	drainQueuesMax = second / 2

@@ -10,7 +10,7 @@ import (
 //
 // A watch names a key and what its client has seen of it. While the table agrees with that, the watch is parked. Once
 // they differ it is ready, and is answered with the state that the key has by then. So a busy key costs a slow watcher
-// nothing. No watch enters the log, and only a leader has any.
+// nothing. No watch enters the log, and only a leader has any. watchpace.go keeps a crowd from getting too many answers.
 //
 // The rule of an inspect applies (inspect.go): a new state is reported only after an entry that was proposed after the
 // watch arrived. Otherwise a deposed leader could show a holder whose successor the client has seen already. The entry that
@@ -30,6 +30,11 @@ type watch struct {
 	links [watchListKinds]watchLink
 }
 
+func (w *watch) isFirst() bool { return w.Seen.State == exchange.Unseen }
+
+// isAnswerable reports whether an entry that was proposed after the arrival of w has been applied. w may be nil.
+func (w *watch) isAnswerable(applied consensus.Slot) bool { return w != nil && w.last < applied }
+
 func (w *watch) isParked() bool { return w.group != nil && !w.group.ended }
 
 // watchGroup is the watches that are parked at a key. They have all seen the same.
@@ -42,25 +47,29 @@ type watchGroup struct {
 	ended   bool           // it has left watches.groups
 }
 
-// watches are all that a leader has. Each is in fresh, in ready or in a group.
+// watches are all that a leader has. Each is in fresh, in a group, or else ready: in urgent or in paced.
 type watches struct {
 	count  int
 	fresh  watchList // those that have come since the last round
-	ready  watchList
+	urgent watchList // those that have seen nothing, or have waited for watchWait
+	paced  watchQueue
 	groups map[string]*watchGroup
 	marked []*watchGroup // those whose keys may have changed
-	byDue  watchList     // has all that are parked, and some that have become ready
+	byDue  watchList     // has all that are parked or paced
 	byConn map[lock.Conn]*watchList
 	// tenants has those with a watch. Its order decides between two that have equally many.
 	tenants []*watchTenant
 	byName  map[string]*watchTenant
 
-	needed   consensus.Slot // the entry that must be applied before all of ready can be answered
+	needed   consensus.Slot // the entry that must be applied before all that are ready can be answered
 	inPeriod bool           // whether there was a waiting period when the groups were last compared
 }
 
 func newWatches() *watches {
-	return &watches{groups: map[string]*watchGroup{}, byConn: map[lock.Conn]*watchList{}, byName: map[string]*watchTenant{}}
+	return &watches{
+		paced:  watchQueue{byKey: map[string]*watchList{}},
+		groups: map[string]*watchGroup{}, byConn: map[lock.Conn]*watchList{}, byName: map[string]*watchTenant{},
+	}
 }
 
 // submitWatch takes a watch from an edge.
@@ -133,11 +142,16 @@ func (n *Node) placeWatches() {
 	for w := ws.fresh.front(); w != nil; w = ws.fresh.front() {
 		w.last, w.due = last, due
 		w.links[byState].unlink()
-		if w.Seen == n.sight(w.Key) {
-			n.park(w)
-		} else {
-			ws.ready.push(w, byState)
+		switch {
+		case w.isFirst():
+			ws.urgent.push(w, byState)
 			ws.needed = last + 1
+		case w.Seen != n.sight(w.Key):
+			ws.paced.of(w.Key).push(w, byState)
+			ws.byDue.push(w, byDue)
+			ws.needed = last + 1
+		default:
+			n.park(w)
 		}
 	}
 }
@@ -183,13 +197,15 @@ func (n *Node) compareGroups() {
 	if inPeriod := n.WaitingPeriod().Left > 0; inPeriod != ws.inPeriod {
 		ws.inPeriod = inPeriod
 		for w := range ws.byDue.all() {
-			ws.markGroup(w.group)
+			if w.isParked() {
+				ws.markGroup(w.group)
+			}
 		}
 	}
 	for _, g := range ws.marked {
 		if g.marked = false; !g.ended && g.seen != n.sight(g.key) {
 			n.endGroup(g)
-			ws.ready.take(&g.watches)
+			ws.paced.of(g.key).take(&g.watches)
 			ws.needed = max(ws.needed, g.last+1)
 		}
 	}
@@ -208,6 +224,7 @@ func (n *Node) answerWatches() {
 	if !n.Serving() {
 		return
 	}
+	ws.paced.fill(n.now, ws.count)
 	var o lock.Outcome // is shared by the watches of one key in a row
 	for range watchesPerRound {
 		w := ws.byDue.front()
@@ -216,16 +233,22 @@ func (n *Node) answerWatches() {
 		}
 		if w.links[byDue].unlink(); w.isParked() {
 			n.answerWatch(w, &o)
+		} else {
+			w.links[byState].unlink()
+			ws.urgent.push(w, byState)
 		}
 	}
-	for i, applied := 0, n.core.State().Applied; i < watchesPerRound && ws.hasAnswerable(applied); i++ {
-		n.answerWatch(ws.ready.front(), &o)
+	applied := n.core.State().Applied
+	for i := 0; i < watchesPerRound && ws.urgent.front().isAnswerable(applied); i++ {
+		n.answerWatch(ws.urgent.front(), &o)
 	}
-}
-
-func (ws *watches) hasAnswerable(applied consensus.Slot) bool {
-	w := ws.ready.front()
-	return w != nil && w.last < applied
+	for range watchesPerRound {
+		w := ws.paced.front()
+		if !w.isAnswerable(applied) || !ws.paced.spend() {
+			break
+		}
+		n.answerWatch(w, &o)
+	}
 }
 
 // answerWatch reuses o if that is about the same key.
@@ -243,15 +266,21 @@ func (n *Node) answerWatch(w *watch, o *lock.Outcome) {
 
 // watchesNeedEntry reports whether ready watches wait for an entry, and none is under way that might bring others along.
 func (n *Node) watchesNeedEntry() bool {
-	return n.watches.ready.front() != nil && n.watches.needed > n.core.State().Last && !n.inFlight()
+	ws := n.watches
+	return (ws.urgent.front() != nil || ws.paced.front() != nil) && ws.needed > n.core.State().Last && !n.inFlight()
 }
 
 // watchesWake returns when answerWatches has something to do, or 0. Whatever makes the node serve brings a round of its own.
 func (n *Node) watchesWake() consensus.MonotonicTime {
-	switch ws := n.watches; {
-	case ws.count == 0 || !n.Serving():
-	case ws.hasAnswerable(n.core.State().Applied):
+	ws := n.watches
+	if ws.count == 0 || !n.Serving() {
+		return 0
+	}
+	switch applied := n.core.State().Applied; {
+	case ws.urgent.front().isAnswerable(applied):
 		return n.now
+	case ws.paced.front().isAnswerable(applied):
+		return max(n.now, min(ws.paced.sliceAt(), ws.byDue.front().due))
 	case ws.byDue.front() != nil:
 		return ws.byDue.front().due
 	}

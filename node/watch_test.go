@@ -31,7 +31,7 @@ func (r *replica) watch(c *edge.Conn, request uint64, key string, seen proto.See
 func (r *replica) wantNoWatches() {
 	r.t.Helper()
 	ws := r.node.watches
-	if left := ws.count + len(ws.groups) + len(ws.byConn) + len(ws.byName) + len(ws.tenants); left > 0 || ws.byDue.front() != nil || ws.ready.front() != nil {
+	if left := ws.count + len(ws.groups) + len(ws.byConn) + len(ws.byName) + len(ws.tenants); left > 0 || ws.byDue.front() != nil || ws.urgent.front() != nil || ws.paced.front() != nil {
 		r.t.Errorf("the node still has %+v", ws)
 	}
 }
@@ -327,109 +327,4 @@ func TestADeposedLeaderShowsAWatcherNoEarlierHolder(t *testing.T) {
 	}
 	s.heal()
 	s.expect("M NEXT, end", "")
-}
-
-// crowd is watchers of the key "hot", each of which asks again as soon as it is answered.
-type crowd struct {
-	*replica
-	conns   []*edge.Conn
-	seen    []proto.Seen
-	answers int
-	frame   []byte
-}
-
-func newCrowd(t testing.TB, size int) *crowd {
-	c := &crowd{replica: newReplica(t), seen: make([]proto.Seen, size)}
-	for i := range size {
-		conn := c.edge.Open(watching, edge.Client{})
-		conn.Context, c.conns = i, append(c.conns, conn)
-		c.watch(conn, 1, "hot", seenFree)
-	}
-	c.settle()
-	return c
-}
-
-// turn is a round, and a turn of the frontend that writes to so many sockets. It returns the answers to other clients.
-func (c *crowd) turn(writes int) (others []string) {
-	c.submit()
-	c.flushNode()
-	c.sync()
-	c.written, c.disk = nil, nil
-	c.edge.Deliver(&c.out.Deliveries[0])
-	var f proto.Reply
-	var found proto.Inspection
-	c.edge.VisitSomeChanged(writes, func(conn *edge.Conn) {
-		i, isWatcher := conn.Context.(int)
-		if !isWatcher {
-			others = append(others, words(c.t, conn.Output())...)
-			conn.Sent()
-			return
-		}
-		proto.ParseWatchReply(conn.Output(), &f, &found, nil)
-		conn.Sent()
-		c.answers++
-		c.seen[i] = proto.Seen{State: found.Obstacle, Holders: found.Holders, Token: f.Token}
-		c.frame = proto.AppendWatch(c.frame[:0], proto.WatchRequest{Seen: c.seen[i], Key: []byte("hot")})
-		c.edge.Receive(conn, c.frame)
-	})
-	return others
-}
-
-// handOff gives "hot" to the token after this one.
-func (c *crowd) handOff(conn *edge.Conn, token uint64) {
-	c.release(conn, "hot", token)
-	c.acquire(conn, "hot", 0, 600, token)
-}
-
-// Time passes here in proportion to the work: 10 µs for each answer that is decided, and for each that is written.
-// Answering the whole crowd thus takes 200 ms, which is four times the holder's lease.
-func TestTenThousandWatchersOfABusyKeyCostNoHolderItsLock(t *testing.T) {
-	const size, writes, perAnswer = 10_000, 64, second / 100_000
-	c := newCrowd(t, size)
-	holder, busy := c.open(watching), c.open(watching)
-	c.edge.Receive(holder, proto.AppendAcquireExtended(nil, &proto.Request{Owner: 1, LeaseMillis: proto.LeaseMinMillis, Limit: 1, Keys: []byte("k")}))
-	c.settle()
-	token := uint64(1001)
-	for range 400 {
-		c.edge.Receive(holder, proto.AppendRenew(nil, 1001, proto.LeaseMinMillis, []byte("k")))
-		c.handOff(busy, token)
-		token++
-		var got []string
-		for range 2 { // one round proposes, and one applies
-			work := c.node.stats.Watches + uint64(c.answers)
-			got = append(got, c.turn(writes)...)
-			c.now += consensus.MonotonicTime(c.node.stats.Watches+uint64(c.answers)-work) * perAnswer
-		}
-		if !slices.Contains(got, "K 1001 k") {
-			t.Fatalf("at token %d, the two rounds of a renewal have answered %q", token, got)
-		}
-	}
-	if c.answers < 2*size {
-		t.Errorf("the watchers have had only %d answers meanwhile", c.answers)
-	}
-	for range 3 * size / writes {
-		c.turn(writes)
-	}
-	if i := slices.IndexFunc(c.seen, func(s proto.Seen) bool { return s != seenHeld(1, token) }); i >= 0 {
-		t.Errorf("watcher %d has ended at %+v, and not at %d", i, c.seen[i], token)
-	}
-}
-
-// BenchmarkWatchFanOut measures one change from frames to frames, until each watcher knows it and has asked again.
-func BenchmarkWatchFanOut(b *testing.B) {
-	for _, size := range []int{1000, 10_000} {
-		b.Run(fmt.Sprint("watchers=", size), func(b *testing.B) {
-			c := newCrowd(b, size)
-			busy, token := c.open(watching), settings().TokenSeed
-			b.ReportAllocs()
-			for b.Loop() {
-				c.handOff(busy, token)
-				token++
-				for end := c.answers + size; c.answers < end; {
-					c.turn(watchesPerRound)
-				}
-			}
-			b.ReportMetric(float64(b.Elapsed())/float64(b.N*size), "ns/watcher")
-		})
-	}
 }

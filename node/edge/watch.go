@@ -15,7 +15,7 @@ func parseWatch(b []byte, r *Request) (n int, ok bool) {
 	var f proto.WatchRequest
 	n, reason := proto.ParseWatchRequest(b, &f)
 	r.Op, r.ID, r.Keys = Watch, f.Number, append(r.Keys[:0], f.Key)
-	// An unknown state becomes 255, which no key has.
+	// An unknown state has the index -1, and so becomes exchange.Unseen.
 	state := lock.RefusalReason(slices.Index(obstacles[:], f.Seen.State))
 	r.Seen = lock.Sight{State: state, Holders: int(f.Seen.Holders), Token: f.Seen.Token}
 	if reason == proto.BadKey {

@@ -49,6 +49,9 @@ var sharedTimers = map[string]time.Duration{
 	"ROUND_TRIP_MAX":  roundTripMax,
 	"RELAY_CHECK_MIN": relayCheckMin,
 	"RELAY_CHECK_MAX": relayCheckMax,
+
+	"WATCH_WAIT":  watchWait,
+	"WATCH_PAUSE": watchPause,
 }
 
 func TestTheTimersAreThoseOfAllClients(t *testing.T) {

@@ -11,5 +11,4 @@ class Timers(unittest.TestCase):
     def test_they_are_those_of_all_clients(self) -> None:
         text = (pathlib.Path(__file__).parents[2] / "testdata/timers.txt").read_text()
         shared = {name: int(ms) / 1000 for name, ms in re.findall(r"(?m)^(\w+) +(\d+)$", text)}
-        shared |= {"WATCH_WAIT": 10, "WATCH_PAUSE": 1}  # timers.txt gets them when all clients have them
         self.assertEqual({name: value for name, value in vars(_timers).items() if name.isupper()}, shared)

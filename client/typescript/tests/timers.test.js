@@ -6,9 +6,5 @@ const timers = require("../dist/timers.js");
 
 test("the timers are those of all clients", () => {
   const lines = readFileSync(join(__dirname, "../../testdata/timers.txt"), "utf8").matchAll(/^(\w+) +(\d+)$/gm);
-  assert.deepEqual({ ...timers }, {
-    WATCH_WAIT: 10_000,
-    WATCH_PAUSE: 1000,
-    ...Object.fromEntries([...lines].map(([, name, ms]) => [name, Number(ms)])),
-  });
+  assert.deepEqual({ ...timers }, Object.fromEntries([...lines].map(([, name, ms]) => [name, Number(ms)])));
 });

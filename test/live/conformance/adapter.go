@@ -42,7 +42,6 @@ type command struct {
 type event struct {
 	Event       string            `json:"event"`
 	Version     int               `json:"version"`
-	Can         []ability         `json:"can"`
 	Cannot      map[string]string `json:"cannot"`
 	StopsEarly  float64           `json:"stops_early"`
 	Call        int               `json:"call"`

@@ -22,7 +22,7 @@ const (
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
 	// adapterVersion is the version of the commands in README.md.
-	adapterVersion = 9
+	adapterVersion = 10
 )
 
 // client is a client under test.
@@ -34,7 +34,6 @@ type client struct {
 	sample     *regexp.Regexp    // the only scenarios that it gets; nil for all
 	version    int               // from its ready event
 	cannot     map[string]string // likewise
-	can        []ability         // likewise
 	stopsEarly float64           // likewise: the part of a lease that its work does not get
 }
 
@@ -93,7 +92,7 @@ func readSample(path string) (*regexp.Regexp, error) {
 func (c *client) introduce(w *world) error {
 	ask := scenario{play: func(s *scene) {
 		ready := s.start().await("ready")
-		c.version, c.can, c.cannot, c.stopsEarly = ready.Version, ready.Can, ready.Cannot, ready.StopsEarly
+		c.version, c.cannot, c.stopsEarly = ready.Version, ready.Cannot, ready.StopsEarly
 	}}
 	if r := w.attempt(job{c, ask, standalone}); r.failure != nil {
 		return fmt.Errorf("%s: %s\n%s", c.name, r.failure.text, r.transcript)
@@ -147,9 +146,6 @@ func (c *client) excuse(s scenario) string {
 		if reason := c.cannot[key]; reason != "" {
 			return key + ": " + reason
 		}
-	}
-	if slices.Contains(s.needs, canWatch) && !slices.Contains(c.can, canWatch) {
-		return string(canWatch) + ": the adapter does not declare it"
 	}
 	return ""
 }

@@ -124,8 +124,6 @@ const (
 	hasHolderIDs       ability = "holder_ids"
 	hasAtLeast         ability = "at_least"
 	hasTLS             ability = "tls"
-	// canWatch is the one ability that an adapter lacks unless it declares it.
-	canWatch ability = "watch"
 )
 
 func needs(abilities ...ability) []ability { return abilities }

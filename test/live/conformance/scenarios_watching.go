@@ -20,7 +20,7 @@ const (
 	contactLostAfter = watchWait + lateAnswer
 )
 
-var watches = needs(lockProtocol, canWatch)
+var watches = needs(lockProtocol)
 
 var followingAKey = []scenario{
 	{name: "a hand-off shows no free key between the holders", needs: watches, play: func(s *scene) {
@@ -44,7 +44,7 @@ var followingAKey = []scenario{
 		holder.kill()
 		w.expectNext(seen{})
 	}},
-	{name: "a semaphore shows its newest holder, and a release later shows as done", needs: needs(lockProtocol, canWatch, hasLimit, canReleaseLater), play: func(s *scene) {
+	{name: "a semaphore shows its newest holder, and a release later shows as done", needs: needs(lockProtocol, hasLimit, canReleaseLater), play: func(s *scene) {
 		a := s.start()
 		older := a.hold(ask{limit: 2, lease: longLease})
 		newer := a.hold(ask{limit: 2, lease: longLease, note: rivalNote})

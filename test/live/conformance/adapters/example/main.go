@@ -32,6 +32,7 @@ var cannot = map[string]string{
 	"Any name":            "an example passes key=, and not name=",
 	"A handle":            oneProgram,
 	"By token":            oneProgram,
+	"Follows a key":       oneProgram,
 	"Who holds it":        oneProgram,
 	"Not behind itself":   "an example holds one lock",
 	"Time to stop":        betweenSteps,

@@ -74,7 +74,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	adapter.Emit("ready", adapter.Fields{"version": adapter.Version, "can": []string{"watch"}, "cannot": cannot, "stops_early": 1.0 / 6})
+	adapter.Emit("ready", adapter.Fields{"version": adapter.Version, "cannot": cannot, "stops_early": 1.0 / 6})
 
 	calls := map[int]*call{}
 	for {

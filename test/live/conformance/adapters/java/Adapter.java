@@ -33,13 +33,12 @@ final class Adapter extends Handler {
         }
         Client client = newClient();
         JsonObject ready = event("ready");
-        ready.addProperty("version", 9);
+        ready.addProperty("version", 10);
         ready.addProperty("stops_early", 1.0 / 6);
         JsonObject cannot = new JsonObject();
         cannot.addProperty("know_block", "the client cannot see the try statement around a Held");
         cannot.addProperty("know_nesting", "any thread may close a Held");
         ready.add("cannot", cannot);
-        ready.add("can", array(List.of("watch")));
         send(ready);
         adapter.serve(client);
     }

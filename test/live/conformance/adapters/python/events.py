@@ -49,7 +49,7 @@ def get_ready(sleep: Callable[[float], object] = time.sleep) -> None:
         options["leader_timeout"] = int(timeout) / 1000
     if options:  # otherwise the first call makes the default client
         ticketlock.set_default_client(ticketlock.Client(**options))
-    send("ready", version=9, stops_early=1 / 6, can=["watch"])
+    send("ready", version=10, stops_early=1 / 6)
 
 
 def options_of(command: Command) -> Command:

@@ -20,6 +20,7 @@ var cannot = map[string]string{
 	"throttle":          otherCommands,
 	"wind_down":         "a command that got SIGTERM has lost its lock",
 	"By token":          otherCommands,
+	"Follows a key":     "ticket watch reads the events of the HTTP stream, and not states",
 	"Who holds it":      otherCommands,
 	"Not behind itself": "each call is a new process, which knows no other grant",
 	"Fails fast":        "ticket run has no leader timeout, and ticket status is the health check",

@@ -259,4 +259,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 9, stops_early: 1 / 6, can: ["watch"], cannot: CANNOT });
+emit("ready", { version: 10, stops_early: 1 / 6, cannot: CANNOT });

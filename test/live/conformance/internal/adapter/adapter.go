@@ -12,7 +12,7 @@ import (
 )
 
 // Version is that of the commands and events, for the event "ready".
-const Version = 9
+const Version = 10
 
 // Command is one line of the input.
 type Command struct {

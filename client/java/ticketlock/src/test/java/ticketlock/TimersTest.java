@@ -16,8 +16,6 @@ class TimersTest {
         Map<String, Long> shared = new TreeMap<>();
         Pattern.compile("(?m)^(\\w+) +(\\d+)$").matcher(Files.readString(Path.of("../../testdata/timers.txt"))).results()
                 .forEach(line -> shared.put(line.group(1), Long.parseLong(line.group(2)) * Limits.MILLISECOND));
-        shared.putIfAbsent("WATCH_WAIT", 10 * Limits.SECOND);
-        shared.putIfAbsent("WATCH_PAUSE", Limits.SECOND);
         Map<String, Long> own = new TreeMap<>();
         for (Field timer : Timers.class.getDeclaredFields()) {
             own.put(timer.getName(), timer.getLong(null));

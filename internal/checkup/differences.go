@@ -50,13 +50,15 @@ func settings(views []*api.Status) (found []api.Finding) {
 			byFlag[flag][s.Node] = value
 		}
 	}
+	remedy := ". Give all the same value, and restart one at a time"
 	if text, nodes := difference(views[0], versions); text != "" {
+		remedy = ". The versions may have different defaults, so finish the upgrade first"
 		found = append(found, finding(SettingsDiffer, api.Warning, nodes, "the members run different versions: "+text, "Finish the upgrade, or roll it back"))
 	}
 	for _, flag := range slices.Sorted(maps.Keys(byFlag)) {
 		if text, nodes := difference(views[0], byFlag[flag]); text != "" {
 			found = append(found, finding(SettingsDiffer, api.Warning, nodes, fmt.Sprintf("the members differ in --%s: %s", flag, text),
-				effectOfDifference(flag)+". Give all the same value, and restart one at a time"))
+				effectOfDifference(flag)+remedy))
 		}
 	}
 	return found

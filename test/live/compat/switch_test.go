@@ -111,3 +111,15 @@ func TestTheCountdownInMemoryWaitsForStayOnVersionAndThenLocksTheReleaseOut(t *t
 	awaitProgress(t, workers)
 	handOver()
 }
+
+// A leader of the release knows no newer rules, and answers that all is done.
+func TestTicketUpgradeFailsWhileTheReleaseLeadsAnUpgradedMember(t *testing.T) {
+	t.Parallel()
+	d := newCluster(t, lastRelease, "--election-timeout=2s")
+	d.startNew(lastRelease)
+	d.except(d.leader())[0].start(today.server(t))
+	d.settle()
+	if got := run(t, today.ticket(t, d.leaderServer(), "upgrade")); got.end == succeeded || !strings.Contains(string(got.stderr), "upgrade all members first") {
+		t.Errorf("%s: %s%s", got.end, got.stdout, got.stderr)
+	}
+}

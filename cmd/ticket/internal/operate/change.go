@@ -57,13 +57,3 @@ func (f *ReplaceFlags) Run(a *remote.AdminClient, out *output.Streams) error {
 		Store string `json:"store"`
 	}{f.Node, f.Store}, "node %d now uses store %s\n", f.Node, f.Store)
 }
-
-// Run activates the newest rules.
-func (*UpgradeFlags) Run(a *remote.AdminClient, out *output.Streams) error {
-	if err := a.Change(out, "/upgrade", nil); err != nil {
-		return err
-	}
-	return out.Result(struct {
-		Upgraded bool `json:"upgraded"`
-	}{true}, "the newest rules are active\n")
-}

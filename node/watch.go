@@ -67,7 +67,7 @@ type watches struct {
 
 func newWatches() *watches {
 	return &watches{
-		paced:  watchQueue{byKey: map[string]*watchList{}},
+		paced:  newWatchQueue(),
 		groups: map[string]*watchGroup{}, byConn: map[lock.Conn]*watchList{}, byName: map[string]*watchTenant{},
 	}
 }
@@ -120,6 +120,7 @@ func (n *Node) failWatches() {
 		n.fail(w.Conn, w.Number, 1, exchange.NoEffect)
 	}
 	n.watches.needed = 0 // the next leader's log may be shorter
+	n.watches.paced = newWatchQueue()
 }
 
 // sight returns the state of a key for a watch. A waiting period does not hide the holders that the table has.
@@ -243,8 +244,8 @@ func (n *Node) answerWatches() {
 		n.answerWatch(ws.urgent.front(), &o)
 	}
 	for range watchesPerRound {
-		w := ws.paced.front()
-		if !w.isAnswerable(applied) || !ws.paced.spend() {
+		w := ws.paced.front(applied)
+		if w == nil || !ws.paced.spend() {
 			break
 		}
 		n.answerWatch(w, &o)
@@ -267,7 +268,7 @@ func (n *Node) answerWatch(w *watch, o *lock.Outcome) {
 // watchesNeedEntry reports whether ready watches wait for an entry, and none is under way that might bring others along.
 func (n *Node) watchesNeedEntry() bool {
 	ws := n.watches
-	return (ws.urgent.front() != nil || ws.paced.front() != nil) && ws.needed > n.core.State().Last && !n.inFlight()
+	return (ws.urgent.front() != nil || !ws.paced.isEmpty(n.core.State().Applied)) && ws.needed > n.core.State().Last && !n.inFlight()
 }
 
 // watchesWake returns when answerWatches has something to do, or 0. Whatever makes the node serve brings a round of its own.
@@ -279,7 +280,7 @@ func (n *Node) watchesWake() consensus.MonotonicTime {
 	switch applied := n.core.State().Applied; {
 	case ws.urgent.front().isAnswerable(applied):
 		return n.now
-	case ws.paced.front().isAnswerable(applied):
+	case ws.paced.front(applied) != nil:
 		return max(n.now, min(ws.paced.sliceAt(), ws.byDue.front().due))
 	case ws.byDue.front() != nil:
 		return ws.byDue.front().due

@@ -24,14 +24,18 @@ type crowd struct {
 }
 
 func newCrowd(t testing.TB, size int) *crowd {
-	c := &crowd{replica: newReplica(t), seen: make([]proto.Seen, size)}
-	for i := range size {
+	c := &crowd{replica: newReplica(t)}
+	c.grow(size)
+	return c
+}
+
+func (c *crowd) grow(by int) {
+	for range by {
 		conn := c.edge.Open(watching, edge.Client{})
-		conn.Context, c.conns = i, append(c.conns, conn)
+		conn.Context, c.conns, c.seen = len(c.conns), append(c.conns, conn), append(c.seen, seenFree)
 		c.watch(conn, 1, "hot", seenFree)
 	}
 	c.settle()
-	return c
 }
 
 // turn is a round, and a turn of the frontend that writes to so many sockets. It returns the answers to other clients.
@@ -147,10 +151,48 @@ func TestACrowdHoldsUpNeitherAFirstWatchNorAnotherKey(t *testing.T) {
 	}
 }
 
+// A new leader has had no time to save credit.
+func TestACrowdThatHasJustArrivedGetsAChangeAtOnce(t *testing.T) {
+	const size = 2000
+	c := newCrowd(t, 1)
+	c.grow(size - 1)
+	c.handOff(c.open(watching), settings().TokenSeed)
+	for range 2 * size / watchesPerRound {
+		c.turn(size)
+	}
+	if c.answers != size {
+		t.Errorf("%d of %d have an answer", c.answers, size)
+	}
+}
+
+// A watcher of a busy key is often ready before its entry has been applied.
+func TestAWatchThatWaitsForItsEntryHoldsUpNoOtherKey(t *testing.T) {
+	const size = 2000
+	c := newCrowd(t, size)
+	c.now += size * 2 * watchGap
+	c.handOff(c.open(watching), settings().TokenSeed)
+	c.turn(size)
+	other := c.open(watching)
+	c.watch(other, 1, "calm", seenHeld(1, 7))
+	c.submit()
+	for range 2 * size / watchesPerRound { // the disk is slow, so no further entry is applied
+		if c.flushNode(); c.out.Wake > c.now {
+			break
+		}
+	}
+	if left := c.node.watches.count; left != 1 {
+		t.Fatalf("%d watches are unanswered, and not only the one that needs an entry", left)
+	}
+	c.settle()
+	c.expect(other, "F 1 calm free")
+}
+
 func TestThePaceKeepsNoWatchBeyondItsWait(t *testing.T) {
 	const size = int((watchWait + 2*second) / watchGap)
 	r := newReplica(t, func(cfg *Config) { cfg.MaxInflight = 1000 })
-	r.node.watches.paced.filledAt = r.now // no credit has been saved
+	paced := &r.node.watches.paced
+	paced.fill(r.now, size)
+	paced.credit = 0 // as after a long time with a busy key
 	for range size / 1000 {
 		c := r.open(watching)
 		for i := range uint64(1000) {

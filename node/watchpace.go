@@ -9,11 +9,16 @@ import "ticketing/consensus"
 // the key is free in between. Keys take turns, so a busy one does not hold up the others.
 type watchQueue struct {
 	byKey map[string]*watchList
-	turns []string // has each key of byKey once
+	// Each key of byKey is once in turns, or else in stalled: its first watch needs a later entry than applied.
+	turns, stalled []string
+	applied        consensus.Slot
 
 	credit   consensus.MonotonicTime // each answer takes watchGap
+	size     consensus.MonotonicTime // of the bucket
 	filledAt consensus.MonotonicTime
 }
+
+func newWatchQueue() watchQueue { return watchQueue{byKey: map[string]*watchList{}} }
 
 // of returns the list of a key.
 func (q *watchQueue) of(key string) *watchList {
@@ -24,22 +29,35 @@ func (q *watchQueue) of(key string) *watchList {
 	return q.byKey[key]
 }
 
-// front returns the watch whose turn it is, or nil. It forgets the keys that it finds without one.
-func (q *watchQueue) front() *watch {
+// front returns the answerable watch whose turn it is, or nil. It forgets the keys that it finds without a watch.
+func (q *watchQueue) front(applied consensus.Slot) *watch {
+	if applied != q.applied {
+		q.turns, q.stalled, q.applied = append(q.turns, q.stalled...), nil, applied
+	}
 	for ; len(q.turns) > 0; q.turns = q.turns[1:] {
-		if w := q.byKey[q.turns[0]].front(); w != nil {
+		switch w := q.byKey[q.turns[0]].front(); {
+		case w == nil:
+			delete(q.byKey, q.turns[0])
+		case w.isAnswerable(applied):
 			return w
+		default:
+			q.stalled = append(q.stalled, q.turns[0])
 		}
-		delete(q.byKey, q.turns[0])
 	}
 	return nil
 }
 
-// fill adds the credit that has been earned. It takes none away, since the count falls while a crowd is answered.
+func (q *watchQueue) isEmpty(applied consensus.Slot) bool {
+	return q.front(applied) == nil && len(q.stalled) == 0
+}
+
+// fill adds the credit that has been earned. A new watch brings its own, or a hand-off just after a change of leader
+// would be slow. The bucket shrinks only when it is full, since the count falls while a crowd is answered.
 func (q *watchQueue) fill(now consensus.MonotonicTime, watches int) {
-	most := 2 * consensus.MonotonicTime(watches+watchesPerRound) * watchGap
-	q.credit = max(q.credit, min(q.credit+now-q.filledAt, most))
-	q.filledAt = now
+	q.credit, q.filledAt = min(q.credit+now-q.filledAt, q.size), now
+	if size := 2 * consensus.MonotonicTime(watches+watchesPerRound) * watchGap; size > q.size || q.credit == q.size {
+		q.credit, q.size = q.credit+size-q.size, size
+	}
 }
 
 // spend pays for the answer to front, and passes the turn on. It reports false if there is no credit.

@@ -128,6 +128,31 @@ class OneServer(WatchCase):
         self.assertEqual(self.watch_for(1, states), "60 web-7 of 1")
         self.assertEqual([state for _, state in self.states_sent()], [UNSEEN, UNSEEN, HELD])
 
+    def test_a_reader_that_comes_back_to_an_interrupted_wait_gets_the_present_state(self):
+        states = self.waiting_watch()
+        self.at(5, self.world.show, HELD, 1, 6)
+        self.at(6, self.world.show, HELD, 1, 7)
+        self.wait(60)
+        self.assertEqual(self.watch_for(1, states), "60 web-7 of 1")
+
+    def test_an_answer_from_before_a_pause_does_not_put_off_the_loss_of_contact(self):
+        for token in 5, 6:
+            self.setUp()
+            states = self.waiting_watch()
+            self.world.show(HELD, 1, token)
+            self.wait(20)
+            self.world.set_all(silent=True)
+            self.assertEqual(self.watch_for(20, states), "26 lost")
+
+    def test_a_reader_that_always_comes_back_late_still_hears_of_a_change(self):
+        states = self.waiting_watch()
+        self.world.show(HELD, 1, 6)
+        self.wait(60)
+        self.assertIsNone(states._collect(states._open_poll()))
+        states._open_poll()
+        self.wait(60)
+        self.assertEqual(self.watch_for(1, states), "120 web-6 of 1")
+
     def test_without_room_it_says_so_and_asks_each_second(self):
         self.world.show(BUSY)
         self.at(2.7, self.world.show, FREE)

@@ -55,6 +55,7 @@ class Progress(NamedTuple):
     is_lost: bool = False  # the caller has been told so
     paused_until: float = -math.inf
     too_old: Carrier | None = None  # a connection without watches, whose end also ends the pause
+    has_skipped: bool = False  # an answer was out of date when the caller came for it
 
 
 class Watch:
@@ -136,6 +137,7 @@ class Poll(BaseCall[tuple[KeyState | None, Progress]]):
     is_for_held_lock = False
     _may_wait = False  # at the server
     _connection: Carrier | None = None  # of the latest try
+    _answer_expires_at = math.inf
 
     def __init__(self, router: Router, key: bytes, progress: Progress) -> None:
         super().__init__(router, key, math.inf)
@@ -159,7 +161,10 @@ class Poll(BaseCall[tuple[KeyState | None, Progress]]):
         await self._done.wait_async()
 
     def outcome(self) -> tuple[KeyState | None, Progress]:
-        return self._outcome()
+        outcome = self._outcome()
+        if now() > self._answer_expires_at:  # the wait was interrupted, or the process paused
+            return None, self._progress._replace(has_skipped=True)
+        return outcome
 
     def cancel(self) -> None:
         if self.is_in_this_process and not self.is_over:
@@ -169,7 +174,7 @@ class Poll(BaseCall[tuple[KeyState | None, Progress]]):
 
     def resume(self) -> None:
         progress, time, is_first = self._progress, now(), self._request is None
-        has_seen = progress.seen != wire.UNSEEN
+        has_seen = progress.seen != wire.UNSEEN and not progress.has_skipped
         is_paused = time < progress.paused_until and not (progress.too_old and progress.too_old.ended)
         if self._request:
             self._router.drop(self._request)
@@ -201,12 +206,13 @@ class Poll(BaseCall[tuple[KeyState | None, Progress]]):
             self._fail(Denied(f"{self._key.decode()!r} cannot be watched: the secret has no right to read it"))
         elif response.reason == wire.REASON_BUSY:
             self._lose_contact(Busy(NO_ROOM), WATCH_PAUSE)
-        elif response.seen != self._progress.seen:
-            self._succeed((_state_in(response, self._key.decode()), Progress(response.seen)))
-        elif request.wait:
-            self._succeed((None, self._progress))
+        elif request.wait or response.seen != self._progress.seen:
+            if not self._progress.has_skipped:  # or a caller that always comes late would get nothing
+                self._answer_expires_at = request.sent_at + WATCH_WAIT + ANSWER_TIME
+            state = None if response.seen == self._progress.seen else _state_in(response, self._key.decode())
+            self._succeed((state, Progress(response.seen)))
         else:  # uWSGI's master disconnects between two polls, so there the caller's next one could not wait either
-            self._request = None
+            self._request, self._progress = None, Progress(response.seen)
             self.resume()
 
     def _fail(self, error: LockError) -> None:

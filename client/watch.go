@@ -120,6 +120,7 @@ var unseen = proto.Seen{State: proto.ObstacleUnseen}
 
 var (
 	errNoWatches = fmt.Errorf("%w: the leader, or the member that relays to it, is too old for watches (install the current ticketd)", ErrUnavailable)
+	errOutOfDate = fmt.Errorf("%w: the answer was out of date when it was read (was this process paused?)", ErrUnavailable)
 	errWatchBusy = fmt.Errorf("%w: no room for this watch (see the server's --max-client-watches)", ErrBusy)
 )
 
@@ -161,6 +162,8 @@ func (p *pool) look(ctx context.Context, keys []string, seen proto.Seen) (got an
 		err = errWatchBusy
 	case got.sighting.State == proto.ObstacleDenied:
 		err = ErrDenied
+	case seen != unseen && p.client.now() > r.deadline:
+		err = errOutOfDate
 	}
 	return got, err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -111,6 +112,26 @@ func (env *testEnv) wantWatched(d time.Duration, want string) {
 	env.t.Helper()
 	if got := env.watchFor(d); got != want {
 		env.t.Errorf("the watch yields %q, want %q", got, want)
+	}
+}
+
+func TestAnAnswerFromBeforeAPauseDoesNotPutOffTheLossOfContact(t *testing.T) {
+	for _, token := range []uint64{5, 6} {
+		withWatches(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			var paused atomic.Int64
+			env.client.now = func() time.Duration { return env.elapsed() + time.Duration(paused.Load()) }
+			env.serve("a:1", func(s *session) {
+				s.show(s.wantWatch(unseen), heldWith(5))
+				w := s.wantWatch(heldWith(5))
+				synctest.Wait()
+				paused.Store(int64(watchWait + answerTime + time.Second))
+				s.show(w, heldWith(token))
+				for ok := true; ok; {
+					_, ok = s.nextWatch()
+				}
+			})
+			env.wantWatched(watchPause/2, "0s web-5 of 1, 0s lost")
+		})
 	}
 }
 

@@ -104,20 +104,22 @@ public final class Watch implements Iterable<KeyState>, AutoCloseable {
             try {
                 // Close sets its flag before it looks for requests, so one of the two sees the other.
                 if (!closed && router.ask(request) != null) {
-                    take(request.answer, request.call.connection);
+                    take(request.answer, request.call);
                 }
             } finally {
                 open.remove(request);
             }
         }
 
-        private void take(Reply reply, Connection from) {
+        private void take(Reply reply, Call call) {
             if (reply.op() == Reply.INSPECTED) { // each of these costs the server a log entry, so it gets fewer
-                loseContact(UnavailableException.noWatches(), Timers.WATCH_WAIT, from);
+                loseContact(UnavailableException.noWatches(), Timers.WATCH_WAIT, call.connection);
             } else if (reply.obstacle() == Reply.OBSTACLE_BUSY) {
                 loseContact(new BusyException("no room for this watch (see the server's --max-client-watches)"), Timers.WATCH_PAUSE, null);
             } else if (reply.obstacle() == Reply.OBSTACLE_DENIED) {
                 throw new DeniedException("read", key);
+            } else if (call.wait > 0 && router.loop.clock.now() > call.request.deadline) {
+                throw new UnavailableException("the answer was out of date when it was read (was this process paused?)", null);
             } else if (!seen.equals(Seen.of(reply))) {
                 next = stateOf(reply);
                 seen = Seen.of(reply);

@@ -190,6 +190,20 @@ class WatchTest extends Scene {
         assertEquals(5, tokenOf(next));
     }
 
+    @ParameterizedTest
+    @ValueSource(longs = {5, 6})
+    void anAnswerFromBeforeAPauseDoesNotPutOffTheLossOfContact(long token) throws Exception {
+        show(a, Seen.NOTHING, FIVE);
+        Caller<KeyState> next = next();
+        Frame parked = expectWatch(a, FIVE);
+        passAlive(Timers.WATCH_WAIT, a);
+        a.send("\n");
+        settle();
+        clock.now += Timers.ANSWER_TIME + SECOND; // unlike pass, this lets the answer wake the loop before the deadline does
+        a.show(parked, seen(Reply.OBSTACLE_HELD, 1, token));
+        assertInstanceOf(UnavailableException.class, next.get().contactLost().orElseThrow());
+    }
+
     @Test
     void anOutageIsReportedOnceAndAfterTheLeaderTimeoutAtTheStart() throws Exception {
         hosts.remove(NAME);

@@ -18,6 +18,8 @@ const (
 // question is a row of the README's table. Each is shown whatever its outcome.
 type question struct {
 	title string
+	// meaning describes the load to a reader who does not know the method.
+	meaning string
 	// loads have one name, so the fastest of them counts for each side.
 	loads  []load
 	source loadSource
@@ -35,22 +37,24 @@ const (
 )
 
 const (
-	mostInFlight   = "up to 2,048 pairs in flight"
+	mostInFlight   = "many pairs in flight"
 	mostGoroutines = "up to 2,048 goroutines"
 )
 
 // pipelines include a shallow one, because a deep one can overload etcd.
-var pipelines = []load{{mostInFlight, 16, 128, 0, ""}, {mostInFlight, 64, 32, 0, ""}, {mostInFlight, 16, 16, 0, ""}}
+var pipelines = []load{
+	{mostInFlight, 16, 512, 0, ""}, {mostInFlight, 16, 128, 0, ""}, {mostInFlight, 64, 32, 0, ""}, {mostInFlight, 16, 16, 0, ""},
+}
 
 // goroutines include a small number for the same reason.
 var goroutines = []load{{mostGoroutines, 1, 2048, 0, ""}, {mostGoroutines, 1, 256, 0, ""}}
 
 var questions = []question{
-	{title: "The highest rate", loads: pipelines, source: fromTicketbench},
-	{title: "One Go program", loads: goroutines, source: fromPipeliningLibraries},
-	{title: "Many clients", loads: []load{goSeparate}},
-	{title: "One contended key", loads: []load{goContending}, serial: true},
-	{title: "One caller", loads: []load{{"one lock at a time", 1, 1, 0, ""}}, serial: true},
+	{title: "The highest rate", meaning: "a load generator keeps many pairs in flight", loads: pipelines, source: fromTicketbench},
+	{title: "One Go program", meaning: "up to 2,048 goroutines share one client", loads: goroutines, source: fromPipeliningLibraries},
+	{title: "Many clients", meaning: "64 clients, each with its own key", loads: []load{goSeparate}},
+	{title: "One contended key", meaning: "16 clients wait for the same key", loads: []load{goContending}, serial: true},
+	{title: "One caller", meaning: "one client takes one lock at a time", loads: []load{{"one lock at a time", 1, 1, 0, ""}}, serial: true},
 }
 
 // headlineRivals are the columns beside ours.
@@ -102,9 +106,9 @@ func (c *comparison) headlineServers(source loadSource) []*server {
 
 // answer is a question with its figures.
 type answer struct {
-	Title  string
-	Ours   record
-	Rivals []rivalRow // in the order of headlineRivals
+	Title, Meaning string
+	Ours           record
+	Rivals         []rivalRow // in the order of headlineRivals
 }
 
 // answers come from the last of the comparisons that have the most rows, so that the table is never a mixture of two.
@@ -128,7 +132,7 @@ func (all results) completeAnswers() (answers []answer) {
 		if sides == nil {
 			continue
 		}
-		a := answer{Title: q.title, Ours: sides[0]}
+		a := answer{Title: q.title, Meaning: q.meaning, Ours: sides[0]}
 		for i, r := range headlineRivals {
 			a.Rivals = append(a.Rivals, rivalRow{pairing{a.Ours, sides[1+i]}, r.title})
 		}

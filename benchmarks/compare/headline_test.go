@@ -23,6 +23,21 @@ func TestTheSummaryShowsEveryRowThatIsLost(t *testing.T) {
 	}
 }
 
+func TestTheSummaryGivesTheLatencyOfEachSidesFastestDepth(t *testing.T) {
+	need.Slow(t)
+	all := rivalsRun("1", 50)
+	for target, fastest := range map[string]load{membersWithTLS: pipelines[0], "etcd": pipelines[3]} {
+		all = append(all, record{machine: all[0].machine, Part: headline, Load: mostInFlight, Target: target, PairsPerSec: 200, Runs: []float64{200},
+			P50: float64(10 * fastest.pipeline), Command: "ticketbench " + strings.Join(fastest.args(), " ") + " --tls"})
+	}
+	got := generated(t, updateSummary, all, summaryBegin+summaryEnd)
+	for _, want := range []string{"5.1 ms on ticketing, with 8,192 in flight", "0.16 ms on three etcd (with 256)"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}
+
 func TestAnIncompleteRunDoesNotChangeTheHeadline(t *testing.T) {
 	need.Slow(t)
 	incomplete := slices.DeleteFunc(rivalsRun("2", 200), func(r record) bool { return r.Load == mostInFlight })

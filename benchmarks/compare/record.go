@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 
 	"ticketing/benchmarks"
@@ -63,6 +64,14 @@ func (r *record) summarise(rounds []benchmarks.Result) {
 	r.P99 = of(func(b benchmarks.Result) float64 { return b.P99 })
 	r.P999 = of(func(b benchmarks.Result) float64 { return b.P999 })
 	r.Max = of(func(b benchmarks.Result) float64 { return b.Max })
+}
+
+// InFlight is how many pairs ticketbench kept in flight, or 0 for another load.
+func (r record) InFlight() float64 {
+	var conns, pipeline float64
+	_, flags, _ := strings.Cut(r.Command, "--conns=")
+	_, _ = fmt.Sscanf(flags, "%f --pipeline=%f", &conns, &pipeline) // a library's command has neither
+	return conns * pipeline
 }
 
 // name is for the log.

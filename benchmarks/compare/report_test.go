@@ -137,7 +137,7 @@ func TestTheSummaryGoesBetweenTheMarkers(t *testing.T) {
 		}
 	}
 	got := generated(t, updateSummary, rivalsRun("1", 50), "before\n"+summaryBegin+"stale\n"+summaryEnd+"after\n")
-	for _, want := range []string{"before\n" + summaryBegin + "\n| Pairs", ".\n\n" + summaryEnd + "after\n"} {
+	for _, want := range []string{"before\n" + summaryBegin + "\nThe table", ".\n\n" + summaryEnd + "after\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
 		}

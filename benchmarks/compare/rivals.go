@@ -115,5 +115,9 @@ func (r rivalRow) lines() string {
 	if r.Ours.costs != (costs{}) {
 		text += "\n    " + r.costsLine()
 	}
+	if r.Ours.InFlight() > 0 {
+		text += fmt.Sprintf("\n    with %s / %s pairs in flight: p50 %s / %s ms, p99 %s / %s ms", thousands(r.Ours.InFlight()), thousands(r.Peer.InFlight()),
+			millis(r.Ours.P50), millis(r.Peer.P50), millis(r.Ours.P99), millis(r.Peer.P99))
+	}
 	return text
 }

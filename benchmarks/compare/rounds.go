@@ -51,7 +51,7 @@ func (c *comparison) rounds(p part) (records results, err error) {
 			r.costs = medianCosts(r.runCosts)
 			text := fmt.Sprintf("%s, %s: %s: %.0f pairs/s", p.name, r.Load, r.name(), r.PairsPerSec)
 			if r.server.library == nil { // a library measures no percentiles of pairs
-				text += fmt.Sprintf(", p50 %.0f µs, p99 %.0f µs", r.P50, r.P99)
+				text += fmt.Sprintf(" with %d × %d in flight, p50 %.0f µs, p99 %.0f µs", r.load.conns, r.load.pipeline, r.P50, r.P99)
 			}
 			c.logf("%s", text)
 			records = append(records, r.record)

@@ -31,7 +31,7 @@ func TestARecordTakesTheMedians(t *testing.T) {
 func TestPartsAreChosenByName(t *testing.T) {
 	need.Slow(t)
 	for names, want := range map[string]string{
-		"":                  "headline rivals-go rivals-java rivals-python rivals-typescript sizing handshakes holders steady mass-expiry",
+		"":                  "headline rivals-go rivals-java rivals-python rivals-typescript sizing handshakes holders failover watchers watch-libraries steady mass-expiry",
 		"cliffs handshakes": "handshakes steady mass-expiry",
 	} {
 		parts, err := new(comparison).choose(strings.Fields(names))
@@ -190,7 +190,7 @@ func TestTheGuardKeepsEachCliffsBound(t *testing.T) {
 // tryParts runs parts with real servers, too briefly for meaningful figures.
 func tryParts(t *testing.T, bin string, length time.Duration, choose func(*comparison) ([]part, error)) (records results, err error) {
 	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, calm: time.Second,
-		manyRounds: 1, briefLength: length, fleet: shortSize.fleet, fleetCalm: shortSize.fleetCalm}
+		manyRounds: 1, briefLength: length, fleet: shortSize.fleet, fleetCalm: shortSize.fleetCalm, handOffs: 1}
 	c := newComparison(bin, filepath.Join(t.TempDir(), "scratch"), brief, t.Logf)
 	parts, err := choose(c)
 	if err != nil {

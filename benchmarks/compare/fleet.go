@@ -72,23 +72,32 @@ func (f *fleetRun) disconnect() {
 	}
 }
 
+// fleetShares returns how many of the clients each process of a fleet has.
+func fleetShares(clients int) (shares []int) {
+	count := max(min(runtime.NumCPU(), fleetProcessesMax), (clients+fleetProcessClients-1)/fleetProcessClients)
+	for i := range count {
+		shares = append(shares, (clients+i)/count)
+	}
+	return shares
+}
+
 // connect starts the fleet, and returns its size.
 func (f *fleetRun) connect(leader int) (clients float64, err error) {
 	const within = fleetStepMax / 2
-	count := max(min(runtime.NumCPU(), fleetProcessesMax), (f.clients+fleetProcessClients-1)/fleetProcessClients)
+	shares := fleetShares(f.clients)
 	// With the leader first, each run begins with the same connections.
 	addrs := slices.Concat(f.members.AddrsTLS()[leader-1:], f.members.AddrsTLS()[:leader-1])
 	// In a session of its own, a process gets one share of the processors however many threads it has.
 	command := slices.Concat([]string{"setsid", "env", "TICKET_ADDR=" + strings.Join(addrs, ","), "TICKET_TLS_CA=" + f.tls.ca,
 		"TICKET_AUTH_TOKEN_FILE=" + f.server.secretFile}, f.server.library.command, []string{"-spread=" + f.size.spreadOver.String()})
-	for range count {
+	for range shares {
 		process := &library{command: command}
 		if err := process.start(); err != nil {
 			return 0, err
 		}
 		f.processes = append(f.processes, process)
 	}
-	got, err := f.ask(func(i int) string { return fmt.Sprint((f.clients+i)/count, within.Seconds()) })
+	got, err := f.ask(func(i int) string { return fmt.Sprint(shares[i], within.Seconds()) })
 	if err == nil && int(got.Clients) < f.clients {
 		err = fmt.Errorf("only %v of %d clients connected in %v", got.Clients, f.clients, within)
 	}

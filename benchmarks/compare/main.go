@@ -114,7 +114,7 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 // choose returns the named parts and groups. Without names, it returns all that a page shows.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
 	if len(names) == 0 {
-		names = []string{headline, "rivals", "sizing", "fleet-costs", "cliffs"}
+		names = []string{headline, "rivals", "sizing", "fleet-costs", failover, "watching", "cliffs"}
 	}
 	var known []string
 	for _, group := range []struct {
@@ -122,7 +122,7 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 		parts []part
 	}{
 		{headline, c.headlineParts()}, {"rivals", c.rivalParts()}, {"sizing", c.sizingParts()}, {"fleet-costs", c.fleetCostParts()},
-		{"cliffs", c.cliffParts()}, {"neighbours", c.neighbourParts()},
+		{failover, []part{c.failoverPart()}}, {"watching", c.watchingParts()}, {"cliffs", c.cliffParts()}, {"neighbours", c.neighbourParts()},
 	} {
 		known = append(known, group.name)
 		for _, p := range group.parts {

@@ -17,7 +17,7 @@ import (
 func TestThePartsWithRealServers(t *testing.T) {
 	need.Program(t, "redis-server")
 	bin := t.TempDir()
-	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../clients/go/ours", "../clients/go/fleet")
+	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../clients/go/ours", "../clients/go/fleet", "../clients/go/watch")
 	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
 	_, err3 := output("go", "build", "-C", "../clients/go/rivals", "-o", bin, "./...")
 	other := build{commit: "other"}
@@ -30,7 +30,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	if triesIOThreads() {
 		threaded = 1
 	}
-	for name, want := range map[string]int{headline: 40 + 11*threaded, baseline: 18, rivalsGo: 6, "sizing": 7, "handshakes": 3, "holders": 2} {
+	for name, want := range map[string]int{headline: 40 + 11*threaded, baseline: 18, rivalsGo: 6, "sizing": 7, "handshakes": 3, "holders": 2, failover: 2, watchers: 6} {
 		t.Run(name, func(t *testing.T) {
 			choose := named(name)
 			if name == baseline {
@@ -56,7 +56,9 @@ func TestThePartsWithRealServers(t *testing.T) {
 func checkRecord(t *testing.T, r record) {
 	t.Helper()
 	complete := len(r.Runs) == 1 && r.P50 <= r.Max && r.P50 > 0 && r.PairsPerSec > 0
-	if name, ok := map[string]string{"sizing": "resident_bytes_each", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
+	if name, ok := map[string]string{
+		"sizing": "resident_bytes_each", "handshakes": "resumed_us", "holders": "leader_us", failover: "seconds", watchers: "watchers",
+	}[r.Part]; ok {
 		_, complete = r.figure(name)
 	} else if r.Load != mostInFlight { // through a library
 		complete = r.PairsPerSec > 0 && r.AcquireP50 > 0 && r.LeaderCPU > 0

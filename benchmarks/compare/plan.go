@@ -20,6 +20,8 @@ type size struct {
 	fleet      int           // the most clients of a fleet
 	fleetCalm  time.Duration // for which no client must have connected before a fleet counts as complete
 	spreadOver time.Duration // in which idle holders connect: whole periods of renewal, so that they renew at an even rate
+	reconnect  time.Duration // in which a fleet replaces its connections to a member that has restarted
+	handOffs   int           // that are timed for each side, at least
 
 	steady time.Duration // of the load that shows the cliffs
 	calm   time.Duration // for which the usual latency is measured, before an event
@@ -30,13 +32,13 @@ var (
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000,
 		manyRounds: 11, briefLength: 250 * time.Millisecond,
 		steady: 65 * time.Second, calm: 5 * time.Second,
-		fleet: manyHolders, fleetCalm: 6 * time.Second, spreadOver: 4 * renewalPeriod,
+		fleet: manyHolders, fleetCalm: 6 * time.Second, spreadOver: 4 * renewalPeriod, reconnect: time.Minute, handOffs: 7,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500,
 		manyRounds: 1, briefLength: 100 * time.Millisecond,
 		steady: 2 * time.Second, calm: time.Second,
-		fleet: 50, fleetCalm: 1500 * time.Millisecond,
+		fleet: 50, fleetCalm: 1500 * time.Millisecond, reconnect: time.Second, handOffs: 1,
 	}
 )
 

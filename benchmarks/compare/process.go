@@ -59,12 +59,16 @@ func (s *server) cpuTime() (total time.Duration, err error) {
 	return total, nil
 }
 
-// cpuTimeOf does not ask /proc, which would count in ticks of 10 ms.
 func (s *server) cpuTimeOf(node int) (time.Duration, error) {
+	return cpuTimeOfPID(s.target, s.PID(node))
+}
+
+// cpuTimeOfPID does not ask /proc, which would count in ticks of 10 ms.
+func cpuTimeOfPID(name string, pid int) (time.Duration, error) {
 	var t unix.Timespec
-	clock := int32(^s.PID(node)<<3 | 2) // as clock_getcpuclockid(3) makes it
+	clock := int32(^pid<<3 | 2) // as clock_getcpuclockid(3) makes it
 	if err := unix.ClockGettime(clock, &t); err != nil {
-		return 0, fmt.Errorf("read the processor time of %s: %w", s.target, err)
+		return 0, fmt.Errorf("read the processor time of %s: %w", name, err)
 	}
 	return time.Duration(t.Nano()), nil
 }

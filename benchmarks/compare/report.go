@@ -16,7 +16,7 @@ import (
 //go:embed report.tmpl
 var templateText string
 
-var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "millis": millis}).Parse(templateText))
+var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "millis": millis, "rough": rough}).Parse(templateText))
 
 // report is the latest of each figure, arranged for the tables.
 type report struct {
@@ -27,18 +27,23 @@ type report struct {
 	Errors   uint64
 	Sources  []source
 
-	Answers                     []answer
-	CostOfTLS                   *costOfTLS
-	InEachLanguage              []rivalRow
-	Sizing, Handshakes, Holders results
-	MillionKeys                 []reading
+	Answers                      []answer
+	CostOfTLS                    *costOfTLS
+	InEachLanguage               []rivalRow
+	Sizing, Handshakes, Holders  results
+	Failovers                    results
+	Watchers                     []watchersRow
+	RestlessKeys, WatchLibraries results
+	MillionKeys                  []reading
 }
 
 func newReport(all results) *report {
 	r := &report{
 		all: all, Sources: all.sources(), Answers: all.answers(), CostOfTLS: all.costOfTLS(), InEachLanguage: all.rivalRows(),
 		Sizing: all.ofPart("sizing"), Handshakes: all.ofPart("handshakes"), Holders: all.ofPart("holders"), MillionKeys: all.readings(),
+		Failovers: all.ofPart(failover), WatchLibraries: all.ofPart(watchLibraries),
 	}
+	r.Watchers, r.RestlessKeys = all.watcherRows()
 	for _, record := range all {
 		r.Errors += record.Errors
 		r.Short = r.Short || record.Short

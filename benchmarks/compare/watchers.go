@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -66,12 +67,13 @@ func (w *watchersRun) measure(p part, name string) (records results, err error) 
 	if err := w.awaitCalm(); err != nil { // our clients are still dialling the followers
 		return nil, err
 	}
-	trials, err := w.handOffs(sides)
-	if err != nil {
+	connected, err1 := w.accepted()
+	trials, err2 := w.handOffs(sides)
+	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
-	full, entries, err := w.idle(sides)
-	if err != nil {
+	full, entries, err1 := w.idle(sides)
+	if err := errors.Join(err1, w.judgeCalm(connected, entries-emptyEntries)); err != nil {
 		return nil, err
 	}
 	trials[0]["idle_entries"], trials[0]["empty_entries"] = entries, emptyEntries
@@ -80,15 +82,30 @@ func (w *watchersRun) measure(p part, name string) (records results, err error) 
 		trials[i]["empty_ms_per_s"], trials[i]["empty_memory_mb"] = empty[i].millisPerSecond, empty[i].megabytes
 		records = append(records, w.trialRecord(p, k.server, name, trials[i]))
 	}
-	if entries > emptyEntries {
-		return records, fmt.Errorf("the log got %v entries with idle watchers, and %v without", entries, emptyEntries)
-	}
 
 	trial, err := w.costsOfARestlessKey()
 	if err != nil {
 		return records, err
 	}
 	return append(records, w.trialRecord(p, w.server, name+ofARestlessKey, trial)), nil
+}
+
+// judgeCalm fails if idle watchers have added entries to the log, or if the members have accepted further connections. A new
+// connection costs a handshake and an entry, which would spoil all figures.
+func (w *watchersRun) judgeCalm(connected map[int]float64, addedEntries float64) error {
+	switch since, err := w.accepted(); {
+	case err != nil:
+		return err
+	case maps.Equal(since, connected):
+		if addedEntries > 0 {
+			return fmt.Errorf("idle watchers have added %v entries to the log", addedEntries)
+		}
+	case w.clients < fewWatchers: // so few dial too seldom for awaitCalm
+		w.logf("This short run cannot judge the entries of idle watchers, because some were still connecting.")
+	default:
+		return fmt.Errorf("our watchers have connected again during the measurement (%v connections, then %v); is the machine busy?", connected, since)
+	}
+	return nil
 }
 
 // handOffs lets the sides take turns, and returns the medians of each. Round 0 only warms up. The order never changes: two

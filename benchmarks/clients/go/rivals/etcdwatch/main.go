@@ -13,6 +13,7 @@ import (
 
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.uber.org/zap"
 
 	"ticketing/benchmarks/clients/go/election"
 )
@@ -29,7 +30,10 @@ func dial(access election.Access, n int) (election.Client, error) {
 	if !authorities.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("no certificate in %s: %v", access.CAFile, err)
 	}
-	c, err := etcd.New(etcd.Config{Endpoints: []string{access.Addrs[n%len(access.Addrs)]}, TLS: &tls.Config{RootCAs: authorities}})
+	c, err := etcd.New(etcd.Config{
+		Endpoints: []string{access.Addrs[n%len(access.Addrs)]}, TLS: &tls.Config{RootCAs: authorities},
+		Logger: zap.NewNop(), // each client would log each retry
+	})
 	session := sync.OnceValues(func() (*concurrency.Session, error) {
 		return concurrency.NewSession(c, concurrency.WithTTL(int(lease.Seconds())))
 	})

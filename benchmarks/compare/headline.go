@@ -41,6 +41,9 @@ const (
 	mostGoroutines = "up to 2,048 goroutines"
 )
 
+// etcdInFlightMax is how many entries etcd lets wait to be applied. Beyond that it answers "too many requests".
+const etcdInFlightMax = 5000
+
 // pipelines include a shallow one, because a deep one can overload etcd.
 var pipelines = []load{
 	{mostInFlight, 16, 512, 0, ""}, {mostInFlight, 16, 128, 0, ""}, {mostInFlight, 64, 32, 0, ""}, {mostInFlight, 16, 16, 0, ""},
@@ -71,6 +74,9 @@ func (c *comparison) partsOfQuestions(name string, serversOf func(loadSource) []
 				if q.source == source && (!q.serial || !s.ioThreads) {
 					s.loads = append(s.loads, q.loads...)
 				}
+			}
+			if s.target == "etcd" {
+				s.loads = slices.DeleteFunc(s.loads, func(l load) bool { return l.conns*l.pipeline > etcdInFlightMax })
 			}
 		}
 		return part{name, besideRivals, c.manyRoundsOf(length), pinned(servers)}

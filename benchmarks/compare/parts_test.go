@@ -30,7 +30,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	if triesIOThreads() {
 		threaded = 1
 	}
-	for name, want := range map[string]int{headline: 40 + 11*threaded, baseline: 18, rivalsGo: 6, "sizing": 7, "handshakes": 3, "holders": 2, failover: 2, watchers: 6} {
+	for name, want := range map[string]int{headline: 39 + 11*threaded, baseline: 18, rivalsGo: 6, "sizing": 7, "handshakes": 3, "holders": 2, failover: 2, watchers: 6} {
 		t.Run(name, func(t *testing.T) {
 			choose := named(name)
 			if name == baseline {

@@ -83,7 +83,7 @@ func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
 	need.Slow(t)
 	parts, err := new(comparison).choose(nil)
 	parts = slices.DeleteFunc(parts, func(p part) bool { return !p.servers[0].pinned })
-	if got := partNames(parts); err != nil || got != "headline rivals-go rivals-java rivals-python rivals-typescript" {
+	if got := partNames(parts); err != nil || got != "headline rivals-go rivals-java rivals-python rivals-typescript watchers watch-libraries" {
 		t.Errorf("got %s, error %v", got, err)
 	}
 }

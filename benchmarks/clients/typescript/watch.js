@@ -10,13 +10,24 @@ const seenBy = new Map();
 
 async function watch() {
   for await (const { holder, contactLost } of client.watch(KEY)) {
-    if (contactLost) throw contactLost;
-    if (!holder?.note) continue;
-    const seen = (seenBy.get(holder.note) ?? 0) + 1;
-    seenBy.set(holder.note, seen);
-    if (seen === watches) console.log(JSON.stringify({ note: holder.note, at_us: Number(process.hrtime.bigint() / 1000n) }));
+    if (contactLost) {
+      throw contactLost;
+    }
+    if (holder?.note) {
+      see(holder.note);
+    }
   }
 }
 
-for (let started = 0; started < watches; started++) watch(); // a rejection ends the program
+function see(note) {
+  const seen = (seenBy.get(note) ?? 0) + 1;
+  seenBy.set(note, seen);
+  if (seen === watches) {
+    console.log(JSON.stringify({ note, at_us: Number(process.hrtime.bigint() / 1000n) }));
+  }
+}
+
+for (let started = 0; started < watches; started++) {
+  watch(); // a rejection ends the program
+}
 process.stdin.on("end", () => process.exit()).resume();

@@ -74,15 +74,26 @@ func (f *fleetRun) killLeader() (leader int, trial map[string]any, err error) {
 	}
 	var seconds, stopped, lost, dials float64
 	for _, process := range f.processes {
-		var d fleet.Disturbance
-		if err := process.read(fleetStepMax, &d); err != nil {
-			return 0, nil, fmt.Errorf("the fleet gave no figures: %w", err)
-		}
-		if d.Began.Before(killed) || !d.AllRenewed {
-			return 0, nil, fmt.Errorf("the fleet reports something else than the kill at %s; is the machine busy? %v", killed.Format(time.TimeOnly), d)
+		d, err := disturbanceSince(killed, process)
+		if err != nil {
+			return 0, nil, err
 		}
 		seconds = max(seconds, d.Began.Sub(killed).Seconds()+d.Seconds)
 		stopped, lost, dials = stopped+float64(d.Stopped), lost+float64(d.Lost), dials+float64(d.Dials)
 	}
 	return leader, map[string]any{"clients": float64(f.clients), "seconds": seconds, "stopped": stopped, "lost": lost, "dials": dials}, nil
+}
+
+// disturbanceSince passes over harmless earlier ones. A client that closes a surplus connection causes such a report.
+func disturbanceSince(killed time.Time, process *library) (d fleet.Disturbance, err error) {
+	for {
+		switch err := process.read(libraryPatience, &d); {
+		case err != nil:
+			return d, fmt.Errorf("the fleet gave no figures: %w", err)
+		case !d.AllRenewed || d.Began.Before(killed) && d.Stopped+d.Lost > 0:
+			return d, fmt.Errorf("the leader was killed at %s, and the fleet reports %v; is the machine busy?", killed.Format(time.TimeOnly), d)
+		case !d.Began.Before(killed):
+			return d, nil
+		}
+	}
 }

@@ -17,6 +17,8 @@ const watchers = "watchers"
 
 const (
 	fewWatchers, manyWatchers = 1000, 10_000
+	// pauseForEachWatch keeps hand-offs apart. Our leader paces its answers if a key changes more often.
+	pauseForEachWatch = 250 * time.Microsecond
 	// Servers are at rest once they use less than restShare of a processor in restWindow.
 	restShare  = 0.2
 	restWindow = 50 * time.Millisecond
@@ -113,6 +115,7 @@ func (w *watchersRun) judgeCalm(connected map[int]float64, addedEntries float64)
 func (w *watchersRun) handOffs(sides []*watchedKey) (trials []map[string]any, err error) {
 	rounds := make([]map[string][]float64, len(sides))
 	for round := range 1 + w.size.handOffs {
+		began := time.Now()
 		for i, k := range sides {
 			got, err := k.handOffCosts()
 			if err != nil {
@@ -126,6 +129,7 @@ func (w *watchersRun) handOffs(sides []*watchedKey) (trials []map[string]any, er
 				rounds[i][name] = append(rounds[i][name], milliseconds(d))
 			}
 		}
+		time.Sleep(time.Duration(w.clients)*pauseForEachWatch - time.Since(began))
 	}
 	for _, ofSide := range rounds {
 		trial := map[string]any{"watchers": float64(w.clients)}

@@ -11,8 +11,8 @@ const watchLibraries = "watch-libraries"
 
 const (
 	manyWatches = 1000
-	// The pause after a hand-off lets the last watch ask again, and keeps the key from being a restless one.
-	handOffPause, pauseForEachWatch = 5 * time.Millisecond, 250 * time.Microsecond
+	// handOffPause lets the last watch ask again.
+	handOffPause = 5 * time.Millisecond
 )
 
 func (c *comparison) watchLibraryParts() (parts []part) {

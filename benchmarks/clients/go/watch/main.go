@@ -16,7 +16,7 @@ const lease = time.Hour
 
 func main() {
 	election.Main(func(access election.Access, _ int) (election.Client, error) {
-		c, err := client.Dial(context.Background(), access.Addrs, client.WithCAFile(access.CAFile), client.WithSecretFile(access.SecretFile))
+		c, err := client.New(access.Addrs, client.WithCAFile(access.CAFile), client.WithSecretFile(access.SecretFile))
 		return ours{c}, err
 	})
 }

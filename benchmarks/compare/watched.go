@@ -16,6 +16,9 @@ const (
 	etcdElection = "bin/etcdwatch"
 )
 
+// candidates is how many clients take turns as the leader.
+const candidates = 2
+
 // watchedKey is an election on one server: the processes of its candidates and of its watchers.
 type watchedKey struct {
 	server     *server
@@ -26,7 +29,7 @@ type watchedKey struct {
 
 // elect starts the candidates, and returns when one of them leads. The caller calls stop, also after an error.
 func (k *watchedKey) elect(program *library) (err error) {
-	if k.candidates, err = k.start(program, "candidates", 2); err == nil {
+	if k.candidates, err = k.start(program, "candidates", candidates); err == nil {
 		_, err = k.handOff()
 	}
 	return err

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -95,17 +94,20 @@ func (w *watchersRun) measure(p part, name string) (records results, err error) 
 // judgeCalm fails if idle watchers have added entries to the log, or if the members have accepted further connections. A new
 // connection costs a handshake and an entry, which would spoil all figures.
 func (w *watchersRun) judgeCalm(connected map[int]float64, addedEntries float64) error {
-	switch since, err := w.accepted(); {
+	since, err := w.accepted()
+	added := 0.0
+	for member := range since {
+		added += since[member] - connected[member]
+	}
+	switch {
 	case err != nil:
 		return err
-	case maps.Equal(since, connected):
-		if addedEntries > 0 {
-			return fmt.Errorf("idle watchers have added %v entries to the log", addedEntries)
-		}
-	case w.clients < fewWatchers: // so few dial too seldom for awaitCalm
+	case added > 0 && w.clients < fewWatchers: // so few dial too seldom for awaitCalm
 		w.logf("This short run cannot judge the entries of idle watchers, because some were still connecting.")
-	default:
-		return fmt.Errorf("our watchers have connected again during the measurement (%v connections, then %v); is the machine busy?", connected, since)
+	case added > float64(candidates*len(since)): // a candidate closes its connections while it does not lead
+		return fmt.Errorf("our members have accepted %v connections during the measurement; is the machine busy?", added)
+	case addedEntries > 0:
+		return fmt.Errorf("idle watchers have added %v entries to the log", addedEntries)
 	}
 	return nil
 }

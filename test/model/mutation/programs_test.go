@@ -37,7 +37,7 @@ func TestMutantFailureIsExplainedShrunkAndReproduced(t *testing.T) {
 		return string(out)
 	}
 	file := filepath.Join(t.TempDir(), "run.html")
-	out := violation("--seed 2 --bug time-out-on-free-key --shrink --html", file)
+	out := violation("--seed 1 --bug time-out-on-free-key --shrink --html", file)
 	facts := []string{"answered:  T (timed out)", "log says:  A (granted, token …", "is held by c", "diverged:  first after slots"}
 	wantIn(t, out, facts...)
 	page, err := os.ReadFile(file)

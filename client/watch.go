@@ -151,7 +151,8 @@ func (p *pool) look(ctx context.Context, keys []string, seen proto.Seen) (got an
 	}
 	_, err = p.retry(ctx, r, func() (err error) {
 		got, err = p.tryWatch(ctx, r)
-		r.seen, r.timeout, r.readAt = &unseen, 0, 0
+		r.seen, r.timeout = &unseen, 0 // a repeat does not wait
+		r.readAt = 0
 		return err
 	})
 	switch {

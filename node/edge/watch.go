@@ -14,7 +14,8 @@ import (
 func parseWatch(b []byte, r *Request) (n int, ok bool) {
 	var f proto.WatchRequest
 	n, reason := proto.ParseWatchRequest(b, &f)
-	r.Op, r.ID, r.Keys = Watch, f.Number, append(r.Keys[:0], f.Key)
+	r.Op, r.ID = Watch, f.Number
+	r.Keys = append(r.Keys[:0], f.Key)
 	// An unknown state has the index -1, and so becomes exchange.Unseen.
 	state := lock.RefusalReason(slices.Index(obstacles[:], f.Seen.State))
 	r.Seen = lock.Sight{State: state, Holders: int(f.Seen.Holders), Token: f.Seen.Token}

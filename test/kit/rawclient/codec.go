@@ -171,6 +171,8 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 		return o.Kind == history.Release && o.Token == r.Token
 	case proto.ReplyKept:
 		return o.Kind == history.Keep && o.Token == r.Token
+	case proto.ReplyWatched: // a history has no watches, although their answers have a key and a token
+		return false
 	}
 	return o.Kind != history.Acquire && o.Kind != history.Inspect && o.Token == r.Token
 }

@@ -18,7 +18,8 @@ final class Watches {
 
     public static void main(String[] arguments) throws IOException {
         int watches = Integer.parseInt(arguments[1]);
-        Client client = Client.builder().addresses(arguments[2].split(",")).caFile(Path.of(arguments[3])).secretFile(Path.of(arguments[4])).build();
+        Client client = Client.builder().addresses(arguments[2].split(","))
+                .caFile(Path.of(arguments[3])).secretFile(Path.of(arguments[4])).build();
         Map<String, Integer> seenBy = new ConcurrentHashMap<>();
         Thread.setDefaultUncaughtExceptionHandler((_, failure) -> {
             failure.printStackTrace();

@@ -50,18 +50,28 @@ func settings(views []*api.Status) (found []api.Finding) {
 			byFlag[flag][s.Node] = value
 		}
 	}
-	remedy := ". Give all the same value, and restart one at a time"
 	if text, nodes := difference(views[0], versions); text != "" {
-		remedy = ". The versions may have different defaults, so finish the upgrade first"
 		found = append(found, finding(SettingsDiffer, api.Warning, nodes, "the members run different versions: "+text, "Finish the upgrade, or roll it back"))
 	}
 	for _, flag := range slices.Sorted(maps.Keys(byFlag)) {
-		if text, nodes := difference(views[0], byFlag[flag]); text != "" {
+		if text, nodes := difference(views[0], byFlag[flag]); text != "" && differWithinAVersion(byFlag[flag], versions) {
 			found = append(found, finding(SettingsDiffer, api.Warning, nodes, fmt.Sprintf("the members differ in --%s: %s", flag, text),
-				effectOfDifference(flag)+remedy))
+				effectOfDifference(flag)+". Give all the same value, and restart one at a time"))
 		}
 	}
 	return found
+}
+
+// differWithinAVersion is false if the versions may explain a difference, since a release can change a default.
+func differWithinAVersion(values, versions map[int]string) bool {
+	seen := map[string]string{}
+	for node, value := range values {
+		if other, ok := seen[versions[node]]; ok && other != value {
+			return true
+		}
+		seen[versions[node]] = value
+	}
+	return false
 }
 
 func effectOfDifference(flag string) string {

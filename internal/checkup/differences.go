@@ -52,26 +52,15 @@ func settings(views []*api.Status) (found []api.Finding) {
 	}
 	if text, nodes := difference(views[0], versions); text != "" {
 		found = append(found, finding(SettingsDiffer, api.Warning, nodes, "the members run different versions: "+text, "Finish the upgrade, or roll it back"))
+		delete(byFlag, "max-watchers") // the last release has another default, which nobody has chosen
 	}
 	for _, flag := range slices.Sorted(maps.Keys(byFlag)) {
-		if text, nodes := difference(views[0], byFlag[flag]); text != "" && differWithinAVersion(byFlag[flag], versions) {
+		if text, nodes := difference(views[0], byFlag[flag]); text != "" {
 			found = append(found, finding(SettingsDiffer, api.Warning, nodes, fmt.Sprintf("the members differ in --%s: %s", flag, text),
 				effectOfDifference(flag)+". Give all the same value, and restart one at a time"))
 		}
 	}
 	return found
-}
-
-// differWithinAVersion is false if the versions may explain a difference, since a release can change a default.
-func differWithinAVersion(values, versions map[int]string) bool {
-	seen := map[string]string{}
-	for node, value := range values {
-		if other, ok := seen[versions[node]]; ok && other != value {
-			return true
-		}
-		seen[versions[node]] = value
-	}
-	return false
 }
 
 func effectOfDifference(flag string) string {

@@ -157,7 +157,7 @@ class Fuzz(unittest.TestCase):
         try:
             nonce = _connection._nonce(greeting)
         except _connection.Disconnected:
-            self.assertNotRegex(greeting, rb"\Asha256 [\w-]+\.\w*i\w*\.d\.q\Z")
+            self.assertNotRegex(greeting, rb"\Asha256 [\w-]+\.(?=\w*i)\w*j\w*\.d\.q\Z")
         else:
             self.assertRegex(greeting, rb"\A\s*sha256\s+" + re.escape(nonce) + rb"\s*\Z")
 

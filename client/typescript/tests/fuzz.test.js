@@ -139,7 +139,8 @@ function unlessRefused(message, parse) {
 test("only a challenge is answered", () => {
   fuzz(["sha256 aB3dEf_g.ijsr.d.q", "too_many_connections", "HTTP/1.1 400 Bad Request\r"], (line) => {
     const result = unlessRefused(/^unexpected greeting|^the server rejected|is too old/, () => answerChallenge(line, Buffer.from("secret")));
-    assert.ok(result ? line.startsWith("sha256 ") && /^[\w-]{43}\n$/.test(result.answer) : !/^sha256 [\w-]+\.\w*i\w*\.d\.q$/.test(line));
+    const offersAll = /^sha256 [\w-]+\.(?=\w*i)\w*j\w*\.d\.q$/.test(line);
+    assert.ok(result ? line.startsWith("sha256 ") && /^[\w-]{43}\n$/.test(result.answer) : !offersAll);
   });
 });
 

@@ -23,7 +23,7 @@ const vectors = ["frames.txt", "jobs.txt", "watches.txt"]
   .map((line) => Buffer.from(line.split("|")[1].replaceAll(" ", ""), "hex").toString("latin1"));
 
 /** Checks each sample, and then some of them in a row, with a few stretches replaced. */
-function fuzz(samples, check) {
+async function fuzz(samples, check) {
   const bytes = fc.uint8Array({ maxLength: 3 }).map((array) => Buffer.from(array).toString("latin1"));
   const patch = fc.tuple(fc.nat(), fc.nat(2), fc.oneof(bytes, fc.constantFrom(" ", "\n", "\r", "-", "#", '"', "7", "k".repeat(490))));
   const apply = (data, [at, length, text]) => data.slice(0, at % (data.length + 1)) + text + data.slice((at % (data.length + 1)) + length);
@@ -31,7 +31,7 @@ function fuzz(samples, check) {
     .tuple(fc.array(fc.constantFrom(...samples), { minLength: 1, maxLength: 3 }), fc.array(patch, { maxLength: 3 }))
     .map(([parts, patches]) => patches.reduce(apply, parts.join("")));
   samples.forEach((sample) => check(sample));
-  fc.assert(fc.property(damaged, check));
+  await fc.assert(fc.property(damaged, check));
 }
 
 /** Returns the frames in data when it arrives so many bytes at a time, and whether the connection then ends. */
@@ -66,13 +66,13 @@ function isValid(reply) {
   return isUtf8 && areAscending && /^[^ \r]{1,128}( [^ \r]{1,128}){0,15}$/.test(text);
 }
 
-test("replies are read as the protocol says, however they are split", () => {
+test("replies are read as the protocol says, however they are split", async () => {
   const badPlaces = ["x", "-1", "1 2", ""].map((place) => `A${"\0".repeat(16)}k ${place}\n`);
   const largest = [..."abcdefghijklmnop"].map((letter) => letter.repeat(128)).join(" ");
   const keySets = [largest, "z \xc3\xa4", "", "a ", "b a", "a a", "a\r", "\xff", "k".repeat(129), [..."abcdefghijklmnopq"].join(" ")];
   const receipts = keySets.map((keys) => `G${"\0".repeat(23)}${keys}\n`);
   const relays = ["", " ", " it is Monday", ` ${"x".repeat(506)}`, ` ${"x".repeat(507)}`].map((refusal) => `Ya:1${refusal}\n`);
-  fuzz([...vectors, ...badPlaces, ...receipts, ...relays], (text) => {
+  await fuzz([...vectors, ...badPlaces, ...receipts, ...relays], (text) => {
     const data = Buffer.from(text, "latin1");
     const whole = read(data, data.length + 1);
     assert.deepEqual(read(data, 1), whole);
@@ -99,9 +99,9 @@ test("replies are read as the protocol says, however they are split", () => {
   });
 });
 
-test("the answer to a watch gives a state as the protocol says, and the next watch repeats its three values", () => {
+test("the answer to a watch gives a state as the protocol says, and the next watch repeats its three values", async () => {
   const unknownStates = ["\x63\0\0\0\x02", "\x06\0\0\0\0"].map((state) => `F${"\0".repeat(8)}${state}${"\n".repeat(20)}k -\n`);
-  fuzz([...vectors.filter((vector) => vector.startsWith("F")), ...unknownStates], (text) => {
+  await fuzz([...vectors.filter((vector) => vector.startsWith("F")), ...unknownStates], (text) => {
     const data = Buffer.from(text, "latin1");
     let at = 0;
     for (const frame of read(data, data.length + 1).frames) {
@@ -136,16 +136,16 @@ function unlessRefused(message, parse) {
   }
 }
 
-test("only a challenge is answered", () => {
-  fuzz(["sha256 aB3dEf_g.ijsr.d.q", "too_many_connections", "HTTP/1.1 400 Bad Request\r"], (line) => {
+test("only a challenge is answered", async () => {
+  await fuzz(["sha256 aB3dEf_g.ijsr.d.q", "too_many_connections", "HTTP/1.1 400 Bad Request\r"], (line) => {
     const result = unlessRefused(/^unexpected greeting|^the server rejected|is too old/, () => answerChallenge(line, Buffer.from("secret")));
     const offersAll = /^sha256 [\w-]+\.(?=\w*i)\w*j\w*\.d\.q$/.test(line);
     assert.ok(result ? line.startsWith("sha256 ") && /^[\w-]{43}\n$/.test(result.answer) : !offersAll);
   });
 });
 
-test("addresses are split at their last colon", () => {
-  fuzz(["127.0.0.1:5225,", "[fe80::1%eth0]:65535 ", "\uFEFFlocks-0.locks:1\r", ":5225,"], (list) => {
+test("addresses are split at their last colon", async () => {
+  await fuzz(["127.0.0.1:5225,", "[fe80::1%eth0]:65535 ", "\uFEFFlocks-0.locks:1\r", ":5225,"], (list) => {
     for (const { address, host, port } of unlessRefused(/HOST:PORT/, () => parseServers(list)) ?? []) {
       const colon = address.lastIndexOf(":");
       assert.equal(host, address.slice(0, colon).replace(/^\[(.*)\]$/, "$1") || "127.0.0.1");
@@ -155,7 +155,7 @@ test("addresses are split at their last colon", () => {
   });
 });
 
-test("a secret is part of one line, whatever comments and line ends the file has", (t) => {
+test("a secret is part of one line, whatever comments and line ends the file has", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "ticketlock-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const secretIn = (text) => {
@@ -163,7 +163,7 @@ test("a secret is part of one line, whatever comments and line ends the file has
     writeFileSync(secretFile, text, "latin1");
     return unlessRefused(/contains no secret|control character|UTF-16/, () => new Credentials({ secretFile }).secret.toString("latin1"));
   };
-  fuzz(["s3cret\n", "\xEF\xBB\xBF# old\r\n", ' "#quoted" \r\n', "\n"], (text) => {
+  await fuzz(["s3cret\n", "\xEF\xBB\xBF# old\r\n", ' "#quoted" \r\n', "\n"], (text) => {
     const secret = secretIn(text);
     assert.ok(secret === undefined || (/^[^\n]+$/.test(secret) && text.includes(secret)));
     // Only the start of a file can have a byte order mark.
@@ -173,7 +173,7 @@ test("a secret is part of one line, whatever comments and line ends the file has
   });
 });
 
-test("a CA file gives at least one certificate or an error, whatever comments and line ends it has", (t) => {
+test("a CA file gives at least one certificate or an error, whatever comments and line ends it has", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "ticketlock-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const authoritiesIn = (text) => {
@@ -187,7 +187,7 @@ test("a CA file gives at least one certificate or an error, whatever comments an
     assert.deepEqual([authoritiesIn(pem + damaged), authoritiesIn(`${damaged}\n${pem}`)], [undefined, undefined]);
   }
   assert.notEqual(authoritiesIn(pem.trimEnd() + pem)?.length, 1);
-  fuzz([pem, "\xEF\xBB\xBF# comment\r\n", pem.replace("\nMII", "\nAAA")], (text) => {
+  await fuzz([pem, "\xEF\xBB\xBF# comment\r\n", pem.replace("\nMII", "\nAAA")], (text) => {
     const authorities = authoritiesIn(text);
     assert.notEqual(authorities?.length, 0);
     if (authorities && !text.includes("\xEF") && !text.includes("\r")) {

@@ -429,6 +429,25 @@ class SimulatedCase(unittest.TestCase):
         client = copy._client.Client(addresses, secret="s", tls=False, **options)
         return copy._router.Router(client._settings, self.keeper)
 
+    def memory_running_out(self):
+        """Make one call of the keeper raise MemoryError: the one that brings self.countdown to zero."""
+
+        def run_out(frame, *_):
+            is_ours = frame.f_globals["__name__"].startswith(copy.__name__)
+            if is_ours and frame.f_code.co_name not in ("_run", "<genexpr>"):
+                self.countdown -= 1
+                if self.countdown == 0:
+                    raise MemoryError
+
+        def wait(seconds, wait=self.wait):
+            sys.settrace(run_out if self.countdown > 0 else None)
+            try:
+                wait(seconds)
+            finally:
+                sys.settrace(None)
+
+        return mock.patch.object(self, "wait", wait)
+
     def wait(self, seconds):
         """Run the keeper for this long."""
         end = self.world.time + seconds

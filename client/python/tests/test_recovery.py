@@ -2,7 +2,6 @@
 
 import itertools
 import math
-import sys
 from unittest import mock
 
 from simulated import A, B, C, SimulatedCase, copy
@@ -198,23 +197,7 @@ class SurvivesItsHost(SimulatedCase):
         self.assertGreater(step, 1000)
 
     def play(self):
-        def run_out(frame, event, _):
-            if frame.f_globals["__name__"].startswith(copy.__name__) and frame.f_code.co_name not in (
-                "_run",
-                "<genexpr>",
-            ):
-                self.countdown -= 1
-                if self.countdown == 0:
-                    raise MemoryError
-
-        def wait(seconds, wait=self.wait):
-            sys.settrace(run_out if self.countdown > 0 else None)
-            try:
-                wait(seconds)
-            finally:
-                sys.settrace(None)
-
-        with mock.patch.object(self, "wait", wait):
+        with self.memory_running_out():
             kept = self.ask("kept", lease=1.5)
             self.wait(0.1)
             doomed, waiter = self.ask("doomed", blocking=True, lease=1.5), self.queue_up()

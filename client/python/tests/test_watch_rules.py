@@ -2,7 +2,6 @@
 
 import itertools
 import math
-import sys
 from unittest import mock
 
 from simulated import A, B, C, SimulatedCase, copy
@@ -223,27 +222,11 @@ class OneServer(WatchCase):
         self.assertTrue(ping._done.is_set and not ping._error and states._poll.is_over)
 
     def test_memory_runs_out_at_any_call_of_the_keeper(self):
-        def run_out(frame, *_):
-            if frame.f_globals["__name__"].startswith(copy.__name__) and frame.f_code.co_name not in (
-                "_run",
-                "<genexpr>",
-            ):
-                self.countdown -= 1
-                if self.countdown == 0:
-                    raise MemoryError
-
-        def wait(seconds):
-            sys.settrace(run_out if self.countdown > 0 else None)
-            try:
-                SimulatedCase.wait(self, seconds)
-            finally:
-                sys.settrace(None)
-
         for step in itertools.count(1):
             self.setUp()
             self.countdown, states = step, self.new_watch()
             self.at(0.5, self.world.show, FREE)
-            with mock.patch.object(self, "wait", wait):
+            with self.memory_running_out():
                 self.assertEqual([describe(next(states)), describe(next(states))], ["web-5 of 1", "free"], step)
             self.doCleanups()
             if self.countdown > 0:

@@ -79,7 +79,11 @@ func (r *loadRun) startHolders() {
 
 func (h *holder) start() {
 	r := h.run
-	third := r.baseRenewalTime() + r.renewalTime(h.flow, h.timePerEntry)
+	renewals := r.renewalTime(h.flow, h.timePerEntry)
+	if r.interrupts { // all are sent again, and those of a broken connection still take their turns
+		renewals *= 2
+	}
+	third := r.baseRenewalTime() + renewals
 	millis := 3 * r.rand.span(third, third+third/10) / millisecond
 	h.lease = max(millis*millisecond, leaseMin)
 	r.trace.line(r.now, "--", "start", "%v, with %d locks and leases of %.3f s", h.caller, h.count, h.lease.Seconds())

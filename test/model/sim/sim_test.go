@@ -4,6 +4,7 @@ import (
 	"flag"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"ticketing/test/kit/need"
@@ -46,6 +47,16 @@ func TestNoClientPaysForTheLoadOfOthers(t *testing.T) {
 		}
 		return true
 	})
+}
+
+// In this run, the connection breaks while most of a large holder's renewals are queued.
+func TestTheManualsLeaseCoversRenewalsThatAreQueuedTwice(t *testing.T) {
+	need.Slow(t)
+	r := Run(196592224, Options{Load: true, Explain: true})
+	breaks := func(l Line) bool { return strings.Contains(l.Text, "(large holder of team-0) breaks") }
+	if r.Failed() || !slices.ContainsFunc(r.lines, breaks) {
+		t.Errorf("the run fails, or has no such break: %v", r.Failure)
+	}
 }
 
 func TestSomeRunsWithLoadHaveAWaitingPeriod(t *testing.T) {

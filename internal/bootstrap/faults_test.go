@@ -138,7 +138,7 @@ func (w *world) checkRecord(s *store) {
 	if s.record.State != consensus.MemberUnformed || s.record.Stores[0] != (consensus.StoreID{}) {
 		s.formedAt = cmp.Or(s.formedAt, w.now)
 	}
-	if s.record.Retired != consensus.NotRetired && !s.leftBehind {
+	if s.record.Retired != consensus.NotRetired && !s.leftBehind && !w.isOutvotedByOldDisks(s) {
 		w.fail("%s is %v although it has kept its store", s.host.Name, s.record.Retired)
 	}
 	if before != consensus.MemberUnformed || s.record.State != consensus.MemberVoter {

@@ -145,6 +145,17 @@ func containMajority(stores []*store) bool {
 	return false
 }
 
+// isOutvotedByOldDisks reports whether most voters in the list of s run old disks of later generations, which s must take
+// for a recovery. One disk is enough for that while the others are still joining a sole voter.
+func (w *world) isOutvotedByOldDisks(s *store) bool {
+	list := s.possibleLists()[0]
+	later := w.where(func(h *host) bool {
+		m, _ := h.in(list)
+		return m.Voter && h.hasOldDisk && h.store.Generation > s.Generation
+	})
+	return 2*len(later) > list.Voters()
+}
+
 // possibleLists returns the list in force on the disk, and the later ones in its log.
 func (s *store) possibleLists() []consensus.MemberList {
 	inForce, _ := s.LatestOf(s.disk.Membership)
@@ -157,8 +168,11 @@ func (s *store) possibleLists() []consensus.MemberList {
 	return lists
 }
 
+// takeOutOldDisks also empties the stores that those have retired, as their last message asks.
 func (w *world) takeOutOldDisks() {
-	for _, h := range w.where(func(h *host) bool { return h.hasOldDisk }) {
+	for _, h := range w.where(func(h *host) bool {
+		return h.hasOldDisk || h.store != nil && h.store.record.Retired != consensus.NotRetired
+	}) {
 		w.note("empty %s", h.Name)
 		h.wipe()
 	}

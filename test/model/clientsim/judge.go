@@ -145,10 +145,20 @@ func (j *judge) fails(c *call, err error) {
 	case errors.Is(err, client.ErrLost) && c.position.lostGrant != nil:
 		j.find(noLongPause, c.position.lostGrant.excuse, c, "%v fails: %v", c, err)
 	case errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrLost):
-		j.find(noLongPause, j.excuseByWays(c.user.client, j.w.plan.callBound(c.manner)), c, "%v fails: %v", c, err)
+		j.find(noLongPause, j.excuseForFailure(c), c, "%v fails: %v", c, err)
 	default:
 		j.violate(noLongPause, c, "%v fails: %v", c, err)
 	}
+}
+
+// excuseForFailure asks for steady ways before c failed. But the leader counts a wait from its arrival. If that wait is
+// still running, no answer is due yet, and the time that counts is that before the arrival.
+func (j *judge) excuseForFailure(c *call) Excuse {
+	needed := j.w.plan.callBound(c.manner)
+	if since := j.w.now() - c.arrivedAt(); c.manner == withLimit && c.arrivedAt() != 0 && since < c.wait {
+		needed += since
+	}
+	return j.excuseByWays(c.user.client, needed)
 }
 
 // loses is called when c is told that its lock is lost, or soon will be.

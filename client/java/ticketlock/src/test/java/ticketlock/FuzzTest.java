@@ -256,7 +256,9 @@ class FuzzTest {
     void needsACertificateWhateverCommentsAndLineEndsTheCaFileHas(@ForAll("caFiles") String text) throws IOException {
         boolean accepted = isAcceptedAsCaFile(text);
         assertTrue(!accepted || text.contains("-----BEGIN CERTIFICATE-----") && text.contains("-----END CERTIFICATE-----"));
-        assertEquals(accepted, isAcceptedAsCaFile("# comment\n\n" + text.replace("\n", "\r\n")));
+        if (!text.contains("\r")) { // with one, the replacement would mix kinds of line ends
+            assertEquals(accepted, isAcceptedAsCaFile("# comment\n\n" + text.replace("\n", "\r\n")));
+        }
     }
 
     @Property

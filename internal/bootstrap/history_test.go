@@ -16,7 +16,7 @@ import (
 
 // This file gives the machines a past: recoveries, new foundings, disks that come back or are mounted
 // late, and settings that differ. The operator does only what the manual asks for, and old stores never
-// return as a majority.
+// return as a majority of the machines, or of their own cluster.
 
 func TestAClustersPastCannotHarmIt(t *testing.T) {
 	need.Slow(t)
@@ -27,6 +27,18 @@ func TestAClustersPastCannotHarmIt(t *testing.T) {
 		}
 	}
 	t.Log("repairs:", repairs)
+}
+
+// In this history, the only voter gets an old disk just after two machines have joined it.
+func TestMachinesComeTogetherAgainAfterAnOldDiskHasReplacedTheOnlyVoter(t *testing.T) {
+	w := runHistory(598237356, map[string]int{})
+	isRetiredJoiner := func(s *store) bool {
+		own, _ := s.possibleLists()[0].Member(s.Self)
+		return s.record.Retired == consensus.Superseded && !own.Voter
+	}
+	if w.err != nil || !slices.ContainsFunc(w.stores, isRetiredJoiner) {
+		t.Errorf("the history fails, or retires no joiner: %v", w.err)
+	}
 }
 
 func runHistory(seed uint64, repairs map[string]int) *world {
@@ -145,15 +157,15 @@ func containMajority(stores []*store) bool {
 	return false
 }
 
-// isOutvotedByOldDisks reports whether most voters in the list of s run old disks of later generations, which s must take
-// for a recovery. One disk is enough for that while the others are still joining a sole voter.
+// isOutvotedByOldDisks reports whether s is superseded because most voters in its list run old disks of later generations,
+// which it must take for a recovery. One disk is enough for that while the others are still joining a sole voter.
 func (w *world) isOutvotedByOldDisks(s *store) bool {
 	list := s.possibleLists()[0]
 	later := w.where(func(h *host) bool {
 		m, _ := h.in(list)
 		return m.Voter && h.hasOldDisk && h.store.Generation > s.Generation
 	})
-	return 2*len(later) > list.Voters()
+	return s.record.Retired == consensus.Superseded && 2*len(later) > list.Voters()
 }
 
 // possibleLists returns the list in force on the disk, and the later ones in its log.

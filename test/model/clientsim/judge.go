@@ -151,11 +151,11 @@ func (j *judge) fails(c *call, err error) {
 	}
 }
 
-// excuseForFailure asks for steady ways before c failed. But the leader counts a wait from its arrival. If that wait is
-// still running, no answer is due yet, and the time that counts is that before the arrival.
+// excuseForFailure asks for steady ways before c failed. But the leader counts a wait from its arrival. If only the
+// leader's wait is still running, no answer is due yet, and the time that counts is that before the arrival.
 func (j *judge) excuseForFailure(c *call) Excuse {
 	needed := j.w.plan.callBound(c.manner)
-	if since := j.w.now() - c.arrivedAt(); c.manner == withLimit && c.arrivedAt() != 0 && since < c.wait {
+	if since := j.w.now() - c.arrivedAt(); c.manner == withLimit && c.arrivedAt() != 0 && since < c.wait && !j.stillWants(c) {
 		needed += since
 	}
 	return j.excuseByWays(c.user.client, needed)

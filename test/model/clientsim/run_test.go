@@ -167,14 +167,22 @@ func TestAGrantThatEndsEarlyOnAnOpenConnectionHasNoExcuse(t *testing.T) {
 
 // The ways have last changed at 10 s. The call waits for 4 s, and fails at 17 s.
 func TestACallThatFailsIsExcusedOnlyIfAFaultHasDelayedItsWaitAtTheLeader(t *testing.T) {
-	for arrivedAt, want := range map[time.Duration]Excuse{0: noExcuse, 12 * second: noExcuse, 14 * second: faultsInARow, 16 * second: noExcuse} {
+	type times struct{ began, arrived time.Duration }
+	for at, want := range map[times]Excuse{
+		{7 * second, 0}:            noExcuse,
+		{7 * second, 12 * second}:  noExcuse,
+		{7 * second, 14 * second}:  faultsInARow,
+		{7 * second, 16 * second}:  noExcuse,
+		{14 * second, 14 * second}: noExcuse,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			j := newWorld(planOf(nil)).judge
-			c := &call{user: user{client: clientMachine(0)}, manner: withLimit, wait: 4 * second, tries: []try{{arrivedAt: arrivedAt}}}
+			c := &call{user: user{client: clientMachine(0)}, manner: withLimit, wait: 4 * second}
+			c.beganAt, c.tries = at.began, []try{{arrivedAt: at.arrived}}
 			j.waysOf(c.user.client).changedAt = 10 * second
 			time.Sleep(17 * second)
 			if got := j.excuseForFailure(c); got != want {
-				t.Errorf("after an arrival at %v, the excuse is %q", arrivedAt, got)
+				t.Errorf("begun at %v and arrived at %v, its excuse is %q", at.began, at.arrived, got)
 			}
 		})
 	}

@@ -48,7 +48,7 @@ type loadRun struct {
 	// What the seed has drawn for the run.
 	duration      Time // from when the holders have their locks
 	changesLeader bool // a fault will change the leader
-	interrupts    bool // one will do that, or break a holder's connection
+	breaksHolder  bool // a fault will break a holder's connection
 	keysExpire    bool // a job lets its keys expire
 	extraNames    int  // how many names beside the teams send enough to need a share
 	quotas        node.Quotas
@@ -112,7 +112,6 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 		interrupt = r.drawInterruption()
 		r.drawAbsentee(seed)
 	}
-	r.interrupts = interrupt != nil
 	r.startHolders()
 
 	for _, start := range r.starts {
@@ -121,7 +120,7 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 	for range r.rand.between(1, 4) {
 		r.after(r.rand.span(0, r.duration/3), r.changeSpeed)
 	}
-	if r.interrupts {
+	if interrupt != nil {
 		r.after(r.rand.span(r.duration/8, r.duration/2), interrupt)
 	}
 	for end := r.now + r.duration; r.step(end); {

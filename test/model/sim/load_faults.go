@@ -39,6 +39,7 @@ func (r *loadRun) drawInterruption() func() {
 		r.changesLeader = true
 		return r.addNewcomer()
 	case r.rand.chance(0.4):
+		r.breaksHolder = true
 		return r.breakConnection
 	}
 	return nil

@@ -80,7 +80,7 @@ func (r *loadRun) startHolders() {
 func (h *holder) start() {
 	r := h.run
 	renewals := r.renewalTime(h.flow, h.timePerEntry)
-	if r.interrupts { // all are sent again, and those of a broken connection still take their turns
+	if r.breaksHolder { // all are sent again, and those of the old connection still take their turns
 		renewals *= 2
 	}
 	third := r.baseRenewalTime() + renewals

@@ -244,6 +244,23 @@ func TestAWayThatIsLostRightAfterAnElectionIsAFaultOfItsOwn(t *testing.T) {
 	}
 }
 
+// The client may spend an answer's time on its dead spare, and start over when the old leader's machine resets it.
+func TestOnlyATrustedSpareAtTheNewLeaderGivesWaitersMoreTime(t *testing.T) {
+	const electedAt = 60 * second
+	for cutFor, want := range map[time.Duration]time.Duration{0: 0, second: answerTime, silenceLimit: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			j := newWorld(planOf(nil)).judge
+			ways := j.waysOf(clientMachine(0))
+			ways.links[0], ways.reachedAt[0] = [2]bool{true, cutFor == 0}, electedAt-cutFor
+			j.electedAt, ways.heard = electedAt, []time.Duration{electedAt}
+			ways.noteElection(0, electedAt)
+			if got := j.waitersDue(clientMachine(0)) - electedAt - j.w.plan.callBound(withoutLimit); got != want {
+				t.Errorf("after a cut of %v, its waiters have %v more", cutFor, got)
+			}
+		})
+	}
+}
+
 func TestOnlyAnAbsenceThatIsNotLateExcusesAPassedWaiter(t *testing.T) {
 	for name, test := range map[string]struct {
 		absentFor, sinceFault time.Duration

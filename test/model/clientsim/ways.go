@@ -147,7 +147,11 @@ func (j *judge) waitersDue(client machine) time.Duration {
 	due := ways.changedAt + limits.KeepAlive + p.waiterBound() // if only its own packets are lost, one more keep-alive arrives
 	i, _ := slices.BinarySearch(ways.heard, j.electedAt-electionSpread)
 	if settledAt := j.electedAt + electionSpread; ways.lostAt[0] <= j.electedAt && ways.noneUntil < settledAt && i < len(ways.heard) {
-		return min(due, max(ways.heard[i], min(ways.changedAt, settledAt))+p.callBound(withoutLimit))
+		from := max(ways.heard[i], min(ways.changedAt, settledAt))
+		if ways.misledAt == j.electedAt { // the trap of steadySince
+			from += answerTime
+		}
+		return min(due, from+p.callBound(withoutLimit))
 	}
 	return due
 }

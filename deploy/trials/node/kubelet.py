@@ -160,7 +160,9 @@ class Sandbox:
                 source.mkdir(parents=True)
                 source.chmod(0o2770)
                 os.chown(source, 0, security["fsGroup"])
-        steps = [f"mount --mkdir --bind {source} {root}{target}" for target, source in mounts.items()]
+        for target in mounts:  # not in the script, where a late command would bring back the directory of a removed pod
+            Path(f"{root}{target}").mkdir(parents=True)
+        steps = [f"mount --bind {source} {root}{target}" for target, source in mounts.items()]
         user = f"{security['runAsUser']}:{security.get('runAsGroup', 0)}"
         settings = shlex.join(f"{name}={value}" for name, value in variables.items())
         steps.append(f'exec env -i {settings} {shutil.which("chroot")} --userspec={user} --groups={security["fsGroup"]} {root} "$@"')

@@ -36,9 +36,9 @@ func TestHoldersListsASemaphoreOfSeveralPages(t *testing.T) {
 	}
 }
 
-func TestAThousandMembersThatJoinWatchAndListCostNoHolderItsLock(t *testing.T) {
+func TestManyMembersThatJoinWatchAndListCostNoHolderItsLock(t *testing.T) {
 	need.Nightly(t)
-	const size = 1000
+	size := need.SizeUnlessShort(100, 1000)
 	addrs := servertest.Cluster(t, 3).Addrs()
 	lock := require.Value(dial(t, addrs).Acquire(t.Context(), "k", client.WithRenewedLease(2*time.Second)))
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

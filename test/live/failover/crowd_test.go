@@ -104,7 +104,8 @@ func runGoCrowd(args []string) {
 	var all sync.WaitGroup
 	for number := range clients {
 		all.Go(func() {
-			c, err := client.New(args[4:], client.WithSecret([]byte(args[2])))
+			// The default leader timeout does not allow for the long elections of electionFlags.
+			c, err := client.New(args[4:], client.WithSecret([]byte(args[2])), client.WithLeaderTimeout(time.Minute))
 			if err != nil {
 				panic(err)
 			}

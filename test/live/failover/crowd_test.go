@@ -88,11 +88,11 @@ func (c *crowd) finish(t *testing.T) []turn {
 const goCrowdArgument = "crowd"
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == goCrowdArgument {
-		runGoCrowd(os.Args[2:])
+	flag.Parse()
+	if flag.Arg(0) == goCrowdArgument {
+		runGoCrowd(flag.Args()[1:])
 		return
 	}
-	flag.Parse()
 	chooseSizes()
 	m.Run()
 }
@@ -100,12 +100,15 @@ func TestMain(m *testing.M) {
 func runGoCrowd(args []string) {
 	clients, _ := strconv.Atoi(args[0])
 	lease, _ := time.ParseDuration(args[1] + "s")
+	options := []client.Option{client.WithSecret([]byte(args[2]))}
+	if electionFlags() != nil { // the default leader timeout does not allow for such long elections
+		options = append(options, client.WithLeaderTimeout(time.Minute))
+	}
 	running, stop := context.WithCancel(context.Background())
 	var all sync.WaitGroup
 	for number := range clients {
 		all.Go(func() {
-			// The default leader timeout does not allow for the long elections of electionFlags.
-			c, err := client.New(args[4:], client.WithSecret([]byte(args[2])), client.WithLeaderTimeout(time.Minute))
+			c, err := client.New(args[4:], options...)
 			if err != nil {
 				panic(err)
 			}

@@ -60,7 +60,7 @@ type library struct {
 func forLibraries(t *testing.T, names []string, test func(*testing.T, library)) {
 	t.Parallel()
 	for _, l := range []library{
-		{name: "go", command: []string{os.Args[0], goCrowdArgument}},
+		{name: "go", command: []string{os.Args[0], fmt.Sprint("-short-leases=", *shortLeases), goCrowdArgument}},
 		{name: "python", command: []string{*python, "../../ecosystem/interop/python/crowd.py"}, published: true},
 		{name: "rust2", command: []string{*rust2}, published: true},
 		{name: "rust3", command: []string{*rust3}, published: true, version3: true},

@@ -179,9 +179,13 @@ func (s *scene) sawOn(conn int, kind proxy.Kind) bool {
 	return slices.ContainsFunc(s.frames(kind), func(f frame) bool { return f.Conn == conn })
 }
 
-// isConnectedTo reports whether the client has a connection to a front that is past its handshake, and has not closed it.
-func (s *scene) isConnectedTo(front int) bool {
-	return slices.ContainsFunc(s.frames(proxy.Digest), func(f frame) bool { return f.Front == front && !s.sawOn(f.Conn, proxy.Closed) })
+// hasSpareAt reports whether the client has an open connection to a front that is past its handshake, and has not
+// asked for a relay. A client may ask two followers at once, and closes the relay that it does not need.
+func (s *scene) hasSpareAt(front int) bool {
+	return slices.ContainsFunc(s.frames(proxy.Digest), func(f frame) bool {
+		asked := slices.ContainsFunc(s.frames(proxy.Probe), func(p frame) bool { return p.Conn == f.Conn && p.AsksForRelay })
+		return f.Front == front && !asked && !s.sawOn(f.Conn, proxy.Closed)
+	})
 }
 
 // framesFor returns the frames of these kinds whose first key is key.

@@ -119,9 +119,8 @@ func electSameLeader(s *scene) {
 	s.awaitWaiters(s.key, 1)
 	tries := s.frames(proxy.Acquire)
 	relay := tries[len(tries)-1].Front
-	s.outwaitProbes() // the client may have asked both followers for a relay, and closes the one that it does not need
 	s.patience += furtherSpareMax
-	s.await("a spare connection to the other follower", func() bool { return s.isConnectedTo(1 - relay) })
+	s.await("a spare connection to the other follower", func() bool { return s.hasSpareAt(1 - relay) })
 	s.outwaitProbes()
 
 	s.makeUnreachable(relay)
